@@ -321,7 +321,7 @@
         </plugin>
         <plugin>
           <groupId>org.jacoco</groupId><artifactId>jacoco-maven-plugin</artifactId><version>${jacoco.version}</version>
-          <configuration><excludes><exclude>io/kintsugi/proto/**</exclude></excludes></configuration>
+          <configuration><excludes><exclude>io/kintsugi/gateway/rest/grpc/proto/**</exclude></excludes></configuration>
         </plugin>
       </plugins></build>
     </profile>

@@ -683,7 +683,7 @@ CREATE TABLE gc_stats (
 
 ---- Trees -----------------------------------------------------------------------------------------
 
--- Federated buckets, which present the folders of origins that hold plain files.
+-- Trees, which present the folders of origins that hold plain files.
 CREATE TABLE tree (
   name       text COLLATE "C" PRIMARY KEY,
   definition jsonb NOT NULL,
@@ -718,7 +718,7 @@ ALTER TABLE tree_file ALTER block_checksums SET STORAGE EXTERNAL;
 CREATE INDEX tree_file_corrupt ON tree_file (origin_id, path) WHERE corrupt_sha256 IS NOT NULL;
 CREATE INDEX tree_file_content ON tree_file (sha256) WHERE block_checksums IS NOT NULL;
 
--- The ETag, content type and user metadata of files and directory markers in federated buckets.
+-- The ETag, content type and user metadata of files and directory markers in trees.
 CREATE TABLE tree_object (
   tree text COLLATE "C" NOT NULL REFERENCES tree (name) ON DELETE CASCADE,
   key  text COLLATE "C" NOT NULL,

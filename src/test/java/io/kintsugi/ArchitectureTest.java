@@ -1,13 +1,11 @@
 package io.kintsugi;
 
-import static com.tngtech.archunit.base.DescribedPredicate.alwaysTrue;
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.base.DescribedPredicate.not;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.type;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
-import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClass;
@@ -16,7 +14,7 @@ import com.tngtech.archunit.core.domain.JavaMethodCall;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
-import io.kintsugi.config.VerticleDeploymentConfig;
+import io.kintsugi.common.config.VerticleDeploymentConfig;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.bus.RpcMethod;
@@ -39,6 +37,8 @@ import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -46,46 +46,54 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class ArchitectureTest {
   private static final String BASE = "io.kintsugi";
+
+  /// The groups from top to bottom. A group may use only those of lower layers.
+  private static final List<List<String>> LAYERS =
+      List.of(
+          List.of("tool"),
+          List.of("node"),
+          List.of("gateway", "storage", "maintenance", "metadata", "monitoring"),
+          List.of("common"),
+          List.of("contract"),
+          List.of("core"));
+
   private static final List<String> FEATURES =
       List.of(
-          "object",
-          "catalog",
-          "origin",
-          "cache",
-          "backup",
-          "gc",
-          "journal",
-          "scan",
-          "heal",
-          "policy",
-          "retention",
-          "importer",
-          "access",
-          "metrics",
-          "alert",
-          "analytics",
-          "member",
-          "federation",
-          "rest",
-          "s3");
+          "gateway.rest",
+          "gateway.s3",
+          "storage.object",
+          "storage.tree",
+          "storage.origin",
+          "storage.cache",
+          "storage.importer",
+          "maintenance.scan",
+          "maintenance.heal",
+          "maintenance.gc",
+          "maintenance.retention",
+          "metadata.catalog",
+          "metadata.journal",
+          "metadata.backup",
+          "metadata.settings",
+          "metadata.access",
+          "monitoring.metrics",
+          "monitoring.alert",
+          "monitoring.analytics",
+          "node.member");
   private static final String[] FEATURE_PACKAGES =
       FEATURES.stream().map(feature -> BASE + "." + feature + "..").toArray(String[]::new);
 
   /// The records stored on the origins, which every feature may use.
-  private static final String STORED_FORMAT = BASE + ".catalog.changelog.format";
+  private static final String STORED_FORMAT = BASE + ".core.changelog";
 
-  /// The groups of packages that depend on each other. A group may shrink, but no package may join
-  /// one. All other packages, including those of `catalog` and `origin`, are free of cycles.
+  /// The sets of packages that depend on each other. A set may shrink, but no package may join one.
+  /// All other packages, including those of `catalog` and `origin`, are free of cycles.
   private static final List<String> PACKAGE_CYCLES =
       List.of(
-          "cli cli.command cli.connection cli.demo cli.mount cli.output",
-          "contract contract.catalog contract.origin",
           "core core.bus core.diagnostics core.stream",
-          "driver driver.support",
-          "federation.lookup federation.maintenance federation.read federation.registry federation.write",
-          "heal.backfill heal.repair",
-          "journal journal.recovery journal.write",
-          "s3.authorization s3.http");
+          "gateway.s3.authorization gateway.s3.http",
+          "maintenance.heal.backfill maintenance.heal.repair",
+          "metadata.journal metadata.journal.recovery metadata.journal.write",
+          "storage.tree.lookup storage.tree.maintenance storage.tree.read storage.tree.registry storage.tree.write");
 
   /// The static state that ADR 15 allows.
   private static final List<String> PROCESS_WIDE_STATE =
@@ -150,13 +158,47 @@ class ArchitectureTest {
           .importPackages(BASE);
 
   @Test
+  void topPackageHoldsOnlyMainAndTheGroups() {
+    var groups = LAYERS.stream().flatMap(List::stream).toList();
+    assertThat(groups).hasSizeLessThanOrEqualTo(10);
+    assertThat(Path.of("src/main/java/io/kintsugi").toFile().list())
+        .containsExactlyInAnyOrderElementsOf(
+            Stream.concat(groups.stream(), Stream.of("Main.java", "package-info.java")).toList());
+  }
+
+  @Test
+  void groupsUseOnlyLowerLayers() throws IOException {
+    packageDependencies()
+        .forEach((source, targets) ->
+            assertThat(targets)
+                .as("packages that %s uses in its own layer or above", source)
+                .filteredOn(target -> !groupOf(target).equals(groupOf(source)))
+                .allMatch(target -> layerOf(target) > layerOf(source)));
+  }
+
+  private static String groupOf(String packageName) {
+    return packageName.equals(BASE) ? "" : packageName.split("\\.", -1)[2];
+  }
+
+  /// Returns the index in [#LAYERS], or -1 for the top package.
+  private static int layerOf(String packageName) {
+    return IntStream.range(0, LAYERS.size())
+        .filter(layer -> LAYERS.get(layer).contains(groupOf(packageName)))
+        .findFirst()
+        .orElse(-1);
+  }
+
+  @Test
   void featuresDoNotDependOnEachOther() {
-    slices()
-        .matching(BASE + ".(" + String.join("|", FEATURES) + ")..")
-        .should()
-        .notDependOnEachOther()
-        .ignoreDependency(alwaysTrue(), resideInAnyPackage(STORED_FORMAT))
-        .check(CODE);
+    for (var feature : FEATURE_PACKAGES) {
+      noClasses()
+          .that()
+          .resideInAPackage(feature)
+          .should()
+          .dependOnClassesThat(
+              resideInAnyPackage(FEATURE_PACKAGES).and(not(resideInAnyPackage(feature))))
+          .check(CODE);
+    }
   }
 
   @Test
@@ -237,13 +279,15 @@ class ArchitectureTest {
             "org.jspecify..",
             "com.fasterxml.jackson.annotation..",
             BASE + ".contract..",
-            BASE + ".core..")
+            BASE + ".core",
+            BASE + ".core.bus",
+            BASE + ".core.stream")
         .check(CODE);
   }
 
   @Test
   void formatErasureAndDeltaAreSelfContained() {
-    for (var library : List.of("format", "erasure", "delta")) {
+    for (var library : List.of("core.format", "core.erasure", "core.delta")) {
       classes()
           .that()
           .resideInAPackage(BASE + "." + library + "..")
@@ -266,15 +310,9 @@ class ArchitectureTest {
     noClasses()
         .that()
         .resideInAnyPackage(
-            BASE + ".core..",
-            BASE + ".driver..",
-            BASE + ".common..",
-            BASE + ".sql..",
-            BASE + ".authorization..",
-            BASE + ".web..")
+            BASE + ".storage.driver..", BASE + ".gateway.web..", BASE + ".node.cluster..")
         .should()
-        .dependOnClassesThat(
-            resideInAnyPackage(FEATURE_PACKAGES).and(not(resideInAnyPackage(STORED_FORMAT))))
+        .dependOnClassesThat(resideInAnyPackage(FEATURE_PACKAGES))
         .check(CODE);
   }
 
@@ -282,10 +320,10 @@ class ArchitectureTest {
   void onlyOriginUsesDrivers() {
     noClasses()
         .that()
-        .resideOutsideOfPackages(BASE + ".origin..", BASE + ".driver..")
+        .resideOutsideOfPackages(BASE + ".storage.origin..", BASE + ".storage.driver..")
         .should()
         .dependOnClassesThat()
-        .resideInAPackage(BASE + ".driver..")
+        .resideInAPackage(BASE + ".storage.driver..")
         .check(CODE);
   }
 
@@ -296,15 +334,15 @@ class ArchitectureTest {
         .resideInAnyPackage(FEATURE_PACKAGES)
         .and()
         .resideOutsideOfPackages(
-            BASE + ".catalog..",
-            BASE + ".access..",
-            BASE + ".alert..",
-            BASE + ".backup..",
-            BASE + ".analytics..")
+            BASE + ".metadata.catalog..",
+            BASE + ".metadata.access..",
+            BASE + ".monitoring.alert..",
+            BASE + ".metadata.backup..",
+            BASE + ".monitoring.analytics..")
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage(
-            "io.vertx.sqlclient..", "io.vertx.pgclient..", "java.sql..", BASE + ".sql..")
+            "io.vertx.sqlclient..", "io.vertx.pgclient..", "java.sql..", BASE + ".common.sql..")
         .check(CODE);
   }
 
@@ -313,13 +351,13 @@ class ArchitectureTest {
     noClasses()
         .that()
         .resideOutsideOfPackages(
-            BASE + ".rest..",
-            BASE + ".s3..",
-            BASE + ".web..",
-            BASE + ".driver..",
+            BASE + ".gateway.rest..",
+            BASE + ".gateway.s3..",
+            BASE + ".gateway.web..",
+            BASE + ".storage.driver..",
             BASE + ".common.s3client..",
-            BASE + ".access.oidc..",
-            BASE + ".alert.delivery..")
+            BASE + ".metadata.access.oidc..",
+            BASE + ".monitoring.alert.delivery..")
         .should()
         .dependOnClassesThat(
             resideInAnyPackage("io.vertx.ext.web..", "io.vertx.core.http..")
@@ -334,7 +372,7 @@ class ArchitectureTest {
   void cliDoesNotDependOnVertxOrFeatures() {
     noClasses()
         .that()
-        .resideInAPackage(BASE + ".cli..")
+        .resideInAPackage(BASE + ".tool.cli..")
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage("io.vertx..")
@@ -348,10 +386,11 @@ class ArchitectureTest {
   void extractNeedsNoNodeOrDatabase() {
     noClasses()
         .that()
-        .resideInAPackage(BASE + ".extract..")
+        .resideInAPackage(BASE + ".tool.extract..")
         .should()
         .dependOnClassesThat()
-        .resideInAnyPackage("io.vertx..", "java.sql..", BASE + ".sql..", BASE + ".core.bus..")
+        .resideInAnyPackage(
+            "io.vertx..", "java.sql..", BASE + ".common.sql..", BASE + ".core.bus..")
         .check(CODE);
   }
 
@@ -492,7 +531,7 @@ class ArchitectureTest {
         Pattern.compile("\\bhandle\\(\\s*(?:env,\\s*)?((?:\\w+Contract\\.)?[A-Z0-9_]+)[,.]");
     var handlers = new HashMap<String, Set<String>>();
     for (var feature : FEATURES) {
-      for (var text : sources(Path.of("src/main/java/io/kintsugi", feature))) {
+      for (var text : sources(Path.of("src/main/java/io/kintsugi", feature.replace('.', '/')))) {
         registration
             .matcher(text)
             .results()

@@ -3,8 +3,8 @@ package io.kintsugi;
 import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.config.NodeOptions;
-import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.common.config.NodeOptions;
+import io.kintsugi.gateway.s3.protocol.S3Operation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

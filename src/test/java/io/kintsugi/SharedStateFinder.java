@@ -62,7 +62,7 @@ final class SharedStateFinder {
   /// Returns `Class.field` for each static field that is not final or has a mutable value.
   static Set<String> findMutableStatics(JavaClasses classes) {
     return classes.stream()
-        .filter(type -> !type.getPackageName().startsWith("io.kintsugi.proto"))
+        .filter(type -> !type.getPackageName().startsWith("io.kintsugi.gateway.rest.grpc.proto"))
         .flatMap(type -> type.getFields().stream())
         .filter(field -> has(field, JavaModifier.STATIC) && !has(field, JavaModifier.SYNTHETIC))
         .filter(field -> !has(field, JavaModifier.FINAL) || hasMutableValue(field))

@@ -1,7 +1,7 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.erasure.KernelSelector;
-import io.kintsugi.erasure.ReedSolomonCodec;
+import io.kintsugi.core.erasure.KernelSelector;
+import io.kintsugi.core.erasure.ReedSolomonCodec;
 import java.time.Duration;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;

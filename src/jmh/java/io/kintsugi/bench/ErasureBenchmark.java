@@ -2,8 +2,8 @@ package io.kintsugi.bench;
 
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 
-import io.kintsugi.erasure.KernelSelector;
-import io.kintsugi.erasure.ReedSolomonCodec;
+import io.kintsugi.core.erasure.KernelSelector;
+import io.kintsugi.core.erasure.ReedSolomonCodec;
 import java.lang.foreign.MemorySegment;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;

@@ -1,10 +1,10 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.config.ClusterCertificates;
+import io.kintsugi.common.config.ClusterCertificates;
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.common.sql.embedded.EmbeddedPgServer;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
-import io.kintsugi.format.ClusterKey;
-import io.kintsugi.sql.PgConnectionConfig;
-import io.kintsugi.sql.embedded.EmbeddedPgServer;
+import io.kintsugi.core.format.ClusterKey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.driver.ExternalS3Server;
-import io.kintsugi.driver.SlowHttpProxy;
+import io.kintsugi.storage.driver.ExternalS3Server;
+import io.kintsugi.storage.driver.SlowHttpProxy;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.common.sql.PgConnectionConfig;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;

@@ -1,9 +1,9 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.format.StoragePaths;
-import io.kintsugi.format.StoragePaths.ShardName;
-import io.kintsugi.format.WriteId;
-import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.core.format.StoragePaths;
+import io.kintsugi.core.format.StoragePaths.ShardName;
+import io.kintsugi.core.format.WriteId;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

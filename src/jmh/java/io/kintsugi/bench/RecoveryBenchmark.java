@@ -2,7 +2,7 @@ package io.kintsugi.bench;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.common.sql.PgConnectionConfig;
 import java.io.BufferedOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

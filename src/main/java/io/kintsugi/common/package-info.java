@@ -1,5 +1,4 @@
-/// Components shared by several features, the drivers and the CLI, such as origin ranking, write
-/// sessions, key ordering and request signing.
+/// Libraries that several features share, with one package per concern.
 @NullMarked
 package io.kintsugi.common;
 

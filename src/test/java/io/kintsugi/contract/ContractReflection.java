@@ -2,7 +2,7 @@ package io.kintsugi.contract;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;

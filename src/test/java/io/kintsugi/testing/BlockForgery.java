@@ -1,7 +1,7 @@
 package io.kintsugi.testing;
 
-import io.kintsugi.format.ShardHeader;
-import io.kintsugi.format.StripeLayout;
+import io.kintsugi.core.format.ShardHeader;
+import io.kintsugi.core.format.StripeLayout;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.zip.CRC32C;

@@ -16,7 +16,7 @@ import io.kintsugi.contract.catalog.CatalogPackContract.SummarizePacks;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import java.util.ArrayList;

@@ -2,7 +2,7 @@ package io.kintsugi.testing;
 
 import static io.kintsugi.testing.InMemoryCatalog.handle;
 
-import io.kintsugi.common.Digests;
+import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.checksum.MultipartChecksum;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
@@ -16,11 +16,11 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
-import io.kintsugi.contract.model.BodyChecksum;
-import io.kintsugi.contract.model.ChecksumScheme;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.ObjectInfo;
-import io.kintsugi.contract.model.StoredHeaders;
+import io.kintsugi.contract.model.checksum.BodyChecksum;
+import io.kintsugi.contract.model.object.ChecksumScheme;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;

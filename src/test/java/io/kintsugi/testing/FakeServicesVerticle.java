@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 public final class FakeServicesVerticle extends VerticleBase {
   public final InMemoryCatalog catalog = new InMemoryCatalog();
   public final InMemoryOrigins origins;
-  public final FakePolicyService policy = new FakePolicyService();
+  public final FakeRuntimeSettings policy = new FakeRuntimeSettings();
   private @Nullable RuntimeEnvironment env;
 
   public FakeServicesVerticle(int disks) {

@@ -1,7 +1,7 @@
 package io.kintsugi.testing;
 
-import io.kintsugi.contract.MemberContract;
-import io.kintsugi.contract.MemberContract.IdleState;
+import io.kintsugi.contract.node.MemberContract;
+import io.kintsugi.contract.node.MemberContract.IdleState;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.bus.Topic;
 import io.vertx.core.Future;

@@ -1,18 +1,18 @@
 package io.kintsugi.testing;
 
-import io.kintsugi.contract.model.PackLocation;
-import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.shard.PackLocation;
+import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginKind;
-import io.kintsugi.format.KeyRing;
-import io.kintsugi.format.ShardChecker;
-import io.kintsugi.format.ShardFooter;
-import io.kintsugi.format.StoragePaths;
-import io.kintsugi.format.StripeLayout;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.core.format.ShardChecker;
+import io.kintsugi.core.format.ShardFooter;
+import io.kintsugi.core.format.StoragePaths;
+import io.kintsugi.core.format.StripeLayout;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -1,10 +1,10 @@
 package io.kintsugi.testing;
 
-import io.kintsugi.catalog.changelog.format.JournalBodyFormat;
-import io.kintsugi.format.ClusterKey;
-import io.kintsugi.format.JournalFileName;
-import io.kintsugi.format.JournalRecord;
-import io.kintsugi.format.OriginMarker;
+import io.kintsugi.core.changelog.JournalBodyFormat;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.JournalFileName;
+import io.kintsugi.core.format.JournalRecord;
+import io.kintsugi.core.format.OriginMarker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

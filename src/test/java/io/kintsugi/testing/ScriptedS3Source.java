@@ -7,8 +7,8 @@ import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import io.kintsugi.common.Digests;
-import io.kintsugi.common.Utf8Order;
+import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.common.key.Utf8Order;
 import io.vertx.core.buffer.Buffer;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -2,10 +2,10 @@ package io.kintsugi.testing;
 
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
-import io.kintsugi.contract.model.BucketQuota;
-import io.kintsugi.contract.model.BucketUsage;
-import io.kintsugi.contract.model.ErasureLayout;
-import io.kintsugi.contract.model.LayoutMode;
+import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.bucket.LayoutMode;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;

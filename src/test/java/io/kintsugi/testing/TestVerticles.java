@@ -1,24 +1,24 @@
 package io.kintsugi.testing;
 
-import io.kintsugi.analytics.AnalyticsControlVerticle;
-import io.kintsugi.analytics.AnalyticsWorkerVerticle;
-import io.kintsugi.cache.CacheSettings;
-import io.kintsugi.cache.CacheVerticle;
-import io.kintsugi.common.FeatureVerticle;
-import io.kintsugi.config.AnalyticsOptions;
-import io.kintsugi.config.S3ProtocolConfig;
-import io.kintsugi.config.SettingsOverrides;
+import io.kintsugi.common.config.AnalyticsOptions;
+import io.kintsugi.common.config.S3ProtocolConfig;
+import io.kintsugi.common.config.SettingsOverrides;
+import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.core.ProcessIdentity;
-import io.kintsugi.federation.FederationVerticle;
-import io.kintsugi.heal.HealVerticle;
-import io.kintsugi.metrics.MetricsVerticle;
-import io.kintsugi.metrics.collector.HostSampler;
-import io.kintsugi.rest.RestVerticle;
-import io.kintsugi.s3.S3GatewaySettings;
-import io.kintsugi.s3.S3Verticle;
-import io.kintsugi.web.auth.ApiSettings;
-import io.kintsugi.web.connection.ListenerSettings;
-import io.kintsugi.web.connection.ListenerShare;
+import io.kintsugi.gateway.rest.RestVerticle;
+import io.kintsugi.gateway.s3.S3GatewaySettings;
+import io.kintsugi.gateway.s3.S3Verticle;
+import io.kintsugi.gateway.web.auth.ApiSettings;
+import io.kintsugi.gateway.web.connection.ListenerSettings;
+import io.kintsugi.gateway.web.connection.ListenerShare;
+import io.kintsugi.maintenance.heal.HealVerticle;
+import io.kintsugi.monitoring.analytics.AnalyticsControlVerticle;
+import io.kintsugi.monitoring.analytics.AnalyticsWorkerVerticle;
+import io.kintsugi.monitoring.metrics.MetricsVerticle;
+import io.kintsugi.monitoring.metrics.collector.HostSampler;
+import io.kintsugi.storage.cache.CacheSettings;
+import io.kintsugi.storage.cache.CacheVerticle;
+import io.kintsugi.storage.tree.TreeVerticle;
 import io.vertx.core.Deployable;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
@@ -79,8 +79,8 @@ public final class TestVerticles {
   }
 
   public static Deployable federation(JsonObject overrides) {
-    var settings = new FederationVerticle.Settings(100_000_000, TEMP);
-    return new FederationVerticle().configure(PROCESS, override(settings, overrides));
+    var settings = new TreeVerticle.Settings(100_000_000, TEMP);
+    return new TreeVerticle().configure(PROCESS, override(settings, overrides));
   }
 
   public static Deployable cacheOfEverything(Path directory) {

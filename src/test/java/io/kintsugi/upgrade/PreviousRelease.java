@@ -3,7 +3,7 @@ package io.kintsugi.upgrade;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.sql.CompatibilityLevel;
+import io.kintsugi.common.sql.CompatibilityLevel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

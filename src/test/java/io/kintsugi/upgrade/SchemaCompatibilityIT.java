@@ -2,8 +2,8 @@ package io.kintsugi.upgrade;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.sql.PgConnectionConfig;
-import io.kintsugi.sql.TestPostgres;
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.upgrade.PreviousRelease.Incompatibility;
 import java.sql.Connection;
 import java.sql.SQLException;

@@ -1,7 +1,7 @@
 package io.kintsugi.common.capacity;
 
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
-import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.PlacementStrategy;
 
 /// The settings of a bucket that determine how much the pool can store for it.

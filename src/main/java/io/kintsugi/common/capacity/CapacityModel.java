@@ -1,10 +1,10 @@
 package io.kintsugi.common.capacity;
 
-import io.kintsugi.common.PoolTopology;
+import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
-import io.kintsugi.format.ErasureGeometry;
+import io.kintsugi.core.format.ErasureGeometry;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;

@@ -1,9 +1,9 @@
 package io.kintsugi.common.capacity;
 
-import io.kintsugi.common.PoolTopology;
+import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
-import io.kintsugi.contract.model.ErasureLayout;
-import io.kintsugi.contract.model.LayoutMode;
+import io.kintsugi.contract.model.bucket.LayoutMode;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.Pure;

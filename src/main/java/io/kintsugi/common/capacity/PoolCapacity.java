@@ -1,14 +1,14 @@
 package io.kintsugi.common.capacity;
 
-import io.kintsugi.common.PoolTopology;
 import io.kintsugi.common.capacity.CapacityModel.Estimate;
+import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
-import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginCapacityContract.OriginSpace;
 import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
-import io.kintsugi.format.ErasureGeometry;
+import io.kintsugi.core.format.ErasureGeometry;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.kintsugi.common.checksum;
 
-import io.kintsugi.contract.model.BodyChecksum;
-import io.kintsugi.contract.model.ChecksumAlgorithm;
-import io.kintsugi.contract.model.ObjectChecksum;
+import io.kintsugi.contract.model.checksum.BodyChecksum;
+import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
+import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;

@@ -1,6 +1,6 @@
 package io.kintsugi.common.checksum;
 
-import io.kintsugi.contract.model.ChecksumAlgorithm;
+import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
 import io.kintsugi.core.Pure;
 
 /// Computes the CRC of a concatenation from the CRCs and lengths of its pieces.

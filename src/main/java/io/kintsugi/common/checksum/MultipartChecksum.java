@@ -2,11 +2,11 @@ package io.kintsugi.common.checksum;
 
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
-import io.kintsugi.contract.model.BodyChecksum;
-import io.kintsugi.contract.model.ChecksumAlgorithm;
-import io.kintsugi.contract.model.ChecksumScheme;
-import io.kintsugi.contract.model.ChecksumType;
-import io.kintsugi.contract.model.ObjectChecksum;
+import io.kintsugi.contract.model.checksum.BodyChecksum;
+import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
+import io.kintsugi.contract.model.checksum.ChecksumType;
+import io.kintsugi.contract.model.checksum.ObjectChecksum;
+import io.kintsugi.contract.model.object.ChecksumScheme;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;

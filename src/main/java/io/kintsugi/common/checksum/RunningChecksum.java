@@ -1,7 +1,6 @@
 package io.kintsugi.common.checksum;
 
-import io.kintsugi.common.Digests;
-import io.kintsugi.contract.model.ChecksumAlgorithm;
+import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
 import io.kintsugi.core.Pure;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;

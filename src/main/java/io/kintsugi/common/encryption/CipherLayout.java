@@ -1,8 +1,8 @@
 package io.kintsugi.common.encryption;
 
-import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.core.Pure;
-import io.kintsugi.format.PartialManifest;
+import io.kintsugi.core.format.PartialManifest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;

@@ -1,7 +1,7 @@
 package io.kintsugi.common.encryption;
 
-import io.kintsugi.contract.model.EncryptionMode;
-import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.object.EncryptionMode;
+import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.Pure;
 import java.util.HashMap;
 import java.util.Map;

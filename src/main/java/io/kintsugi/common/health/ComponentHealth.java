@@ -1,10 +1,10 @@
 package io.kintsugi.common.health;
 
-import io.kintsugi.contract.MemberContract.ServiceState;
-import io.kintsugi.contract.NodeSnapshot;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
-import io.kintsugi.contract.model.RunState;
-import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.metrics.NodeSnapshot;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.model.task.SubsystemStatus;
+import io.kintsugi.contract.node.MemberContract.ServiceState;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;

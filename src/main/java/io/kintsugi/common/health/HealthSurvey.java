@@ -1,35 +1,34 @@
 package io.kintsugi.common.health;
 
-import io.kintsugi.common.ServiceSurvey;
-import io.kintsugi.contract.GcContract;
-import io.kintsugi.contract.HealContract;
-import io.kintsugi.contract.JournalContract;
-import io.kintsugi.contract.MemberContract;
-import io.kintsugi.contract.MemberContract.GetNode;
-import io.kintsugi.contract.MemberContract.NodeInfo;
-import io.kintsugi.contract.MemberContract.ServiceState;
-import io.kintsugi.contract.MetricsContract;
-import io.kintsugi.contract.MetricsContract.GetSnapshot;
-import io.kintsugi.contract.MetricsContract.MetricValues;
-import io.kintsugi.contract.MetricsContract.QueryMetrics;
-import io.kintsugi.contract.PolicyContract;
-import io.kintsugi.contract.PolicyContract.GetPolicies;
-import io.kintsugi.contract.PolicyContract.Policies;
-import io.kintsugi.contract.ScanContract;
-import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
-import io.kintsugi.contract.model.RunState;
-import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.maintenance.GcContract;
+import io.kintsugi.contract.maintenance.HealContract;
+import io.kintsugi.contract.maintenance.ScanContract;
+import io.kintsugi.contract.metadata.JournalContract;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.GetPolicies;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
+import io.kintsugi.contract.metrics.MetricsContract;
+import io.kintsugi.contract.metrics.MetricsContract.GetSnapshot;
+import io.kintsugi.contract.metrics.MetricsContract.MetricValues;
+import io.kintsugi.contract.metrics.MetricsContract.QueryMetrics;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.model.task.SubsystemStatus;
+import io.kintsugi.contract.node.MemberContract;
+import io.kintsugi.contract.node.MemberContract.GetNode;
+import io.kintsugi.contract.node.MemberContract.NodeInfo;
+import io.kintsugi.contract.node.MemberContract.ServiceState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
 import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.tree.TreeMaintenanceContract;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -58,7 +57,7 @@ public final class HealthSurvey {
 
   /// The verticles behind the components that a cluster may run without.
   private static final Map<String, String> OPTIONAL_SERVICES =
-      Map.of("trees", "federation", "metrics", "metrics");
+      Map.of("trees", "tree", "metrics", "metrics");
 
   private final RuntimeEnvironment env;
 
@@ -134,7 +133,7 @@ public final class HealthSurvey {
             .compose(
                 component -> writeRejection.map(reason -> component.withWarning(reason.value())));
     var node = tryRequest(MemberContract.GET_NODE, new GetNode());
-    var policies = tryRequest(PolicyContract.GET_POLICIES, new GetPolicies());
+    var policies = tryRequest(RuntimeSettingsContract.GET_POLICIES, new GetPolicies());
     var survey = ServiceSurvey.listAll(env);
     var missingNodes = listMissingNodes();
     var services = checkServices(survey, missingNodes, policies);
@@ -220,7 +219,7 @@ public final class HealthSurvey {
           var services = new ArrayList<>(survey.result());
           services.removeIf(service -> service.problem() == null);
           if (policies.result().value() == null) {
-            services.add(new ServiceState(env.node(), "policy", "not responding"));
+            services.add(new ServiceState(env.node(), "settings", "not responding"));
           }
           return ComponentHealth.services(services, missingNodes.result(), env.clock().instant());
         });

@@ -1,14 +1,14 @@
 package io.kintsugi.common.health;
 
-import io.kintsugi.contract.MemberContract;
-import io.kintsugi.contract.MemberContract.GetNode;
-import io.kintsugi.contract.MemberContract.NodeInfo;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.node.MemberContract;
+import io.kintsugi.contract.node.MemberContract.GetNode;
+import io.kintsugi.contract.node.MemberContract.NodeInfo;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;

@@ -1,8 +1,8 @@
 package io.kintsugi.common.job;
 
-import io.kintsugi.contract.MemberContract;
-import io.kintsugi.contract.MemberContract.ActivityReported;
-import io.kintsugi.contract.MemberContract.IdleState;
+import io.kintsugi.contract.node.MemberContract;
+import io.kintsugi.contract.node.MemberContract.ActivityReported;
+import io.kintsugi.contract.node.MemberContract.IdleState;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.RuntimeEnvironment.Timer;
 import io.kintsugi.core.bus.MessageBus.Registration;

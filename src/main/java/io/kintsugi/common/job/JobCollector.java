@@ -1,17 +1,17 @@
 package io.kintsugi.common.job;
 
-import io.kintsugi.contract.JobContract;
-import io.kintsugi.contract.JobContract.GetJob;
-import io.kintsugi.contract.JobContract.JobReport;
-import io.kintsugi.contract.MemberContract;
-import io.kintsugi.contract.MemberContract.GetNode;
-import io.kintsugi.contract.MemberContract.VerticleState;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
-import io.kintsugi.contract.model.TaskKind;
-import io.kintsugi.contract.model.TaskKind.Scope;
-import io.kintsugi.contract.model.TaskState;
-import io.kintsugi.contract.model.TaskSummary;
+import io.kintsugi.contract.maintenance.JobContract;
+import io.kintsugi.contract.maintenance.JobContract.GetJob;
+import io.kintsugi.contract.maintenance.JobContract.JobReport;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.model.task.TaskKind.Scope;
+import io.kintsugi.contract.model.task.TaskState;
+import io.kintsugi.contract.model.task.TaskSummary;
+import io.kintsugi.contract.node.MemberContract;
+import io.kintsugi.contract.node.MemberContract.GetNode;
+import io.kintsugi.contract.node.MemberContract.VerticleState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;

@@ -1,10 +1,10 @@
 package io.kintsugi.common.job;
 
-import io.kintsugi.contract.JobContract;
-import io.kintsugi.contract.JobContract.JobReport;
-import io.kintsugi.contract.model.TaskKind;
-import io.kintsugi.contract.model.TaskState;
-import io.kintsugi.contract.model.TaskSummary;
+import io.kintsugi.contract.maintenance.JobContract;
+import io.kintsugi.contract.maintenance.JobContract.JobReport;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.model.task.TaskState;
+import io.kintsugi.contract.model.task.TaskSummary;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;

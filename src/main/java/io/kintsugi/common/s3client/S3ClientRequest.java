@@ -1,6 +1,6 @@
 package io.kintsugi.common.s3client;
 
-import io.kintsugi.common.Digests;
+import io.kintsugi.common.checksum.Digests;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import java.util.HexFormat;

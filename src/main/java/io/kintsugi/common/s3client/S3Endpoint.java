@@ -1,6 +1,6 @@
 package io.kintsugi.common.s3client;
 
-import io.kintsugi.common.SigV4;
+import io.kintsugi.common.sigv4.SigV4;
 import java.net.URI;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;

@@ -1,7 +1,7 @@
 package io.kintsugi.common.s3client;
 
-import io.kintsugi.common.SigV4;
-import io.kintsugi.common.SigV4Signer;
+import io.kintsugi.common.sigv4.SigV4;
+import io.kintsugi.common.sigv4.SigV4Signer;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;

@@ -1,6 +1,6 @@
 package io.kintsugi.common.transfer;
 
-import io.kintsugi.common.OfflineCacheClient;
+import io.kintsugi.common.cache.OfflineCacheClient;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
 import java.time.Instant;

@@ -1,6 +1,6 @@
 package io.kintsugi.common.transfer;
 
-import io.kintsugi.common.CacheWriteTee;
+import io.kintsugi.common.cache.CacheWriteTee;
 import io.kintsugi.core.stream.BufferLease;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;

@@ -1,6 +1,6 @@
 package io.kintsugi.common.transfer;
 
-import io.kintsugi.format.StripeLayout;
+import io.kintsugi.core.format.StripeLayout;
 
 /// The content of one object version or file, of which a transfer reads one range after another. It
 /// holds no data between them.

@@ -2,13 +2,13 @@ package io.kintsugi.common.transfer;
 
 import io.kintsugi.common.transfer.TransferMemoryLimiter.Permit;
 import io.kintsugi.common.transfer.TransferMemoryLimiter.Use;
-import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
-import io.kintsugi.format.StripeLayout;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;

@@ -16,8 +16,8 @@ import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Shares the memory of one `object` or `federation` instance among its reads and writes. Confined
-/// to its context.
+/// Shares the memory of one `object` or `tree` instance among its reads and writes. Confined to its
+/// context.
 ///
 /// A permit covers data in flight, not a request. A download that waits for its client marks its
 /// permit as idle, and loses it when somebody else needs the memory. Writes cannot give memory

@@ -1,6 +1,6 @@
 package io.kintsugi.contract.alert;
 
-import io.kintsugi.contract.model.Aggregation;
+import io.kintsugi.contract.analytics.Aggregation;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;

@@ -1,6 +1,6 @@
 package io.kintsugi.contract.alert;
 
-import io.kintsugi.contract.MetricsContract.SeriesSelector;
+import io.kintsugi.contract.metrics.MetricsContract.SeriesSelector;
 import java.util.List;
 
 /// Raises one alert for each selected series whose value is beyond a threshold.

@@ -1,7 +1,7 @@
 package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,14 +1,14 @@
 package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.HealCause;
-import io.kintsugi.contract.model.HealMode;
-import io.kintsugi.contract.model.HealOutcome;
-import io.kintsugi.contract.model.HealStatus;
-import io.kintsugi.contract.model.Priority;
-import io.kintsugi.contract.model.Segment;
-import io.kintsugi.contract.model.ShardLocation;
-import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.heal.HealCause;
+import io.kintsugi.contract.model.heal.HealMode;
+import io.kintsugi.contract.model.heal.HealOutcome;
+import io.kintsugi.contract.model.heal.HealStatus;
+import io.kintsugi.contract.model.heal.Priority;
+import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;

@@ -1,8 +1,8 @@
 package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.ObjectInfo;
-import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;

@@ -1,12 +1,12 @@
 package io.kintsugi.contract.catalog;
 
-import io.kintsugi.contract.model.BodyChecksum;
-import io.kintsugi.contract.model.ChecksumType;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.ObjectChecksum;
-import io.kintsugi.contract.model.ObjectInfo;
-import io.kintsugi.contract.model.Segment;
-import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.model.checksum.BodyChecksum;
+import io.kintsugi.contract.model.checksum.ChecksumType;
+import io.kintsugi.contract.model.checksum.ObjectChecksum;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;

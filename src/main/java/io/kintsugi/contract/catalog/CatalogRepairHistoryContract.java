@@ -1,6 +1,6 @@
 package io.kintsugi.contract.catalog;
 
-import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;

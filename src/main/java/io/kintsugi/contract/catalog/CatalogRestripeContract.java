@@ -1,7 +1,7 @@
 package io.kintsugi.contract.catalog;
 
-import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
-import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

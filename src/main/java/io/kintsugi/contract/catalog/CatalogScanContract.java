@@ -1,11 +1,11 @@
 package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.IssueType;
-import io.kintsugi.contract.model.Priority;
-import io.kintsugi.contract.model.ScanState;
-import io.kintsugi.contract.model.Segment;
-import io.kintsugi.contract.model.Severity;
+import io.kintsugi.contract.model.heal.Priority;
+import io.kintsugi.contract.model.scan.IssueType;
+import io.kintsugi.contract.model.scan.ScanState;
+import io.kintsugi.contract.model.scan.Severity;
+import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.ScanTarget;
+import io.kintsugi.contract.model.scan.ScanTarget;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;

@@ -1,4 +1,4 @@
-/// Value types shared by several bus contracts.
+/// Values that several contracts share, with one package per subject.
 @NullMarked
 package io.kintsugi.contract.model;
 

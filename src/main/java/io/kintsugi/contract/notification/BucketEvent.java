@@ -1,7 +1,7 @@
 package io.kintsugi.contract.notification;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.kintsugi.contract.model.BucketEventType;
+import io.kintsugi.contract.model.bucket.BucketEventType;
 import java.time.Instant;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,6 @@
 package io.kintsugi.contract.notification;
 
-import io.kintsugi.contract.model.BucketEventType;
+import io.kintsugi.contract.model.bucket.BucketEventType;
 import io.kintsugi.core.UntrustedText;
 import java.util.List;
 import java.util.regex.Pattern;

@@ -1,8 +1,8 @@
 package io.kintsugi.contract.origin;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.PackLocation;
-import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.shard.PackLocation;
+import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;

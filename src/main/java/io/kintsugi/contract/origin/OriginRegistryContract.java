@@ -1,7 +1,7 @@
 package io.kintsugi.contract.origin;
 
-import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.core.bus.RpcMethod;

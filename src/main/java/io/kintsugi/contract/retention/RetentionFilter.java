@@ -1,6 +1,6 @@
 package io.kintsugi.contract.retention;
 
-import io.kintsugi.contract.model.VersionAttributes;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import java.util.Collections;
 import java.util.Map;
 import java.util.TreeMap;

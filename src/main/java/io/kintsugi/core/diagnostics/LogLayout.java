@@ -19,9 +19,6 @@ import org.jspecify.annotations.Nullable;
 /// The text format replaces control characters and indents stack traces, so untrusted input cannot
 /// forge a log line.
 public final class LogLayout extends LayoutBase<ILoggingEvent> {
-  /// The feature name for classes in the root package.
-  static final String NODE = "node";
-
   private static final String BASE_PACKAGE = "io.kintsugi.";
   private static final List<String> FIELDS = List.of("task", "bucket", "object", "code");
 
@@ -131,13 +128,13 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
         : null;
   }
 
-  /// Returns the feature package of a Kintsugi logger, or the simple name of a library logger.
+  /// Returns the feature of a Kintsugi logger, or its group if it belongs to no feature. For the
+  /// logger of a library, returns the simple name.
   static String featureOf(String logger) {
     if (!logger.startsWith(BASE_PACKAGE)) {
       return logger.substring(logger.lastIndexOf('.') + 1);
     }
-    var relativeName = logger.substring(BASE_PACKAGE.length());
-    int dot = relativeName.indexOf('.');
-    return dot < 0 ? NODE : relativeName.substring(0, dot);
+    var names = logger.substring(BASE_PACKAGE.length()).split("\\.", -1);
+    return names.length == 1 ? "node" : names[names.length == 2 ? 0 : 1];
   }
 }

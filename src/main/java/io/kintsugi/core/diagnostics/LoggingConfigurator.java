@@ -19,9 +19,18 @@ public final class LoggingConfigurator {
   private static final String ROOT = "root";
   private static final String BASE_PACKAGE = "io.kintsugi.";
 
-  /// The node's level is set on its class, because all features would inherit a level set on its
-  /// package.
-  private static final String NODE_CLASS = BASE_PACKAGE + "KintsugiNode";
+  /// The packages that hold features and libraries.
+  private static final List<String> GROUPS =
+      List.of(
+          "common",
+          "core",
+          "gateway",
+          "maintenance",
+          "metadata",
+          "monitoring",
+          "node",
+          "storage",
+          "tool");
 
   private static final List<String> LEVELS =
       List.of("trace", "debug", "info", "warn", "error", "off");
@@ -57,12 +66,12 @@ public final class LoggingConfigurator {
   /// Sets the level of one feature, or of `root`.
   public static void setLevel(String name, String level) {
     requireValidLevel(name, level);
-    logger(name).setLevel(Level.valueOf(level.toUpperCase(Locale.ROOT)));
+    loggers(name).forEach(logger -> logger.setLevel(Level.toLevel(level)));
   }
 
   /// Makes a feature inherit the root level again, or sets `root` back to its default.
   public static void resetLevel(String name) {
-    logger(name).setLevel(name.equals(ROOT) ? Level.INFO : null);
+    loggers(name).forEach(logger -> logger.setLevel(name.equals(ROOT) ? Level.INFO : null));
   }
 
   /// Throws INVALID_REQUEST for an unknown feature or level.
@@ -72,18 +81,11 @@ public final class LoggingConfigurator {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST, "level must be one of " + LEVELS + ", not " + level);
     }
-    if (!name.equals(ROOT) && !name.equals(LogLayout.NODE) && !isFeature(name)) {
+    if (loggers(name).isEmpty()) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
           "Unknown feature " + name + ". Use a name from verticles.json, node or root.");
     }
-  }
-
-  /// Checks for the package itself, because the feature may not have created a logger yet.
-  private static boolean isFeature(String name) {
-    return name.matches("[a-z0-9]{1,32}")
-        && LoggingConfigurator.class.getResource("/io/kintsugi/" + name + "/package-info.class")
-            != null;
   }
 
   /// Returns the explicitly set levels by feature.
@@ -92,10 +94,7 @@ public final class LoggingConfigurator {
     levels.put(ROOT, levelName(context().getLogger(Logger.ROOT_LOGGER_NAME).getLevel()));
     for (var logger : context().getLoggerList()) {
       if (logger.getLevel() != null && logger.getName().startsWith(BASE_PACKAGE)) {
-        var name = logger.getName();
-        levels.put(
-            name.equals(NODE_CLASS) ? LogLayout.NODE : LogLayout.featureOf(name + "."),
-            levelName(logger.getLevel()));
+        levels.put(LogLayout.featureOf(logger.getName() + "."), levelName(logger.getLevel()));
       }
     }
     return levels;
@@ -105,14 +104,25 @@ public final class LoggingConfigurator {
     return level.toString().toLowerCase(Locale.ROOT);
   }
 
-  private static Logger logger(String feature) {
-    return context()
-        .getLogger(
-            switch (feature) {
-              case ROOT -> Logger.ROOT_LOGGER_NAME;
-              case LogLayout.NODE -> NODE_CLASS;
-              default -> BASE_PACKAGE + feature;
-            });
+  /// Returns the loggers of the group or the features with this name. Looks for the packages
+  /// themselves, because a feature may not have created a logger yet.
+  private static List<Logger> loggers(String name) {
+    if (name.equals(ROOT)) {
+      return List.of(context().getLogger(Logger.ROOT_LOGGER_NAME));
+    }
+    if (GROUPS.contains(name)) {
+      return List.of(context().getLogger(BASE_PACKAGE + name));
+    }
+    return GROUPS.stream()
+        .map(group -> BASE_PACKAGE + group + "." + name)
+        .filter(candidate -> name.matches("[a-z0-9]{1,32}") && isPackage(candidate))
+        .map(context()::getLogger)
+        .toList();
+  }
+
+  private static boolean isPackage(String name) {
+    var resource = "/" + name.replace('.', '/') + "/package-info.class";
+    return LoggingConfigurator.class.getResource(resource) != null;
   }
 
   private static LoggerContext context() {

@@ -5,7 +5,7 @@ import static io.kintsugi.testing.TestPools.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
-import io.kintsugi.contract.model.LayoutMode;
+import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.testing.TestPools;
 import io.kintsugi.testing.TopologyFixture;
 import java.util.Arrays;

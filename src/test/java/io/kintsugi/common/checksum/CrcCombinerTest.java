@@ -2,7 +2,7 @@ package io.kintsugi.common.checksum;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.model.ChecksumAlgorithm;
+import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
 import java.math.BigInteger;
 import java.util.Random;
 import org.junit.jupiter.params.ParameterizedTest;

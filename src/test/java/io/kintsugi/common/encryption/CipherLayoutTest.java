@@ -3,7 +3,7 @@ package io.kintsugi.common.encryption;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.crypto.tink.subtle.AesGcmHkdfStreaming;
-import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.object.ByteRange;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.model.CustomerKey;
-import io.kintsugi.contract.model.EncryptionRequest;
-import io.kintsugi.format.ClusterKey;
+import io.kintsugi.contract.model.object.CustomerKey;
+import io.kintsugi.contract.model.object.EncryptionRequest;
+import io.kintsugi.core.format.ClusterKey;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.util.Base64;

@@ -2,12 +2,12 @@ package io.kintsugi.common.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.model.RunState;
+import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
-import io.kintsugi.rest.RestBusStubs;
+import io.kintsugi.gateway.rest.RestBusStubs;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;

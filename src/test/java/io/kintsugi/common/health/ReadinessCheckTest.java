@@ -2,11 +2,11 @@ package io.kintsugi.common.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.MemberContract;
-import io.kintsugi.contract.MemberContract.NodeInfo;
-import io.kintsugi.contract.MemberContract.VerticleState;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.node.MemberContract;
+import io.kintsugi.contract.node.MemberContract.NodeInfo;
+import io.kintsugi.contract.node.MemberContract.VerticleState;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;

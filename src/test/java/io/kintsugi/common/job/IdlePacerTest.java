@@ -5,7 +5,7 @@ import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.model.TaskKind;
+import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.testing.IdleFixture;
 import io.vertx.core.Future;
 import java.util.TreeSet;

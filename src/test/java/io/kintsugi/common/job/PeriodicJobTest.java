@@ -8,11 +8,11 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.JobContract;
-import io.kintsugi.contract.JobContract.GetJob;
-import io.kintsugi.contract.model.TaskKind;
-import io.kintsugi.contract.model.TaskState;
-import io.kintsugi.contract.model.TaskSummary;
+import io.kintsugi.contract.maintenance.JobContract;
+import io.kintsugi.contract.maintenance.JobContract.GetJob;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.model.task.TaskState;
+import io.kintsugi.contract.model.task.TaskSummary;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;

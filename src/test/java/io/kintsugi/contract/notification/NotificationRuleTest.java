@@ -2,7 +2,7 @@ package io.kintsugi.contract.notification;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.model.BucketEventType;
+import io.kintsugi.contract.model.bucket.BucketEventType;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -22,7 +22,7 @@ import org.slf4j.event.KeyValuePair;
 /// Tests the text and JSON log formats (F10).
 @ExtendWith(VertxExtension.class)
 class LogLayoutTest {
-  private static final String NAME = "io.kintsugi.scan.ScanCoordinator";
+  private static final String NAME = "io.kintsugi.maintenance.scan.ScanCoordinator";
 
   private final LogLayout text = new LogLayout("node-7", false);
   private final LogLayout json = new LogLayout("node-7", true);
@@ -177,7 +177,7 @@ class LogLayoutTest {
   @Test
   void derivesFeatureFromPackage() {
     assertThat(LogLayout.featureOf(NAME)).isEqualTo("scan");
-    assertThat(LogLayout.featureOf("io.kintsugi.KintsugiNode")).isEqualTo("node");
+    assertThat(LogLayout.featureOf("io.kintsugi.node.KintsugiNode")).isEqualTo("node");
     assertThat(LogLayout.featureOf("io.vertx.core.impl.VertxImpl")).isEqualTo("VertxImpl");
   }
 }

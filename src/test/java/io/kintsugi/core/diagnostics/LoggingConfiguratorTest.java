@@ -21,8 +21,9 @@ import org.slf4j.LoggerFactory;
 
 /// Tests per-feature log levels and the log format (F9).
 class LoggingConfiguratorTest {
-  private static final Logger DELTA_LOG = LoggerFactory.getLogger("io.kintsugi.delta.Scanner");
-  private static final Logger ERASURE_LOG = LoggerFactory.getLogger("io.kintsugi.erasure.Healer");
+  private static final Logger DELTA_LOG = LoggerFactory.getLogger("io.kintsugi.core.delta.Scanner");
+  private static final Logger ERASURE_LOG =
+      LoggerFactory.getLogger("io.kintsugi.core.erasure.Healer");
 
   private final LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
   private final PrintStream standardError = System.err;
@@ -36,7 +37,7 @@ class LoggingConfiguratorTest {
   @AfterEach
   void restore() {
     System.setErr(standardError);
-    for (var name : new String[] {"delta", "erasure", "Node"}) {
+    for (var name : new String[] {"core.delta", "core.erasure", "node"}) {
       context.getLogger("io.kintsugi." + name).setLevel(null);
     }
     LoggingConfigurator.apply("node-1", "text", Map.of("root", "info"));
@@ -60,7 +61,8 @@ class LoggingConfiguratorTest {
   @Test
   void featuresDoNotInheritNodeLevel() {
     LoggingConfigurator.setLevel("node", "error");
-    assertThat(context.getLogger("io.kintsugi.KintsugiNode").getLevel()).isEqualTo(Level.ERROR);
+    assertThat(context.getLogger("io.kintsugi.node.KintsugiNode").getEffectiveLevel())
+        .isEqualTo(Level.ERROR);
     assertThat(DELTA_LOG.isInfoEnabled()).isTrue();
     assertThat(LoggingConfigurator.levels()).containsEntry("node", "error");
   }

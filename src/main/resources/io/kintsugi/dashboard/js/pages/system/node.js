@@ -7,7 +7,7 @@ const LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'off'];
 const ROOT = 'root';
 
 /** Log levels are set by feature, which is the package of a verticle. */
-const featureOf = (verticle) => verticle.class.split('.')[2];
+const featureOf = (verticle) => verticle.class.split('.')[3];
 
 function BackgroundWorkButton({ stopped }) {
   if (stopped) {

@@ -1,5 +1,0 @@
-/// The client of an OpenID Connect provider: discovery, the login flow and identity tokens.
-@NullMarked
-package io.kintsugi.access.oidc;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Stores users, bearer tokens, S3 keys and the audit log in the `access` schema.
-@NullMarked
-package io.kintsugi.access;
-
-import org.jspecify.annotations.NullMarked;

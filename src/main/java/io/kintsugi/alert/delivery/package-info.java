@@ -1,5 +1,0 @@
-/// Decides which notifications are due and sends them over each protocol.
-@NullMarked
-package io.kintsugi.alert.delivery;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// A worker's DuckDB database: partition tables, roll-ups, snapshots and queries.
-@NullMarked
-package io.kintsugi.analytics.store;
-
-import org.jspecify.annotations.NullMarked;

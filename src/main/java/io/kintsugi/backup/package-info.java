@@ -1,5 +1,0 @@
-/// Backs up and restores the database tables that the origins cannot rebuild.
-@NullMarked
-package io.kintsugi.backup;
-
-import org.jspecify.annotations.NullMarked;

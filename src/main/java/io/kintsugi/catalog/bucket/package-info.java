@@ -1,5 +1,0 @@
-/// Buckets, their versioning rules and the durability report.
-@NullMarked
-package io.kintsugi.catalog.bucket;
-
-import org.jspecify.annotations.NullMarked;

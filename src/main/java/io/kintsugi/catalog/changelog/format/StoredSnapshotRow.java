@@ -1,6 +1,0 @@
-package io.kintsugi.catalog.changelog.format;
-
-/// One row in a snapshot record.
-///
-/// @param rowJson an object with one member per column
-public record StoredSnapshotRow(String table, String rowJson) {}

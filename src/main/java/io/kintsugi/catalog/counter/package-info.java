@@ -1,5 +1,0 @@
-/// Maintains the counts of versions and segments by placement, from which reports are computed.
-@NullMarked
-package io.kintsugi.catalog.counter;
-
-import org.jspecify.annotations.NullMarked;

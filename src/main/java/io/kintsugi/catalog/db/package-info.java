@@ -1,5 +1,0 @@
-/// Database access shared by the repositories: transactions, retries, locks and type conversion.
-@NullMarked
-package io.kintsugi.catalog.db;
-
-import org.jspecify.annotations.NullMarked;

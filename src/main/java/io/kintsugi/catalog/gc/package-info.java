@@ -1,6 +1,0 @@
-/// The catalog side of garbage collection, which decides what can safely be deleted from the
-/// origins.
-@NullMarked
-package io.kintsugi.catalog.gc;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// The durable heal queue and the shard location updates made by heal workers.
-@NullMarked
-package io.kintsugi.catalog.heal;
-
-import org.jspecify.annotations.NullMarked;

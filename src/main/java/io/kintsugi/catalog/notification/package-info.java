@@ -1,5 +1,0 @@
-/// Turns the change log into bucket events, and stores their targets, rules and backlogs.
-@NullMarked
-package io.kintsugi.catalog.notification;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Object commits, deletes, lookups, listings, multipart uploads and write sessions.
-@NullMarked
-package io.kintsugi.catalog.object;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Origin state in the catalog: lifecycle, definitions, outages, drains and health overrides.
-@NullMarked
-package io.kintsugi.catalog.origin;
-
-import org.jspecify.annotations.NullMarked;

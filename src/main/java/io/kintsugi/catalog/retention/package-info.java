@@ -1,5 +1,0 @@
-/// Stores retention policies and deletes what has expired under them.
-@NullMarked
-package io.kintsugi.catalog.retention;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,6 +1,0 @@
-/// The `kintsugi demo` command, which damages a temporary node's storage and verifies that it
-/// heals.
-@NullMarked
-package io.kintsugi.cli.demo;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// The `mount` and `unmount` commands, which expose a bucket as a directory through rclone.
-@NullMarked
-package io.kintsugi.cli.mount;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,76 @@
+package io.kintsugi.common.authorization;
+
+import io.kintsugi.core.Pure;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/// The ACL of a bucket or an object version. It is stored as text, for example
+/// `AllUsers=READ,ann=FULL_CONTROL`.
+@Pure
+public record AccessControlList(List<Entry> entries) {
+  /// The names of groups have upper-case letters, which user names cannot have.
+  public static final String ALL_USERS = "AllUsers";
+
+  public static final String AUTHENTICATED_USERS = "AuthenticatedUsers";
+
+  /// Accepted for compatibility. The group has no members.
+  public static final String LOG_DELIVERY = "LogDelivery";
+
+  private static final String NO_ENTRIES = "none";
+
+  public enum AclPermission {
+    READ,
+    WRITE,
+    READ_ACP,
+    WRITE_ACP,
+    FULL_CONTROL
+  }
+
+  /// A permission for a user or group.
+  public record Entry(String grantee, AclPermission permission) {
+    public boolean includes(AclPermission required) {
+      return permission == required || permission == AclPermission.FULL_CONTROL;
+    }
+  }
+
+  public AccessControlList {
+    entries = List.copyOf(entries);
+  }
+
+  /// Returns the default ACL, `private`.
+  public static AccessControlList ownerOnly(String owner) {
+    return new AccessControlList(List.of(new Entry(owner, AclPermission.FULL_CONTROL)));
+  }
+
+  public static AccessControlList decode(String text) {
+    return new AccessControlList(
+        text.equals(NO_ENTRIES)
+            ? List.of()
+            : Stream.of(text.split(",", -1))
+                .map(entry -> entry.split("=", 2))
+                .map(parts -> new Entry(parts[0], AclPermission.valueOf(parts[1])))
+                .toList());
+  }
+
+  public String encode() {
+    return entries.isEmpty()
+        ? NO_ENTRIES
+        : entries.stream()
+            .map(entry -> entry.grantee() + "=" + entry.permission())
+            .collect(Collectors.joining(","));
+  }
+
+  public boolean isPublic() {
+    return entries.stream()
+        .map(Entry::grantee)
+        .anyMatch(grantee -> grantee.equals(ALL_USERS) || grantee.equals(AUTHENTICATED_USERS));
+  }
+
+  /// Returns whether there is an entry for anyone but these two users, who may be the same.
+  public boolean sharesBeyond(String owner, String bucketOwner) {
+    return entries.stream()
+        .map(Entry::grantee)
+        .anyMatch(grantee -> !grantee.equals(owner) && !grantee.equals(bucketOwner));
+  }
+}

@@ -1,0 +1,110 @@
+package io.kintsugi.common.authorization;
+
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Pure;
+
+/// Makes every authorization decision, for all protocols. Whatever is not allowed here is denied.
+@Pure
+public final class AccessPolicy {
+  private AccessPolicy() {}
+
+  /// A credential that may have been revoked can only read the status. One that a policy narrows
+  /// has no permission, because a policy can allow only access to data.
+  public static boolean allows(Principal principal, Permission permission) {
+    if (!principal.policiesOrNone().narrowing().isEmpty()) {
+      return false;
+    }
+    if (principal.unconfirmed() && permission != Permission.MONITORING_READ) {
+      return false;
+    }
+    return principal.permissions().contains(permission)
+        || principal.permissions().contains(Permission.ADMIN);
+  }
+
+  /// Decides by name, so the result does not reveal whether the bucket exists. Policies are left to
+  /// [BucketAccessRules], which must also be asked.
+  public static boolean allows(Principal principal, GrantLevel level, String bucket) {
+    if (principal.unconfirmed()) {
+      return false;
+    }
+    return principal.permissions().contains(Permission.ADMIN)
+        || isGranted(principal, level, bucket)
+        || (!bucket.startsWith(".") && isGrantedByPrefix(principal, level, bucket));
+  }
+
+  /// A name that ends in `*` covers every bucket that starts with the text before it. Internal
+  /// buckets, whose names start with a dot, must be granted by name.
+  private static boolean isGrantedByPrefix(Principal principal, GrantLevel level, String bucket) {
+    for (var grant : principal.grants().entrySet()) {
+      var name = grant.getKey();
+      if (name.endsWith("*")
+          && bucket.regionMatches(0, name, 0, name.length() - 1)
+          && grant.getValue().includes(level)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static boolean isGranted(Principal principal, GrantLevel level, String name) {
+    var granted = principal.grants().get(name);
+    return granted != null && granted.includes(level);
+  }
+
+  /// Throws FORBIDDEN unless the principal has the permission.
+  public static void require(Principal principal, Permission permission) {
+    if (!allows(principal, permission)) {
+      requireConfirmed(principal);
+      throw KintsugiException.of(
+          FailureCode.FORBIDDEN,
+          "This call requires the permission " + permission.label(),
+          "required_permission",
+          permission.label());
+    }
+  }
+
+  /// Throws FORBIDDEN unless the principal has at least this level in the bucket.
+  public static void require(Principal principal, GrantLevel level, String bucket) {
+    if (!allows(principal, level, bucket)) {
+      requireConfirmed(principal);
+      throw denied(level, bucket);
+    }
+  }
+
+  /// Throws FORBIDDEN if a bucket that someone other than an administrator deletes has a quota. Its
+  /// owner could otherwise remove the quota by creating the bucket again.
+  public static void requireNoQuotaToDrop(String bucket, BucketQuota quota) {
+    if (quota.hasLimit()) {
+      throw KintsugiException.of(
+          FailureCode.FORBIDDEN,
+          "Cannot delete bucket "
+              + bucket
+              + ": it has a quota. Ask an administrator to delete it or to remove the quota.");
+    }
+  }
+
+  /// Throws UNAVAILABLE if the credential may have been revoked.
+  public static void requireConfirmed(Principal principal) {
+    if (principal.unconfirmed()) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "The catalog is fenced, so a stored token can only read the status and start a plain"
+              + " rebuild. Use the configured token or the temporary one in the node's output.",
+          FailureReason.CATALOG);
+    }
+  }
+
+  public static KintsugiException denied(GrantLevel level, String bucket) {
+    return KintsugiException.of(
+        FailureCode.FORBIDDEN,
+        "This call requires " + level.label() + " access to " + bucket,
+        "required_grant",
+        level.label());
+  }
+}

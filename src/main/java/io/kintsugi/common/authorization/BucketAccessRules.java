@@ -1,0 +1,332 @@
+package io.kintsugi.common.authorization;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.authorization.AccessControlList.AclPermission;
+import io.kintsugi.common.authorization.PolicyStatement.Match;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.model.object.VersionAttributes;
+import io.kintsugi.contract.tree.TreeContract;
+import io.kintsugi.core.Pure;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// The access configuration of one bucket or tree, and the authorization decision.
+///
+/// A Deny statement wins, in the bucket's policy or in an access policy of the caller. Otherwise a
+/// request is allowed by a grant of its credential, by an Allow statement or by an ACL, and denied
+/// if none applies. A policy that narrows the credential must allow the request as well.
+///
+/// Owning a bucket or an object allows nothing. Rights are granted to credentials, and a user's
+/// read-only key would otherwise control everything that the user's other keys have created.
+@Pure
+public final class BucketAccessRules {
+  /// The rules of a bucket without configuration, where only grants allow access.
+  public static final BucketAccessRules DEFAULT = of(null, null, null, null);
+
+  /// The name of a file that no policy singles out.
+  private static final String TYPICAL_NAME = "~";
+
+  private final BucketAcl bucketAcl;
+  private final BucketPolicy policy;
+  private final ObjectOwnership ownership;
+  private final PublicAccessBlock block;
+  private final boolean isTree;
+
+  private BucketAccessRules(
+      BucketAcl bucketAcl,
+      BucketPolicy policy,
+      ObjectOwnership ownership,
+      PublicAccessBlock block,
+      boolean isTree) {
+    this.isTree = isTree;
+    this.bucketAcl = bucketAcl;
+    this.policy = policy;
+    this.ownership = ownership;
+    this.block = block;
+  }
+
+  /// Uses the default for each part that is null.
+  public static BucketAccessRules of(
+      @Nullable BucketAcl bucketAcl,
+      @Nullable BucketPolicy policy,
+      @Nullable ObjectOwnership ownership,
+      @Nullable PublicAccessBlock block) {
+    return new BucketAccessRules(
+        requireNonNullElse(bucketAcl, BucketAcl.DEFAULT),
+        requireNonNullElse(policy, BucketPolicy.EMPTY),
+        requireNonNullElse(ownership, ObjectOwnership.OBJECT_WRITER),
+        requireNonNullElse(block, PublicAccessBlock.NONE),
+        false);
+  }
+
+  /// Returns these rules for a tree, where a Deny also covers the aliases of a key.
+  public BucketAccessRules forTree() {
+    return new BucketAccessRules(bucketAcl, policy, ownership, block, true);
+  }
+
+  public String owner() {
+    return bucketAcl.owner();
+  }
+
+  public ObjectOwnership ownership() {
+    return ownership;
+  }
+
+  public boolean hasPolicy() {
+    return !policy.equals(BucketPolicy.EMPTY);
+  }
+
+  public boolean blocks(PublicAccessBlock.Flag flag) {
+    return block.has(flag);
+  }
+
+  public boolean aclsEnabled() {
+    return ownership != ObjectOwnership.BUCKET_OWNER_ENFORCED;
+  }
+
+  public boolean isPublic() {
+    return policy.isPublic() || acl().isPublic();
+  }
+
+  /// Returns whether the policy is public, and no public access block cancels that.
+  public boolean isOpenedByPolicy() {
+    return policy.isPublic() && !block.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS);
+  }
+
+  /// Returns whether the bucket's ACL is public, and no public access block cancels that.
+  public boolean isOpenedByAcl() {
+    return acl().isPublic() && !block.has(PublicAccessBlock.Flag.IGNORE_PUBLIC_ACLS);
+  }
+
+  public AccessControlList acl() {
+    return aclsEnabled() ? bucketAcl.acl() : AccessControlList.ownerOnly(owner());
+  }
+
+  /// Returns the owner of an object.
+  ///
+  /// @param storedOwner the object's owner attribute, which is absent for the bucket's owner
+  public String objectOwner(@Nullable String storedOwner) {
+    return storedOwner == null || !aclsEnabled() ? owner() : storedOwner;
+  }
+
+  public String ownerOf(Map<String, String> attributes) {
+    return objectOwner(attributes.get(VersionAttributes.OWNER));
+  }
+
+  public AccessControlList aclOf(Map<String, String> attributes) {
+    var stored = attributes.get(VersionAttributes.ACL);
+    return stored == null || !aclsEnabled()
+        ? AccessControlList.ownerOnly(ownerOf(attributes))
+        : AccessControlList.decode(stored);
+  }
+
+  /// Decides whether a request is allowed.
+  ///
+  /// @param attributes those of the object version, or null if it has not been looked up
+  public AccessDecision decide(AccessRequest request, @Nullable Map<String, String> attributes) {
+    var principal = request.principal();
+    boolean granted = AccessPolicy.allows(principal, request.action().level(), request.bucket());
+    boolean ignoresPolicy = !hasPolicy() || (granted && managesPolicy(request.action()));
+    if (granted && ignoresPolicy && !principal.hasPolicies()) {
+      return AccessDecision.ALLOWED_BY_GRANT;
+    }
+    var tags = attributes == null ? null : tagsOf(attributes);
+    var caller = CallerRules.of(principal);
+    var deniedToCaller = caller.denies(request, tags, isTree);
+    if (deniedToCaller == Match.YES) {
+      return AccessDecision.DENIED_BY_ACCESS_POLICY;
+    }
+    var denied = ignoresPolicy ? Match.NO : policy.denies(request, tags, isTree);
+    if (denied == Match.YES) {
+      return AccessDecision.DENIED_BY_POLICY;
+    }
+    var excluded = caller.excludes(request, tags);
+    if (excluded == Match.YES) {
+      return AccessDecision.DENIED_BY_NARROWING;
+    }
+    if (deniedToCaller.or(denied).or(excluded) == Match.UNKNOWN) {
+      return AccessDecision.DEPENDS_ON_OBJECT;
+    }
+    if (granted) {
+      return AccessDecision.ALLOWED_BY_GRANT;
+    }
+    var allowed =
+        caller
+            .allows(request, tags)
+            .or(isRestricted(request) ? Match.NO : policy.allows(request, tags));
+    if (allowed == Match.YES) {
+      return AccessDecision.ALLOWED_BY_POLICY;
+    }
+    var byAcl = decideByAcl(request, attributes);
+    return allowed == Match.UNKNOWN && !byAcl.isAllowed()
+        ? AccessDecision.DEPENDS_ON_OBJECT
+        : byAcl;
+  }
+
+  /// Returns whether the request's action could be allowed for some key of the bucket.
+  public boolean mayAllowForSomeKey(AccessRequest request) {
+    return AccessPolicy.allows(request.principal(), request.action().level(), request.bucket())
+        || (!isRestricted(request) && policy.mayAllow(request.user(), request.action()))
+        || CallerRules.of(request.principal()).mayAllowUnder(request.withKey(""))
+        || decideByAcl(request, null).isAllowed();
+  }
+
+  /// Returns false if no Allow statement can apply to the caller.
+  public boolean hasAllowFor(Principal principal) {
+    return !principal.policiesOrNone().attached().isEmpty()
+        || policy.allowStatements().stream().anyMatch(allow -> allow.names(principal.user()));
+  }
+
+  /// Returns whether the action is allowed for the typical key in the folder that is the request's
+  /// key, or may be for certain keys there. This is a hint for a user interface, not a decision.
+  public boolean mayAllowInFolder(AccessRequest request) {
+    var decision = decide(request.withKey(request.key() + TYPICAL_NAME), null);
+    return decision.isAllowed()
+        || (decision == AccessDecision.DENIED_BY_DEFAULT
+            && allowStatements(request).anyMatch(allow -> allow.mayMatchInFolder(request)));
+  }
+
+  /// Returns the starts of the `s3:prefix` values in the caller's Allow statements, sorted. A
+  /// caller who may not list the whole bucket may be allowed to list these.
+  public List<String> namedPrefixes(AccessRequest request) {
+    var narrowing =
+        CallerRules.of(request.principal()).narrowing().stream()
+            .flatMap(each -> each.allowStatements().stream());
+    return Stream.concat(allowStatements(request), narrowing)
+        .flatMap(allow -> allow.namedPrefixes(request))
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  private Stream<PolicyStatement> allowStatements(AccessRequest request) {
+    return Stream.concat(
+            CallerRules.of(request.principal()).attached().stream(),
+            isRestricted(request) ? Stream.empty() : Stream.of(policy))
+        .flatMap(each -> each.allowStatements().stream());
+  }
+
+  /// Returns whether an access policy of the caller allows the request, whatever its grants are.
+  public static boolean isAllowedByAccessPolicy(AccessRequest request) {
+    return CallerRules.of(request.principal()).allows(request, Map.of()) == Match.YES;
+  }
+
+  /// Returns whether ListBuckets shows the bucket of a request for that action. Without the action,
+  /// callers still see the buckets that they may list or locate, unless it is denied.
+  public static boolean isListed(AccessRequest request) {
+    var decision = DEFAULT.decide(request, null);
+    return decision.isAllowed()
+        || (decision != AccessDecision.DENIED_BY_ACCESS_POLICY
+            && Stream.of(S3Action.LIST_BUCKET, S3Action.GET_BUCKET_LOCATION)
+                .anyMatch(action -> DEFAULT.decide(request.withAction(action), null).isAllowed()));
+  }
+
+  /// Returns whether a Deny may apply to some key that starts with the request's key.
+  public boolean mayDenyUnder(AccessRequest request) {
+    return policy.mayDenyUnder(request)
+        || CallerRules.of(request.principal()).mayDenyUnder(request);
+  }
+
+  /// Returns whether a Deny covers a file that the key of a tree leads to through a symbolic link.
+  ///
+  /// @param cached whether the entry is from the offline cache, which does not know about links
+  public boolean deniesLinkTarget(AccessRequest request, TreeContract.Entry entry, boolean cached) {
+    return cached
+        ? mayDenyUnder(request.withKey(""))
+        : entry.copies().stream()
+            .map(TreeContract.Copy::linkedKey)
+            .filter(Objects::nonNull)
+            .map(request::withKey)
+            .anyMatch(target ->
+                policy
+                        .denies(target, Map.of(), true)
+                        .or(CallerRules.of(target.principal()).denies(target, Map.of(), true))
+                    != Match.NO);
+  }
+
+  /// No bucket policy can take these actions from a credential with the owner grant.
+  private static boolean managesPolicy(S3Action action) {
+    return action == S3Action.GET_BUCKET_POLICY
+        || action == S3Action.PUT_BUCKET_POLICY
+        || action == S3Action.DELETE_BUCKET_POLICY;
+  }
+
+  private boolean isRestricted(AccessRequest request) {
+    return policy.isPublic()
+        && block.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
+        && !hasGrant(request);
+  }
+
+  private static boolean hasGrant(AccessRequest request) {
+    return AccessPolicy.allows(request.principal(), GrantLevel.READ, request.bucket());
+  }
+
+  private AccessDecision decideByAcl(
+      AccessRequest request, @Nullable Map<String, String> attributes) {
+    var required = requiredPermission(request.action().allowedWith());
+    if (required == null || !aclsEnabled()) {
+      return AccessDecision.DENIED_BY_DEFAULT;
+    }
+    boolean permitted;
+    if (request.action().scope() == S3Action.Scope.BUCKET || required == AclPermission.WRITE) {
+      permitted = permits(acl(), owner(), request, required);
+    } else if (attributes == null) {
+      return AccessDecision.DEPENDS_ON_OBJECT;
+    } else {
+      permitted = permits(aclOf(attributes), ownerOf(attributes), request, required);
+    }
+    return permitted ? AccessDecision.ALLOWED_BY_ACL : AccessDecision.DENIED_BY_DEFAULT;
+  }
+
+  /// WRITE always refers to the bucket's ACL.
+  private static @Nullable AclPermission requiredPermission(S3Action action) {
+    return switch (action) {
+      case LIST_BUCKET, LIST_BUCKET_VERSIONS, LIST_BUCKET_UPLOADS, GET_OBJECT, GET_OBJECT_VERSION ->
+          AclPermission.READ;
+      case PUT_OBJECT, DELETE_OBJECT, ABORT_MULTIPART_UPLOAD, LIST_MULTIPART_UPLOAD_PARTS ->
+          AclPermission.WRITE;
+      case GET_BUCKET_ACL, GET_OBJECT_ACL, GET_OBJECT_VERSION_ACL -> AclPermission.READ_ACP;
+      case PUT_BUCKET_ACL, PUT_OBJECT_ACL, PUT_OBJECT_VERSION_ACL -> AclPermission.WRITE_ACP;
+      default -> null;
+    };
+  }
+
+  private boolean permits(
+      AccessControlList acl, String resourceOwner, AccessRequest request, AclPermission required) {
+    return acl.entries().stream()
+        .anyMatch(
+            entry -> entry.includes(required) && applies(entry.grantee(), resourceOwner, request));
+  }
+
+  /// An entry for a user does not extend a grant for the bucket, and an owner's entry is only a
+  /// record of ownership.
+  private boolean applies(String grantee, String resourceOwner, AccessRequest request) {
+    var principal = request.principal();
+    boolean publicApplies = !block.has(PublicAccessBlock.Flag.IGNORE_PUBLIC_ACLS);
+    return switch (grantee) {
+      case AccessControlList.ALL_USERS -> publicApplies;
+      case AccessControlList.AUTHENTICATED_USERS -> publicApplies && !principal.isAnonymous();
+      default ->
+          grantee.equals(request.user())
+              && !grantee.equals(resourceOwner)
+              && !grantee.equals(owner())
+              && !hasGrant(request);
+    };
+  }
+
+  private static Map<String, String> tagsOf(Map<String, String> attributes) {
+    var tags = new HashMap<String, String>();
+    attributes.forEach((name, value) -> {
+      if (name.startsWith(VersionAttributes.TAG_PREFIX)) {
+        tags.put(name.substring(VersionAttributes.TAG_PREFIX.length()), value);
+      }
+    });
+    return tags;
+  }
+}

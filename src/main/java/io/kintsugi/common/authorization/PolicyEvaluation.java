@@ -1,0 +1,48 @@
+package io.kintsugi.common.authorization;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Pure;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+
+/// The work that policies cause for one request, over all of its decisions.
+///
+/// Work is counted in steps of about one character comparison. A request that uses up its steps is
+/// refused, because the statements that were not evaluated might deny it. Each condition is
+/// evaluated once for the same values, however many keys the request has. Not thread-safe.
+@Pure
+public final class PolicyEvaluation {
+  /// A few milliseconds.
+  private static final long STEPS_PER_REQUEST = 1_000_000;
+
+  /// More than the length of a policy, which bounds the cost of patterns with at most one `*`.
+  private static final long STEPS_PER_ENTRY = 32 * 1024;
+
+  private record Comparison(PolicyCondition condition, List<String> values) {}
+
+  private final Map<Comparison, Boolean> results = new HashMap<>();
+  private long remainingSteps = STEPS_PER_REQUEST;
+
+  /// Adds the steps for the entries of a request body that each need a decision.
+  public void allowEntries(int count) {
+    remainingSteps += count * STEPS_PER_ENTRY;
+  }
+
+  /// Throws FORBIDDEN if the request has no steps left.
+  void spend(long steps) {
+    remainingSteps -= steps;
+    if (remainingSteps < 0) {
+      throw KintsugiException.of(
+          FailureCode.FORBIDDEN,
+          "A policy is too costly to evaluate for this request. Use fewer patterns with"
+              + " several wildcards in the policy, or a smaller request.");
+    }
+  }
+
+  boolean evaluateOnce(PolicyCondition condition, List<String> values, BooleanSupplier test) {
+    return results.computeIfAbsent(new Comparison(condition, values), _ -> test.getAsBoolean());
+  }
+}

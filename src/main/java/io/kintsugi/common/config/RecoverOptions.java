@@ -1,0 +1,73 @@
+package io.kintsugi.common.config;
+
+import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/// Command-line options of `kintsugi recover`: those of `serve`, plus the key and those of a
+/// rebuild.
+@Command(
+    exitCodeListHeading = "%nExit codes:%n",
+    exitCodeList = {
+      "0:recovered, or nothing to recover",
+      "1:not recovered",
+      "2:invalid usage",
+      "3:recovered, but changes are lost or objects are on missing disks"
+    })
+public final class RecoverOptions extends ServeOptions {
+  @Option(
+      names = "--key-file",
+      paramLabel = "FILE",
+      description =
+          "Copy of the cluster key, which is installed in the data directory. Default:"
+              + " KINTSUGI_CLUSTER_KEY_FILE, KINTSUGI_CLUSTER_KEY or the key in the data directory.")
+  private @Nullable Path keyFile;
+
+  @Option(names = "--dry-run", description = "Only shows what would be restored.")
+  private boolean dryRun;
+
+  @Option(
+      names = "--accept-gap",
+      description = "Continues although changes are missing or may be on missing disks.")
+  private boolean acceptGap;
+
+  @Option(
+      names = "--from-empty",
+      description = "Discards the changes that only the existing database has.")
+  private boolean fromEmpty;
+
+  @Option(
+      names = "--discard-journal",
+      paramLabel = "ORIGIN",
+      split = ",",
+      description = "Resolves a fork by deleting the journals on these origins.")
+  private List<String> discardJournals = new ArrayList<>();
+
+  public StartRebuild rebuildRequest() {
+    return new StartRebuild(dryRun, acceptGap, fromEmpty, discardJournals);
+  }
+
+  /// Treats the content of `--key-file` like `KINTSUGI_CLUSTER_KEY`, which a node stores.
+  @Override
+  public NodeConfig resolve(Map<String, String> env) {
+    var effective = new HashMap<>(env);
+    if (keyFile != null) {
+      var key = SecretFile.read(keyFile).strip();
+      if (!key.matches("\\p{XDigit}{64}")) {
+        throw new StartupException(
+            keyFile
+                + " is not a cluster key, which has 64 hexadecimal digits. Use a copy of the file"
+                + " cluster.key from the old data directory.");
+      }
+      effective.remove("KINTSUGI_CLUSTER_KEY_FILE");
+      effective.put("KINTSUGI_CLUSTER_KEY", key);
+    }
+    return super.resolve(effective);
+  }
+}

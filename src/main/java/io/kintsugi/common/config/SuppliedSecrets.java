@@ -1,0 +1,59 @@
+package io.kintsugi.common.config;
+
+import io.kintsugi.core.Secret;
+import io.kintsugi.core.format.ClusterKey;
+import java.nio.file.Path;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Secrets that the operator supplies in the environment. The node generates those that are null.
+///
+/// @param clusterKey from `KINTSUGI_CLUSTER_KEY` or from `clusterKeyFile`
+/// @param clusterKeyFile `KINTSUGI_CLUSTER_KEY_FILE`, which is used in place and never copied
+public record SuppliedSecrets(
+    @Nullable Secret adminToken, @Nullable ClusterKey clusterKey, @Nullable Path clusterKeyFile) {
+  private static final int MIN_TOKEN_LENGTH = 16;
+
+  static SuppliedSecrets resolve(Map<String, String> env) {
+    var token = read(env, "KINTSUGI_ADMIN_TOKEN");
+    if (token != null && !token.matches("\\p{Graph}{" + MIN_TOKEN_LENGTH + ",}")) {
+      throw new StartupException(
+          "KINTSUGI_ADMIN_TOKEN must have at least "
+              + MIN_TOKEN_LENGTH
+              + " printable ASCII characters and no spaces. Generate one with: openssl rand -hex 24");
+    }
+    var key = read(env, "KINTSUGI_CLUSTER_KEY");
+    var keyFile = env.getOrDefault("KINTSUGI_CLUSTER_KEY_FILE", "");
+    return new SuppliedSecrets(
+        token == null ? null : new Secret(token),
+        key == null ? null : parseClusterKey(key),
+        keyFile.isEmpty() ? null : Path.of(keyFile).toAbsolutePath());
+  }
+
+  private static ClusterKey parseClusterKey(String hex) {
+    if (!hex.matches("\\p{XDigit}{64}")) {
+      throw new StartupException(
+          "KINTSUGI_CLUSTER_KEY must be 64 hexadecimal digits. Generate one with: openssl rand"
+              + " -hex 32");
+    }
+    return ClusterKey.parse(hex);
+  }
+
+  /// Returns the variable's value, or the content of the file named by `<variable>_FILE`, without
+  /// surrounding white space. Returns null if neither variable is set.
+  static @Nullable String read(Map<String, String> env, String variable) {
+    var value = env.getOrDefault(variable, "").strip();
+    var file = env.getOrDefault(variable + "_FILE", "");
+    if (file.isEmpty()) {
+      return value.isEmpty() ? null : value;
+    }
+    if (!value.isEmpty()) {
+      throw new StartupException("Set either " + variable + " or " + variable + "_FILE, not both");
+    }
+    var content = SecretFile.read(Path.of(file)).strip();
+    if (content.isEmpty()) {
+      throw new StartupException(variable + "_FILE names an empty file: " + file);
+    }
+    return content;
+  }
+}

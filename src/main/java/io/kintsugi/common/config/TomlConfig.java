@@ -1,0 +1,331 @@
+package io.kintsugi.common.config;
+
+import com.fasterxml.jackson.annotation.JsonAlias;
+import com.fasterxml.jackson.annotation.JsonAnySetter;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonMappingException;
+import com.fasterxml.jackson.databind.exc.InvalidFormatException;
+import com.fasterxml.jackson.databind.exc.MismatchedInputException;
+import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
+import com.fasterxml.jackson.dataformat.toml.TomlMapper;
+import io.kintsugi.contract.origin.OriginKind;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Parsed contents of `kintsugi.toml`. All keys are optional; unknown keys are rejected.
+record TomlConfig(
+    @Nullable String node,
+    @Nullable String data,
+    @Nullable Server server,
+    @Nullable Tls tls,
+    @Nullable Shutdown shutdown,
+    @Nullable Cluster cluster,
+    @Nullable S3 s3,
+    OidcConfigParser.@Nullable OidcTable oidc,
+    @Nullable Postgres postgres,
+    @Nullable List<BucketTable> buckets,
+    @Nullable List<UserTable> users,
+    @Nullable Log log,
+    @Nullable Gc gc,
+    @Nullable Pool pool,
+    @Nullable Health health,
+    @Nullable Cache cache,
+    @JsonProperty("mount_point") @Nullable String mountPoint,
+    @JsonProperty("cache_dir") @Nullable String cacheDir,
+    @JsonProperty("origin_access") @Nullable OriginAccess originAccess,
+    @Nullable List<OriginTable> origins) {
+  static final TomlConfig EMPTY =
+      new TomlConfig(
+          null, null, null, null, null, null, null, null, null, null, null, null, null, null, null,
+          null, null, null, null, null);
+
+  record Server(
+      @Nullable List<String> hosts,
+      @JsonProperty("http_port") @Nullable Integer httpPort,
+      @JsonProperty("s3_port") @Nullable Integer s3Port,
+      @JsonProperty("grpc_port") @Nullable Integer grpcPort,
+      @JsonProperty("trusted_proxies") @Nullable List<String> trustedProxies) {}
+
+  record Tls(
+      @Nullable Boolean enabled,
+      @JsonProperty("cert_file") @Nullable String certFile,
+      @JsonProperty("key_file") @Nullable String keyFile,
+      @Nullable List<String> names,
+      @JsonProperty("allow_plain_http") @Nullable Boolean allowPlainHttp) {
+    static final Tls EMPTY = new Tls(null, null, null, null, null);
+  }
+
+  record Shutdown(
+      @Nullable String delay, @JsonProperty("drain_timeout") @Nullable String drainTimeout) {}
+
+  record Cluster(
+      @Nullable String address,
+      @JsonProperty("bus_port") @Nullable Integer busPort,
+      @Nullable List<String> peers,
+      @Nullable String certs,
+      @JsonProperty("peer_timeout") @Nullable String peerTimeout,
+      @Nullable String zone) {
+    static final Cluster EMPTY = new Cluster(null, null, null, null, null, null);
+  }
+
+  record S3(
+      @JsonProperty("access_key") @Nullable String accessKey,
+      @JsonProperty("secret_file") @Nullable String secretFile,
+      @Nullable String domain,
+      @Nullable String region,
+      @JsonProperty("cors_origins") @Nullable List<String> corsOrigins,
+      @JsonProperty("signature_v2") @Nullable Boolean signatureV2,
+      @JsonProperty("behind_tls_proxy") @Nullable Boolean behindTlsProxy,
+      @JsonProperty("max_lock_retention") @Nullable String maxLockRetention) {}
+
+  record Postgres(@JsonProperty("uri_file") @Nullable String uriFile) {}
+
+  record BucketTable(@Nullable String name, @Nullable Boolean versioning) {}
+
+  record UserTable(
+      @Nullable String name, @Nullable List<String> policies, @Nullable List<KeyTable> keys) {}
+
+  record KeyTable(
+      @JsonProperty("access_key") @Nullable String accessKey,
+      @JsonProperty("secret_key") @Nullable String secretKey,
+      @JsonProperty("secret_file") @Nullable String secretFile,
+      @Nullable Map<String, String> grants) {
+    @Override
+    public String toString() {
+      return "KeyTable[" + accessKey + "]";
+    }
+  }
+
+  record Log(@Nullable String format, @Nullable Map<String, String> levels) {}
+
+  record Gc(
+      @Nullable String grace,
+      @JsonProperty("orphan_grace") @Nullable String orphanGrace,
+      @JsonProperty("compact_below_percent") @Nullable Integer compactBelowPercent) {}
+
+  /// Placement and failover settings for all origins.
+  record Pool(
+      @Nullable String strategy,
+      @JsonProperty("replication_factor") @Nullable Integer replicationFactor,
+      @JsonProperty("health_check_interval") @Nullable String healthCheckInterval,
+      @JsonProperty("auto_failover") @Nullable Boolean autoFailover,
+      @JsonProperty("min_healthy_backends") @Nullable Integer minHealthyBackends) {}
+
+  record Health(
+      @JsonProperty("check_interval_secs") @Nullable Integer checkIntervalSecs,
+      @JsonProperty("timeout_ms") @Nullable Integer timeoutMs,
+      @JsonProperty("unhealthy_threshold") @Nullable Integer unhealthyThreshold,
+      @JsonProperty("per_origin_thresholds") @Nullable Map<String, Integer> perOriginThresholds) {}
+
+  /// The `[cache]` table.
+  ///
+  /// @param content off, remote or all
+  /// @param metadataCacheMb size of the cache that serves tree metadata during an outage
+  record Cache(
+      @Nullable String content,
+      @JsonProperty("metadata_cache_mb") @Nullable Integer metadataCacheMb,
+      @JsonProperty("content_cache_gb") @Nullable Integer contentCacheGb) {}
+
+  record OriginAccess(
+      @JsonProperty("allowed_roots") @Nullable List<String> allowedRoots,
+      @JsonProperty("credential_dirs") @Nullable List<String> credentialDirs) {}
+
+  /// One `[[origins]]` entry. Keys without a field are driver settings.
+  static final class OriginTable {
+    @JsonProperty @Nullable String id;
+
+    @JsonProperty
+    @JsonAlias("origin_type")
+    @Nullable String kind;
+
+    @JsonProperty @Nullable Integer priority;
+    @JsonProperty @Nullable String domain;
+    @JsonProperty @Nullable Boolean enabled;
+
+    @JsonProperty("read_enabled")
+    @Nullable Boolean readEnabled;
+
+    @JsonProperty("write_enabled")
+    @Nullable Boolean writeEnabled;
+
+    @JsonProperty("reserve_bytes")
+    @Nullable String reserveBytes;
+
+    @JsonProperty @Nullable String capacity;
+
+    @JsonProperty("cost_per_gb")
+    @Nullable Double costPerGb;
+
+    @JsonProperty("size_threshold")
+    @Nullable String sizeThreshold;
+
+    @JsonProperty @Nullable Double weight;
+
+    @JsonProperty @Nullable Boolean remote;
+
+    @JsonProperty("bandwidth_limit")
+    @Nullable String bandwidthLimit;
+
+    @JsonProperty("monthly_requests")
+    @Nullable Long monthlyRequests;
+
+    @JsonProperty("monthly_download")
+    @Nullable String monthlyDownload;
+
+    /// `shards`, or `files` for an origin that holds plain files of a tree.
+    @JsonProperty @Nullable String role;
+
+    private final Map<String, String> settings = new TreeMap<>();
+
+    /// Collects a driver setting. [OriginConfigParser] checks that it applies to the origin's kind.
+    @JsonAnySetter
+    void set(String name, Object value) {
+      if (!OriginKind.allSettings().contains(name) && !isSecret(name)) {
+        throw new IllegalArgumentException("unknown origin key '" + name + "'");
+      }
+      settings.put(name, String.valueOf(value));
+    }
+
+    private static boolean isSecret(String name) {
+      return Arrays.stream(OriginKind.values())
+          .anyMatch(kind -> kind.credentialNames().contains(name));
+    }
+
+    Map<String, String> settings() {
+      return Map.copyOf(settings);
+    }
+  }
+
+  private static final Path DEFAULT_FILE = Path.of("kintsugi.toml");
+
+  private static final TomlMapper MAPPER =
+      TomlMapper.builder().enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES).build();
+
+  /// Loads the file given by the flag, else by KINTSUGI_CONFIG, else `./kintsugi.toml` if it
+  /// exists. After `sudo -u`, the working directory is often closed, which counts as no file.
+  static TomlConfig load(@Nullable String flag, Map<String, String> env) {
+    var file = locate(flag, env);
+    return file.equals(DEFAULT_FILE) && !Files.exists(file) ? EMPTY : read(file);
+  }
+
+  static Path locate(@Nullable String flag, Map<String, String> env) {
+    var configuredPath = flag != null ? flag : env.get("KINTSUGI_CONFIG");
+    // The absolute path distinguishes an explicit `kintsugi.toml`, which must exist.
+    return configuredPath == null || configuredPath.isEmpty()
+        ? DEFAULT_FILE
+        : Path.of(configuredPath).toAbsolutePath();
+  }
+
+  static TomlConfig read(Path file) {
+    var text = readText(file);
+    try {
+      return MAPPER.readValue(text, TomlConfig.class);
+    } catch (UnrecognizedPropertyException e) {
+      throw new StartupException(
+          "%s: unknown key '%s'; expected one of: %s"
+              .formatted(
+                  describeLocation(file, text, e), e.getPropertyName(), e.getKnownPropertyIds()),
+          e);
+    } catch (JsonMappingException e) {
+      // The cause may quote a secret.
+      throw new StartupException(describeLocation(file, text, e) + ": " + describeError(e));
+    } catch (JsonProcessingException e) {
+      var location = e.getLocation();
+      throw new StartupException(
+          "%s line %d column %d: %s"
+              .formatted(
+                  file, location.getLineNr(), location.getColumnNr(), e.getOriginalMessage()),
+          e);
+    }
+  }
+
+  private static String describeError(JsonMappingException e) {
+    if (e.getCause() instanceof IllegalArgumentException cause && cause.getMessage() != null) {
+      return cause.getMessage();
+    }
+    var keyPath = e.getPath();
+    if (!(e instanceof MismatchedInputException mismatch) || keyPath.isEmpty()) {
+      return e.getOriginalMessage();
+    }
+    var name = keyPath.getLast().getFieldName();
+    var actualValue =
+        e instanceof InvalidFormatException format ? ", not '" + format.getValue() + "'" : "";
+    return (name == null ? "value" : name)
+        + " must be "
+        + describeType(mismatch.getTargetType())
+        + actualValue;
+  }
+
+  private static String describeType(@Nullable Class<?> type) {
+    if (type == Integer.class || type == Long.class) {
+      return "an integer";
+    }
+    if (type == Double.class) {
+      return "a number";
+    }
+    if (type == Boolean.class) {
+      return "true or false";
+    }
+    if (type == String.class) {
+      return "text";
+    }
+    return type != null && List.class.isAssignableFrom(type) ? "a list" : "a table";
+  }
+
+  private static String readText(Path file) {
+    try {
+      return Files.readString(file);
+    } catch (NoSuchFileException e) {
+      throw new StartupException("Configuration file not found: " + file, e);
+    } catch (AccessDeniedException e) {
+      throw new StartupException("Cannot read " + file + ": permission denied", e);
+    } catch (IOException e) {
+      throw new StartupException("Cannot read " + file + ": " + e.getMessage(), e);
+    }
+  }
+
+  /// Jackson reports no line numbers for TOML mapping errors, so the line is found by searching the
+  /// text for the error's key path.
+  private static String describeLocation(Path file, String text, JsonMappingException e) {
+    int line = findLine(text.lines().toList(), e.getPath());
+    return line == 0 ? file.toString() : file + " line " + line;
+  }
+
+  private static int findLine(List<String> lines, List<JsonMappingException.Reference> path) {
+    int lineNumber = 0;
+    for (var reference : path) {
+      int remainingMatches = reference.getFieldName() == null ? reference.getIndex() : 1;
+      for (int i = lineNumber; i < lines.size() && remainingMatches > 0; i++) {
+        if (matchesKey(lines.get(i), reference, path)) {
+          lineNumber = i + 1;
+          remainingMatches--;
+        }
+      }
+    }
+    return lineNumber;
+  }
+
+  /// Returns whether the line contains the key or, for an array index, starts an array element.
+  private static boolean matchesKey(
+      String line,
+      JsonMappingException.Reference reference,
+      List<JsonMappingException.Reference> path) {
+    var key =
+        reference.getFieldName() == null
+            ? path.getFirst().getFieldName()
+            : reference.getFieldName();
+    return key != null
+        && line.matches("\\s*(\\[.*\\b|[\\w.\"]*\\b|)" + Pattern.quote(key) + "\\b.*");
+  }
+}

@@ -1,0 +1,120 @@
+package io.kintsugi.common.sigv4;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.core.Pure;
+import java.security.GeneralSecurityException;
+import java.time.format.DateTimeFormatter;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
+import org.jspecify.annotations.Nullable;
+
+/// The steps of AWS Signature Version 4 for S3, shared by [SigV4Signer] and by the gateway, which
+/// repeats them to verify a request.
+@Pure
+public final class SigV4 {
+  public static final String ALGORITHM = "AWS4-HMAC-SHA256";
+  public static final DateTimeFormatter TIMESTAMP_FORMAT =
+      DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT);
+  private static final HexFormat PERCENT = HexFormat.of().withUpperCase();
+
+  private static final Pattern SPACES = Pattern.compile(" {2,}");
+
+  private SigV4() {}
+
+  /// Builds the canonical request that a signature covers.
+  ///
+  /// @param path already encoded
+  /// @param query the result of [#canonicalQuery]
+  /// @param headers returns the value for a lower-case name, or null if the header is absent
+  public static String canonicalRequest(
+      String method,
+      String path,
+      String query,
+      List<String> signedHeaders,
+      Function<String, @Nullable String> headers,
+      String payloadHash) {
+    var lines = new StringBuilder();
+    for (var name : signedHeaders) {
+      var value = headers.apply(name);
+      lines.append(name).append(':');
+      lines.append(value == null ? "" : SPACES.matcher(value.strip()).replaceAll(" ")).append('\n');
+    }
+    return String.join(
+        "\n", method, path, query, lines, String.join(";", signedHeaders), payloadHash);
+  }
+
+  /// Encodes the parameters and sorts them by name, then by value.
+  public static String canonicalQuery(Stream<Map.Entry<String, String>> params) {
+    return canonicalQuery(params, true);
+  }
+
+  /// Encodes the parameters and sorts them by name.
+  ///
+  /// @param sortValues false keeps the order of a repeated parameter's values
+  public static String canonicalQuery(
+      Stream<Map.Entry<String, String>> params, boolean sortValues) {
+    var byName = Map.Entry.<String, String>comparingByKey();
+    return params
+        .map(param ->
+            Map.entry(uriEncode(param.getKey(), false), uriEncode(param.getValue(), false)))
+        .sorted(sortValues ? byName.thenComparing(Map.Entry::getValue) : byName)
+        .map(param -> param.getKey() + "=" + param.getValue())
+        .collect(Collectors.joining("&"));
+  }
+
+  public static String stringToSign(String timestamp, String scope, String canonicalRequest) {
+    return String.join("\n", ALGORITHM, timestamp, scope, Digests.sha256Hex(canonicalRequest));
+  }
+
+  public static byte[] signingKey(String secretKey, String date, String region) {
+    return signingKey(secretKey, date, region, "s3");
+  }
+
+  public static byte[] signingKey(String secretKey, String date, String region, String service) {
+    var dateKey = hmac(("AWS4" + secretKey).getBytes(UTF_8), date);
+    return hmac(hmac(hmac(dateKey, region), service), "aws4_request");
+  }
+
+  public static String sign(byte[] signingKey, String stringToSign) {
+    return HexFormat.of().formatHex(hmac(signingKey, stringToSign));
+  }
+
+  /// Percent-encodes everything except letters, digits, `-._~` and optionally `/`.
+  public static String uriEncode(String text, boolean keepSlash) {
+    var out = new StringBuilder(text.length() + 16);
+    for (byte b : text.getBytes(UTF_8)) {
+      char c = (char) (b & 0xff);
+      boolean unreserved =
+          (c >= 'a' && c <= 'z')
+              || (c >= 'A' && c <= 'Z')
+              || (c >= '0' && c <= '9')
+              || "-._~".indexOf(c) >= 0;
+      if (unreserved || (keepSlash && c == '/')) {
+        out.append(c);
+      } else {
+        out.append('%').append(PERCENT.toHighHexDigit(b)).append(PERCENT.toLowHexDigit(b));
+      }
+    }
+    return out.toString();
+  }
+
+  private static byte[] hmac(byte[] key, String text) {
+    try {
+      var mac = Mac.getInstance("HmacSHA256");
+      mac.init(new SecretKeySpec(key, "HmacSHA256"));
+      return mac.doFinal(text.getBytes(UTF_8));
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("HmacSHA256 is not available in this JDK", e);
+    }
+  }
+}

@@ -1,0 +1,111 @@
+package io.kintsugi.common.sql.embedded;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Runs `postgres`, `initdb` and `pg_ctl` as the given account. Secrets are never passed as
+/// arguments.
+///
+/// @param binaries the directory containing `bin`
+/// @param workDir an existing working directory for the commands
+record PgTools(Path binaries, Path workDir, PgOsAccount account) {
+  private static final int INIT_TIMEOUT_SECONDS = 120;
+  private static final int VERSION_TIMEOUT_SECONDS = 10;
+  private static final int START_WAIT_SECONDS = 50;
+  private static final int SLACK_SECONDS = 20;
+
+  enum ShutdownMode {
+    /// Aborts sessions and writes a checkpoint.
+    FAST,
+    /// Exits without a checkpoint; the next start replays the WAL.
+    IMMEDIATE
+  }
+
+  /// Runs `postgres --version`, which also verifies that the account can execute the binary.
+  ProcessRunner.Result version() throws IOException {
+    return run(VERSION_TIMEOUT_SECONDS, "postgres", "--version");
+  }
+
+  ProcessRunner.Result init(Path directory, Path passwordFile, String user) throws IOException {
+    return run(
+        INIT_TIMEOUT_SECONDS,
+        "initdb",
+        "-D",
+        directory.toString(),
+        "-U",
+        user,
+        "--auth=scram-sha-256",
+        "--pwfile=" + passwordFile,
+        "-E",
+        "UTF8",
+        "--locale=C",
+        "--data-checksums");
+  }
+
+  ProcessRunner.Result start(Path directory, Path log, int port) throws IOException {
+    return run(
+        START_WAIT_SECONDS + SLACK_SECONDS,
+        "pg_ctl",
+        "-D",
+        directory.toString(),
+        "-l",
+        log.toString(),
+        "-w",
+        "-t",
+        Integer.toString(START_WAIT_SECONDS),
+        "-o",
+        PgSettings.options(port),
+        "start");
+  }
+
+  ProcessRunner.Result stop(Path directory, ShutdownMode mode, int timeoutSeconds)
+      throws IOException {
+    var name = mode == ShutdownMode.FAST ? "fast" : "immediate";
+    return run(
+        timeoutSeconds + SLACK_SECONDS,
+        "pg_ctl",
+        "-D",
+        directory.toString(),
+        "-m",
+        name,
+        "-w",
+        "-t",
+        Integer.toString(timeoutSeconds),
+        "stop");
+  }
+
+  /// Runs the statements in `script` in single-user mode, which needs no password. They are not
+  /// logged.
+  ProcessRunner.Result runStandalone(Path directory, Path script) throws IOException {
+    var command =
+        command(
+            "postgres",
+            "--single",
+            "-D",
+            directory.toString(),
+            "-c",
+            "exit_on_error=on",
+            "-c",
+            "log_min_error_statement=panic",
+            "-c",
+            "log_statement=none",
+            "-c",
+            "log_min_duration_statement=-1",
+            "postgres");
+    return ProcessRunner.run(command, workDir, script, INIT_TIMEOUT_SECONDS);
+  }
+
+  private ProcessRunner.Result run(int timeoutSeconds, String program, String... arguments)
+      throws IOException {
+    return ProcessRunner.run(command(program, arguments), workDir, timeoutSeconds);
+  }
+
+  private List<String> command(String program, String... arguments) {
+    var command = new ArrayList<>(account.commandPrefix());
+    command.add(binaries.resolve("bin").resolve(program).toString());
+    command.addAll(List.of(arguments));
+    return command;
+  }
+}

@@ -1,6 +1,0 @@
-/// Loads and validates startup configuration from flags, environment variables, `kintsugi.toml` and
-/// `verticles.json`.
-@NullMarked
-package io.kintsugi.config;
-
-import org.jspecify.annotations.NullMarked;

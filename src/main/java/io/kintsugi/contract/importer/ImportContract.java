@@ -1,0 +1,275 @@
+package io.kintsugi.contract.importer;
+
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.core.bus.RpcMethod;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// The bus API of imports from other S3 servers. The node that holds the [#LEASE] runs them.
+///
+/// Requests for an unknown import fail with NOT_FOUND, and those that its state does not allow with
+/// CONFLICT.
+public final class ImportContract {
+  public static final String LEASE = "import";
+
+  /// Covers the requests that check the source.
+  private static final long TIMEOUT_MILLIS = 60_000;
+
+  /// Fails with INVALID_REQUEST if the source is unreachable or refuses the credentials, and with
+  /// CONFLICT if a bucket exists here or belongs to another import.
+  public static final RpcMethod<StartImport, ImportStatus> START_IMPORT =
+      new RpcMethod<>(
+              "import.call.start-import.v1", StartImport.class, ImportStatus.class, TIMEOUT_MILLIS)
+          .singleton();
+
+  /// Fails with INVALID_REQUEST if the source is unreachable or refuses the credentials.
+  public static final RpcMethod<ListSourceBuckets, SourceBucketList> LIST_SOURCE_BUCKETS =
+      new RpcMethod<>(
+              "import.call.list-source-buckets.v1",
+              ListSourceBuckets.class,
+              SourceBucketList.class,
+              TIMEOUT_MILLIS)
+          .singleton();
+
+  public static final RpcMethod<GetImport, ImportStatus> GET_IMPORT =
+      new RpcMethod<>("import.call.get-import.v1", GetImport.class, ImportStatus.class).singleton();
+  public static final RpcMethod<ListImports, ImportList> LIST_IMPORTS =
+      new RpcMethod<>("import.call.list-imports.v1", ListImports.class, ImportList.class)
+          .singleton();
+  public static final RpcMethod<ChangeImport, ImportStatus> CHANGE_IMPORT =
+      new RpcMethod<>(
+              "import.call.change-import.v1",
+              ChangeImport.class,
+              ImportStatus.class,
+              TIMEOUT_MILLIS)
+          .singleton();
+  public static final RpcMethod<ControlImport, ImportStatus> CONTROL_IMPORT =
+      new RpcMethod<>(
+              "import.call.control-import.v1",
+              ControlImport.class,
+              ImportStatus.class,
+              TIMEOUT_MILLIS)
+          .singleton();
+
+  /// Converts another server's XML document to the stored form, with the S3 gateway's parsers.
+  public static final RpcMethod<TranslateSetting, TranslatedSetting> TRANSLATE_SETTING =
+      new RpcMethod<>(
+          "s3.call.translate-setting.v1", TranslateSetting.class, TranslatedSetting.class);
+
+  public enum ImportState implements LabeledEnum {
+    /// A pass is running, queued or waiting for its next attempt.
+    RUNNING,
+    PAUSED,
+    /// The requested passes have ended. Further ones can follow.
+    IDLE,
+    /// Needs an operator, and can then be resumed.
+    FAILED,
+    FINISHED,
+    CANCELLED;
+
+    public boolean isEnded() {
+      return this == FINISHED || this == CANCELLED;
+    }
+  }
+
+  public enum ImportStep implements LabeledEnum {
+    /// A pass that counts what [#COPY] would do.
+    DRY_RUN,
+    COPY,
+    /// A pass that reports every difference, and reads all imported data.
+    VERIFY,
+    /// Ends the import, unless the preceding verification has found a difference.
+    FINISH
+  }
+
+  public enum ImportAction implements LabeledEnum {
+    PAUSE,
+    RESUME,
+    CANCEL,
+    /// Starts a catch-up pass.
+    SYNC,
+    VERIFY,
+    /// Catches up, verifies and ends the import.
+    FINISH,
+    /// Ends the import as it is.
+    FORCE_FINISH,
+    /// Forgets an import that has ended.
+    REMOVE
+  }
+
+  public enum ImportIssueCode implements LabeledEnum {
+    /// The version is encrypted with a customer's key (SSE-C).
+    CUSTOMER_KEY(true),
+    /// The source refuses or fails to serve the bucket or version.
+    UNREADABLE(true),
+    /// The data does not match its ETag, checksum or size.
+    CORRUPT(true),
+    /// The bucket or version is not valid here.
+    REFUSED(true),
+    /// Following the source would undo something that was done here.
+    CONFLICT(true),
+    /// A verification found something that is missing or different.
+    DIFFERENT(true),
+    /// The source changed during the pass. The next one catches up.
+    CHANGED(false),
+    /// The source's ETag is no digest of the content, so the copy has another one.
+    NEW_ETAG(false),
+    /// A bucket setting, or a part of it, was left out or made stricter.
+    SETTING(false);
+
+    private final boolean error;
+
+    ImportIssueCode(boolean error) {
+      this.error = error;
+    }
+
+    /// Returns false for a note, which does not fail a verification.
+    public boolean isError() {
+      return error;
+    }
+  }
+
+  /// The server to import from, and what to import.
+  ///
+  /// @param caCertificates in PEM format; null for the default trust store
+  /// @param buckets empty for all buckets
+  /// @param merge whether buckets that exist here may be imported into
+  public record ImportSource(
+      String endpoint,
+      String region,
+      boolean pathStyle,
+      @Nullable String caCertificates,
+      List<String> buckets,
+      boolean merge) {
+    public ImportSource {
+      buckets = List.copyOf(buckets);
+    }
+  }
+
+  public record SourceCredentials(
+      String accessKey, String secretKey, @Nullable String sessionToken) {
+    @Override
+    public String toString() {
+      return "***";
+    }
+  }
+
+  /// How fast and how often an import runs.
+  ///
+  /// @param bytesPerSecond the limit on downloads from the source; 0 for none
+  /// @param intervalMillis the pause before each automatic catch-up pass; 0 for no such passes
+  public record ImportPace(long bytesPerSecond, long intervalMillis) {}
+
+  public record StartImport(
+      ImportSource source, SourceCredentials credentials, ImportPace pace, boolean dryRun) {}
+
+  public record ListSourceBuckets(ImportSource source, SourceCredentials credentials) {}
+
+  public record SourceBucketList(List<String> buckets) {
+    public SourceBucketList {
+      buckets = List.copyOf(buckets);
+    }
+  }
+
+  public record GetImport(String id) {}
+
+  public record ListImports() {}
+
+  public record ImportList(List<ImportStatus> imports) {
+    public ImportList {
+      imports = List.copyOf(imports);
+    }
+  }
+
+  /// Null members keep their values.
+  public record ChangeImport(
+      String id,
+      @Nullable Long bytesPerSecond,
+      @Nullable Long intervalMillis,
+      @Nullable SourceCredentials credentials) {}
+
+  public record ControlImport(String id, ImportAction action) {}
+
+  /// The state of an import, without its credentials.
+  ///
+  /// @param steps the current step and those that follow it
+  /// @param reason why the import has failed or is waiting
+  /// @param failedAttempts how often in a row the current pass was interrupted without progress
+  /// @param pass the current or latest pass
+  public record ImportStatus(
+      String id,
+      ImportSource source,
+      ImportPace pace,
+      ImportState state,
+      List<ImportStep> steps,
+      @Nullable String reason,
+      int failedAttempts,
+      Instant created,
+      @Nullable PassReport pass) {
+    public ImportStatus {
+      steps = List.copyOf(steps);
+    }
+  }
+
+  /// The progress of a pass, from which it can also be resumed.
+  ///
+  /// @param bucket the bucket in progress. Those with lower names are done.
+  /// @param afterKey the last key of `bucket` that is done; null if none is
+  /// @param issues the first of the issues that `counts` includes
+  public record PassReport(
+      int number,
+      ImportStep kind,
+      Instant started,
+      @Nullable Instant ended,
+      int bucketsDone,
+      int bucketsTotal,
+      @Nullable String bucket,
+      @Nullable String afterKey,
+      PassCounts counts,
+      List<ImportIssue> issues) {
+    public PassReport {
+      issues = List.copyOf(issues);
+    }
+  }
+
+  /// In a dry run, the changes are those that a real pass would make.
+  ///
+  /// @param versions the versions and delete markers of the source that were examined
+  /// @param bytes their size
+  /// @param updated the versions whose tags or lock were changed
+  public record PassCounts(
+      long versions,
+      long bytes,
+      long copied,
+      long copiedBytes,
+      long updated,
+      long deleted,
+      long errors,
+      long notes) {}
+
+  public record ImportIssue(
+      ImportIssueCode code,
+      String bucket,
+      @Nullable String key,
+      @Nullable String versionId,
+      String message) {}
+
+  public record TranslateSetting(BucketDocumentKind kind, String xml) {}
+
+  /// A bucket setting as it is stored here.
+  ///
+  /// @param content the stored form of a document; null for lifecycle rules, or if nothing is left
+  /// @param omissions what was left out, and why
+  public record TranslatedSetting(
+      @Nullable String content, List<RetentionRule> rules, List<String> omissions) {
+    public TranslatedSetting {
+      rules = List.copyOf(rules);
+      omissions = List.copyOf(omissions);
+    }
+  }
+
+  private ImportContract() {}
+}

@@ -1,0 +1,106 @@
+package io.kintsugi.contract.metadata;
+
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Bus API for backing up and restoring settings, alerts and metrics, and for the reminder to copy
+/// the cluster key.
+public final class BackupContract {
+  /// The maximum size of one part of a backup file.
+  public static final int MAX_BACKUP_BYTES = 16 << 20;
+
+  private static final long TIMEOUT_MILLIS = 55_000;
+
+  /// Tells features to drop what they have cached from the restored tables.
+  public static final Topic<BackupSummary> BACKUP_RESTORED =
+      new Topic<>("backup.event.backup-restored.v1", BackupSummary.class);
+
+  /// Reads all tables from one database snapshot.
+  public static final RpcMethod<CreateBackup, BackupFile> CREATE_BACKUP =
+      new RpcMethod<>(
+          "backup.call.create-backup.v1", CreateBackup.class, BackupFile.class, TIMEOUT_MILLIS);
+
+  /// Returns the next part of the user metrics. The parts precede the main one in a backup file.
+  /// Fails with UNAVAILABLE if analytics is down.
+  public static final RpcMethod<MetricCursor, MetricsPart> BACK_UP_METRICS =
+      new RpcMethod<>(
+          "backup.call.back-up-metrics.v1", MetricCursor.class, MetricsPart.class, TIMEOUT_MILLIS);
+
+  public static final RpcMethod<GetClusterKeyState, ClusterKeyState> GET_CLUSTER_KEY_STATE =
+      new RpcMethod<>(
+          "backup.call.get-cluster-key-state.v1", GetClusterKeyState.class, ClusterKeyState.class);
+
+  /// Idempotent. Fails with CONFLICT if the copy is of another key.
+  public static final RpcMethod<ConfirmKeyCopy, ClusterKeyState> CONFIRM_KEY_COPY =
+      new RpcMethod<>(
+          "backup.call.confirm-key-copy.v1",
+          ConfirmKeyCopy.class,
+          ClusterKeyState.class,
+          TIMEOUT_MILLIS);
+
+  /// Restores one part, all its tables in one transaction. Idempotent. Fails without changing
+  /// anything with INVALID_REQUEST if the file is damaged, and with CONFLICT if it is from another
+  /// cluster or a newer version.
+  public static final RpcMethod<RestoreBackup, BackupSummary> RESTORE_BACKUP =
+      new RpcMethod<>(
+          "backup.call.restore-backup.v1",
+          RestoreBackup.class,
+          BackupSummary.class,
+          TIMEOUT_MILLIS);
+
+  public record CreateBackup() {}
+
+  /// A backup and its description.
+  ///
+  /// @param content ASCII text, encrypted with the cluster key
+  public record BackupFile(BackupSummary summary, String content) {}
+
+  /// A part of a backup that holds user metrics.
+  ///
+  /// @param content empty if there are no samples at this position
+  /// @param next null after the last part
+  public record MetricsPart(long samples, String content, @Nullable MetricCursor next) {}
+
+  public record GetClusterKeyState() {}
+
+  /// Describes the cluster key without revealing it.
+  ///
+  /// @param keyId eight hexadecimal digits
+  /// @param file where `node` keeps the key
+  public record ClusterKeyState(String keyId, String node, String file, boolean copyConfirmed) {}
+
+  /// Records that a copy of the cluster key exists.
+  ///
+  /// @param keyId that of the copy, or null if it was not checked
+  public record ConfirmKeyCopy(@Nullable String keyId) {}
+
+  /// Requests a restore.
+  ///
+  /// @param dryRun whether to roll the transaction back
+  public record RestoreBackup(String content, boolean dryRun) {}
+
+  /// Describes a backup, or the result of restoring it.
+  ///
+  /// @param skippedSchemas schemas that were left out because their feature is not available
+  /// @param changedPolicies the policies that a restore changes, such as `retention/photos`
+  public record BackupSummary(
+      Instant createdAt,
+      List<TableRows> tables,
+      List<String> skippedSchemas,
+      List<String> changedPolicies) {
+    public BackupSummary {
+      tables = List.copyOf(tables);
+      skippedSchemas = List.copyOf(skippedSchemas);
+      changedPolicies = List.copyOf(changedPolicies);
+    }
+  }
+
+  /// The number of rows that were read from or written to a table, named `schema.table`.
+  public record TableRows(String table, long rows) {}
+
+  private BackupContract() {}
+}

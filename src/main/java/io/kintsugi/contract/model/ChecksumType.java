@@ -1,9 +1,0 @@
-package io.kintsugi.contract.model;
-
-/// What the checksum of an object was computed from.
-public enum ChecksumType {
-  /// The concatenated checksums of the parts.
-  COMPOSITE,
-  /// The data.
-  FULL_OBJECT
-}

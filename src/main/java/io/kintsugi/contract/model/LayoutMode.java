@@ -1,9 +1,0 @@
-package io.kintsugi.contract.model;
-
-/// Who decides the layout of a bucket. The labels are stored in the catalog and the journal.
-public enum LayoutMode implements LabeledEnum {
-  /// The layout follows the pool.
-  AUTO,
-  /// An operator has chosen the layout.
-  FIXED
-}

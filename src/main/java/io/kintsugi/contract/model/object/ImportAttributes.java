@@ -1,0 +1,65 @@
+package io.kintsugi.contract.model.object;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.regex.Pattern;
+
+/// The attributes by which a version remembers that it was imported from another server. No gateway
+/// lets a client set them. Their names are stored and must never change.
+public final class ImportAttributes {
+  private static final String PREFIX = "import:";
+
+  /// The version id at the source, which may be `null`. Clients see it instead of the internal one.
+  public static final String ID = PREFIX + "id";
+
+  /// Identifies the source. A catch-up pass deletes only the versions of its own source.
+  public static final String SOURCE = PREFIX + "source";
+
+  /// The [#stateOf] the version as it was last imported. It shows whether a client has changed it.
+  public static final String STATE = PREFIX + "state";
+
+  /// The ETag at the source, if that is not known to be a digest of the content.
+  public static final String ETAG = PREFIX + "etag";
+
+  /// For the commit only: the modification time.
+  public static final String MODIFIED = PREFIX + "modified";
+
+  /// For the commit only: the ETag that the received content must have.
+  public static final String EXPECTED_ETAG = PREFIX + "expected-etag";
+
+  /// For the commit only: the internal id of the key's current version. Absent if it has none.
+  public static final String PREDECESSOR = PREFIX + "predecessor";
+
+  /// The name prefixes of the attributes that can change at the source.
+  public static final List<String> MUTABLE =
+      List.of(VersionAttributes.TAG_PREFIX, VersionAttributes.LOCK_PREFIX);
+
+  /// Covers our own ids, MinIO's UUIDs and the opaque ids of AWS, Ceph and others.
+  private static final Pattern VERSION_ID = Pattern.compile("[\\w.+/=-]{16,255}");
+
+  private ImportAttributes() {}
+
+  public static boolean isImported(Map<String, String> attributes) {
+    return attributes.containsKey(ID);
+  }
+
+  /// Returns whether a version other than the null version can have this id.
+  public static boolean isVersionId(String text) {
+    return VERSION_ID.matcher(text).matches();
+  }
+
+  /// Returns a digest of the tags and the lock, which is empty if there are none.
+  public static String stateOf(Map<String, String> attributes) {
+    var mutable = new TreeMap<>(VersionAttributes.select(attributes, MUTABLE));
+    if (mutable.isEmpty()) {
+      return "";
+    }
+    var text = new StringBuilder();
+    mutable.forEach((name, value) -> text.append(name).append('\0').append(value).append('\0'));
+    return UUID.nameUUIDFromBytes(text.toString().getBytes(UTF_8)).toString();
+  }
+}

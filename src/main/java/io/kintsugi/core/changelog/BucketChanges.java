@@ -1,0 +1,39 @@
+package io.kintsugi.core.changelog;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
+import java.time.Instant;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The bodies of changes to buckets.
+
+public final class BucketChanges {
+  /// A created or updated bucket.
+  ///
+  /// @param quota null if there is none, as in every created bucket
+  /// @param documents the initial documents of a created bucket, by kind
+  /// @param settings the column `bucket.settings`
+  public record BucketSaved(
+      String name,
+      StoredLayout layout,
+      String bucketClass,
+      String strategy,
+      Instant created,
+      long version,
+      @Nullable String versioning,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable StoredQuota quota,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
+          Map<String, String> documents,
+      Map<String, String> settings) {}
+
+  public record StoredQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {}
+
+  public record BucketDeleted(String name) {}
+
+  /// A document of a bucket or tree; a null `content` removes it.
+  public record BucketDocumentSet(String bucket, String kind, @Nullable String content) {}
+
+  private BucketChanges() {}
+}

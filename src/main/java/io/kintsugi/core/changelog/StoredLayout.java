@@ -1,0 +1,4 @@
+package io.kintsugi.core.changelog;
+
+/// The numbers of data and parity shards.
+public record StoredLayout(int k, int m) {}

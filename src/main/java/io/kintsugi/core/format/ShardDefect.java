@@ -1,0 +1,96 @@
+package io.kintsugi.core.format;
+
+import java.util.Locale;
+
+/// A defect found in a shard, with its file offset and block number (or [#NO_BLOCK]).
+public record ShardDefect(Reason reason, long offset, int block) {
+  public static final int NO_BLOCK = -1;
+
+  /// Groups reasons by their effect on the [ShardCheckStatus].
+  public enum Kind {
+    DAMAGE,
+    IDENTITY,
+    UNVERIFIABLE
+  }
+
+  public enum Reason {
+    /// The file ends prematurely.
+    TRUNCATED(Kind.DAMAGE),
+    /// The file size differs from that implied by the header or the catalog.
+    WRONG_SIZE(Kind.DAMAGE),
+    HEADER_MAGIC(Kind.DAMAGE),
+    HEADER_CHECKSUM(Kind.DAMAGE),
+    HEADER_FIELDS(Kind.DAMAGE),
+    /// The padding between the header and the first block is not all zeros.
+    HEADER_PADDING(Kind.DAMAGE),
+    /// Write id and index match, but the geometry or a length does not.
+    HEADER_MISMATCH(Kind.DAMAGE),
+    HEADER_FORMAT_UNKNOWN(Kind.UNVERIFIABLE),
+    BLOCK_MAGIC(Kind.DAMAGE),
+    BLOCK_CHECKSUM(Kind.DAMAGE),
+    /// An intact block that belongs to another shard or position.
+    BLOCK_MISPLACED(Kind.DAMAGE),
+    BLOCK_FIELDS(Kind.DAMAGE),
+    FOOTER_CHECKSUM(Kind.DAMAGE),
+    FOOTER_MAC(Kind.DAMAGE),
+    FOOTER_MALFORMED(Kind.DAMAGE),
+    /// An intact footer with a different write id, geometry or segment size.
+    FOOTER_MISMATCH(Kind.DAMAGE),
+    FOOTER_KEY_UNKNOWN(Kind.UNVERIFIABLE),
+    FOOTER_FORMAT_UNKNOWN(Kind.UNVERIFIABLE),
+    /// The shard's SHA-256 differs from the one in the manifest.
+    DIGEST_MISMATCH(Kind.DAMAGE),
+    /// The header belongs to another write.
+    OTHER_WRITE(Kind.IDENTITY),
+    /// The header belongs to another shard of the same write.
+    OTHER_INDEX(Kind.IDENTITY);
+
+    private final Kind kind;
+
+    Reason(Kind kind) {
+      this.kind = kind;
+    }
+
+    public Kind kind() {
+      return kind;
+    }
+
+    /// Returns whether rewriting header and footer fixes this, provided all blocks are intact.
+    boolean isMetadataOnly() {
+      return switch (this) {
+        case TRUNCATED, WRONG_SIZE -> true;
+        case HEADER_MAGIC, HEADER_CHECKSUM, HEADER_FIELDS, HEADER_PADDING -> true;
+        case FOOTER_CHECKSUM, FOOTER_MAC, FOOTER_MALFORMED, FOOTER_MISMATCH -> true;
+        case HEADER_MISMATCH, HEADER_FORMAT_UNKNOWN, FOOTER_KEY_UNKNOWN, FOOTER_FORMAT_UNKNOWN ->
+            false;
+        case BLOCK_MAGIC, BLOCK_CHECKSUM, BLOCK_MISPLACED, BLOCK_FIELDS, DIGEST_MISMATCH -> false;
+        case OTHER_WRITE, OTHER_INDEX -> false;
+      };
+    }
+
+    String description() {
+      return name().toLowerCase(Locale.ROOT).replace('_', ' ');
+    }
+  }
+
+  static Reason ofHeader(ShardHeader.Problem problem) {
+    return switch (problem) {
+      case TOO_SHORT -> Reason.TRUNCATED;
+      case BAD_MAGIC -> Reason.HEADER_MAGIC;
+      case BAD_CHECKSUM -> Reason.HEADER_CHECKSUM;
+      case UNKNOWN_FORMAT -> Reason.HEADER_FORMAT_UNKNOWN;
+      case BAD_FIELDS -> Reason.HEADER_FIELDS;
+    };
+  }
+
+  static Reason ofBlock(ShardBlock.BlockStatus status) {
+    return switch (status) {
+      case BAD_MAGIC -> Reason.BLOCK_MAGIC;
+      case BAD_CHECKSUM -> Reason.BLOCK_CHECKSUM;
+      case WRONG_WRITE, WRONG_INDEX, WRONG_GEOMETRY, WRONG_NUMBER -> Reason.BLOCK_MISPLACED;
+      case WRONG_LENGTH, BAD_RESERVED -> Reason.BLOCK_FIELDS;
+      case NOT_AUTHENTIC -> Reason.DIGEST_MISMATCH;
+      case GOOD -> throw new IllegalArgumentException("An intact block has no defect reason");
+    };
+  }
+}

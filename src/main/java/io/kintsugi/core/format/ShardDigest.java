@@ -1,0 +1,50 @@
+package io.kintsugi.core.format;
+
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+
+/// Computes the SHA-256 of a shard over its 128-byte header and its blocks, excluding padding and
+/// footer.
+public final class ShardDigest {
+  private final MessageDigest sha256 = newSha256();
+
+  public ShardDigest(ShardHeader header) {
+    sha256.update(header.encode());
+  }
+
+  /// Adds the next blocks, including their headers.
+  public void update(byte[] source, int offset, int length) {
+    sha256.update(source, offset, length);
+  }
+
+  /// Adds the buffer's remaining bytes without changing its position.
+  public void update(ByteBuffer source) {
+    sha256.update(source.duplicate());
+  }
+
+  /// Returns the digest as 64 lower-case hexadecimal digits. Call only once.
+  public String finish() {
+    return HexFormat.of().formatHex(sha256.digest());
+  }
+
+  /// Returns the SHA-256 of a footer, as stored in the catalog.
+  public static String ofFooter(byte[] footer) {
+    return ofFooter(footer, 0, footer.length);
+  }
+
+  public static String ofFooter(byte[] source, int offset, int length) {
+    var sha256 = newSha256();
+    sha256.update(source, offset, length);
+    return HexFormat.of().formatHex(sha256.digest());
+  }
+
+  private static MessageDigest newSha256() {
+    try {
+      return MessageDigest.getInstance("SHA-256");
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
+    }
+  }
+}

@@ -1,6 +1,0 @@
-/// Drivers for local and mounted file systems, with Linux support for direct I/O and file system
-/// identification.
-@NullMarked
-package io.kintsugi.driver.local;
-
-import org.jspecify.annotations.NullMarked;

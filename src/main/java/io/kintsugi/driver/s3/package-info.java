@@ -1,5 +1,0 @@
-/// The driver for S3-compatible buckets. It emulates files, directories and renames with objects.
-@NullMarked
-package io.kintsugi.driver.s3;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// The SFTP driver, built on Apache MINA SSHD with pooled connections and pipelined I/O.
-@NullMarked
-package io.kintsugi.driver.sftp;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// The SMB 3 driver, built on SMBJ with pooled connections and pipelined I/O.
-@NullMarked
-package io.kintsugi.driver.smb;
-
-import org.jspecify.annotations.NullMarked;

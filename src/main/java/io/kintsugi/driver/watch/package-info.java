@@ -1,5 +1,0 @@
-/// Detects external changes to directories, through native notifications or polling.
-@NullMarked
-package io.kintsugi.driver.watch;
-
-import org.jspecify.annotations.NullMarked;

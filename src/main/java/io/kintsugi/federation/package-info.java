@@ -1,5 +1,0 @@
-/// Trees (trees): a single namespace over the plain files of several origins.
-@NullMarked
-package io.kintsugi.federation;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,219 @@
+package io.kintsugi.gateway.rest;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.common.authorization.ConditionValues;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.RestAccessRule.Authenticated;
+import io.kintsugi.gateway.rest.RestAccessRule.GrantRequired;
+import io.kintsugi.gateway.rest.RestAccessRule.Open;
+import io.kintsugi.gateway.rest.RestAccessRule.PermissionRequired;
+import io.kintsugi.gateway.rest.openapi.ApiOperation;
+import io.kintsugi.gateway.rest.support.BucketAccessLoader;
+import io.kintsugi.gateway.rest.support.BucketSettingAccess;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.web.RequestClient;
+import io.kintsugi.gateway.web.auth.AuditRecorder;
+import io.kintsugi.gateway.web.auth.HttpConditionValues;
+import io.kintsugi.gateway.web.auth.RateLimitClass;
+import io.kintsugi.gateway.web.auth.TokenAuthenticator;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import io.vertx.ext.web.RoutingContext;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/// Authenticates and authorizes calls of API operations, over REST or gRPC, and audits the
+/// administrative changes among them.
+public final class RestAccessControl {
+  /// An authenticated call.
+  ///
+  /// @param target what the audit log names as changed, such as the request path
+  public record Caller(Principal principal, RequestClient client, String target) {}
+
+  /// The response fields that identify a change in the audit log. None of them holds a secret.
+  private static final List<String> AUDITED_FIELDS =
+      List.of(
+          "id",
+          "name",
+          "access_key",
+          "user",
+          "permissions",
+          "grants",
+          "disabled",
+          "policies",
+          "groups",
+          "members",
+          "dry_run",
+          "outcomes",
+          "scan_id",
+          "heal_request_id");
+
+  private final RuntimeEnvironment env;
+  private final TokenAuthenticator authenticator;
+  private final AuditRecorder audit;
+  private final RestBucketPolicyCheck bucketPolicies;
+  private final Map<String, RestAccessRule> rules = new HashMap<>();
+
+  public RestAccessControl(
+      RuntimeEnvironment env,
+      TokenAuthenticator authenticator,
+      AuditRecorder audit,
+      Iterable<ApiOperation> operations) {
+    this.authenticator = authenticator;
+    this.audit = audit;
+    this.env = env;
+    bucketPolicies =
+        new RestBucketPolicyCheck(new BucketAccessLoader(env, authenticator.proxies()));
+    operations.forEach(operation -> rules.put(operation.id(), RestAccessRule.of(operation)));
+  }
+
+  /// Succeeds if the caller may perform the operation, and stores the principal in the context. An
+  /// open operation treats a caller whose token is not accepted as anonymous.
+  Future<Void> check(RoutingContext context, ApiOperation operation) {
+    Supplier<ConditionValues> conditions =
+        () -> new HttpConditionValues(context.request(), clientOf(context), env.clock().instant());
+    context.put(RestRequest.CONDITIONS_KEY, conditions);
+    var authenticated =
+        authenticator
+            .authenticate(context.request())
+            .map(principal -> {
+              context.put(RestRequest.PRINCIPAL_KEY, principal);
+              return principal;
+            });
+    return switch (rule(operation)) {
+      case Open _ -> authenticated.transform(_ -> Future.succeededFuture());
+      case Authenticated _ ->
+          authenticated
+              .compose(principal -> authenticator.countRequest(principal, RateLimitClass.ADMIN))
+              .mapEmpty();
+      case GrantRequired grant ->
+          authenticated.compose(
+              principal -> bucketPolicies.load(context, operation, principal, grant));
+      case PermissionRequired(_, _, _, var action) when action != null ->
+          authenticated.compose(principal -> {
+            var bucket = requireNonNull(context.pathParam("name"));
+            return authorize(
+                callerOf(context),
+                operation,
+                _ ->
+                    BucketSettingAccess.authorize(
+                        env, principal, conditions.get(), bucket, action));
+          });
+      case PermissionRequired _ ->
+          authenticated.compose(_ -> authorize(callerOf(context), operation));
+    };
+  }
+
+  /// Throws FORBIDDEN if a policy denies a validated request, or if nothing allows it.
+  void requireNotDenied(ApiOperation operation, RestRequest request) {
+    if (rule(operation) instanceof GrantRequired grant) {
+      bucketPolicies.require(operation, request, grant.blockStore());
+    }
+  }
+
+  RequestClient clientOf(RoutingContext context) {
+    return authenticator.proxies().clientOf(context.request());
+  }
+
+  private Caller callerOf(RoutingContext context) {
+    return new Caller(
+        requireNonNull(context.<Principal>get(RestRequest.PRINCIPAL_KEY)),
+        clientOf(context),
+        context.normalizedPath());
+  }
+
+  /// Counts a call against the rate limit and checks the permission that the operation requires.
+  public Future<Void> authorize(Caller caller, ApiOperation operation) {
+    return authorize(caller, operation, Future::failedFuture);
+  }
+
+  /// @param withoutPermission decides on a caller who lacks the permission
+  private Future<Void> authorize(
+      Caller caller, ApiOperation operation, Function<Throwable, Future<Void>> withoutPermission) {
+    var rule = (PermissionRequired) rule(operation);
+    return authenticator
+        .authorize(
+            principalFor(operation, caller.principal()), rule.permission(), rule.limitClass())
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.FORBIDDEN)
+                ? withoutPermission.apply(cause)
+                : Future.failedFuture(cause))
+        // Calls beyond the rate limit are not recorded, so that a token cannot flood the log.
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.FORBIDDEN)
+                ? runAudited(caller, operation, () -> Future.failedFuture(cause)).mapEmpty()
+                : Future.failedFuture(cause));
+  }
+
+  /// Lets the credentials of a fenced node start a rebuild and follow it to its end. The handler
+  /// refuses the options that discard data.
+  private static Principal principalFor(ApiOperation operation, Principal principal) {
+    return switch (operation.id()) {
+      case "getCatalog" ->
+          principal.credentialId().equals(Principal.TEMPORARY_TOKEN_ID)
+              ? Principal.administrator(Principal.TEMPORARY_TOKEN_ID)
+              : principal.withUnconfirmed(false);
+      case "rebuildCatalog" -> principal.withUnconfirmed(false);
+      default -> principal;
+    };
+  }
+
+  /// Checks the permission again during a long call, without counting against the rate limit.
+  public void requirePermission(Principal principal, ApiOperation operation) {
+    AccessPolicy.require(principal, ((PermissionRequired) rule(operation)).permission());
+  }
+
+  boolean isAudited(ApiOperation operation) {
+    return rule(operation) instanceof PermissionRequired rule && rule.audited();
+  }
+
+  Future<RestResponse> runAudited(
+      RoutingContext context, ApiOperation operation, Supplier<Future<RestResponse>> handler) {
+    return isAudited(operation) ? runAudited(callerOf(context), operation, handler) : handler.get();
+  }
+
+  /// Runs a handler, with an audit entry if the operation is an administrative change.
+  public Future<RestResponse> runAudited(
+      Caller caller, ApiOperation operation, Supplier<Future<RestResponse>> handler) {
+    if (!isAudited(operation)) {
+      return handler.get();
+    }
+    var target = new StringBuilder(caller.target());
+    return audit.record(
+        caller.principal(),
+        caller.client(),
+        operation.id(),
+        target::toString,
+        () ->
+            handler
+                .get()
+                .map(response -> {
+                  if (response instanceof RestResponse.Data reply) {
+                    appendAuditedFields(target, reply.data());
+                  }
+                  return response;
+                }));
+  }
+
+  private static void appendAuditedFields(StringBuilder target, JsonObject data) {
+    for (var field : AUDITED_FIELDS) {
+      var value = data.getValue(field);
+      if (value != null) {
+        target.append(' ').append(field).append('=').append(value);
+      }
+    }
+  }
+
+  private RestAccessRule rule(ApiOperation operation) {
+    return requireNonNull(rules.get(operation.id()));
+  }
+}

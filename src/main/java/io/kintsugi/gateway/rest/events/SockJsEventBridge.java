@@ -1,0 +1,164 @@
+package io.kintsugi.gateway.rest.events;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.web.auth.RateLimitClass;
+import io.kintsugi.gateway.web.auth.TokenAuthenticator;
+import io.kintsugi.gateway.web.connection.MonitoredRequest;
+import io.netty.channel.Channel;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.eventbus.DeliveryOptions;
+import io.vertx.core.json.JsonObject;
+import io.vertx.core.tracing.TracingPolicy;
+import io.vertx.ext.bridge.PermittedOptions;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.BodyHandler;
+import io.vertx.ext.web.handler.sockjs.BridgeEvent;
+import io.vertx.ext.web.handler.sockjs.SockJSBridgeOptions;
+import io.vertx.ext.web.handler.sockjs.SockJSHandler;
+import io.vertx.ext.web.handler.sockjs.SockJSHandlerOptions;
+import io.vertx.ext.web.handler.sockjs.SockJSSocket;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// Serves the Vert.x event bus bridge at `/eventbus`. Clients can register at the addresses of
+/// [UiEventType] and nowhere else, and can neither send nor publish.
+final class SockJsEventBridge {
+  private static final String PATH = "/eventbus/*";
+  private static final String HANDSHAKE_KEY = "events.handshake";
+
+  /// Marks the events of this verticle instance, because all instances share the addresses.
+  private static final String SENDER_HEADER = "sender";
+
+  private record Handshake(@Nullable Channel channel, Supplier<Future<?>> accessCheck) {}
+
+  private final Vertx vertx;
+  private final TokenAuthenticator authenticator;
+  private final Duration pingInterval;
+  private final EventGateway.Admission admission;
+  private final String senderId = UUID.randomUUID().toString();
+  private final Map<SockJSSocket, EventClient> clients = new HashMap<>();
+
+  SockJsEventBridge(
+      Vertx vertx,
+      TokenAuthenticator authenticator,
+      Duration pingInterval,
+      EventGateway.Admission admission) {
+    this.vertx = vertx;
+    this.authenticator = authenticator;
+    this.pingInterval = pingInterval;
+    this.admission = admission;
+  }
+
+  void mount(Router router) {
+    // JSONP and the iframe transports exist for cross-site use, which is refused.
+    var transports =
+        new SockJSHandlerOptions()
+            .setInsertJSESSIONID(false)
+            .setHeartbeatInterval(pingInterval.toMillis())
+            .addDisabledTransport("JSON_P")
+            .addDisabledTransport("HTML_FILE")
+            .addDisabledTransport("EVENT_SOURCE");
+    var permitted = new SockJSBridgeOptions().setPingTimeout(2 * pingInterval.toMillis());
+    for (var type : UiEventType.values()) {
+      permitted.addOutboundPermitted(new PermittedOptions().setAddress(type.address()));
+    }
+    router.route(PATH).handler(this::authorize);
+    router
+        .post(PATH)
+        .handler(BodyHandler.create(false).setBodyLimit(EventGateway.MAX_MESSAGE_BYTES));
+    router
+        .route(PATH)
+        .subRouter(
+            SockJSHandler.create(vertx, transports)
+                .bridge(permitted, event -> event.complete(onBridgeEvent(event))));
+  }
+
+  private void authorize(RoutingContext context) {
+    context.put(RestRequest.BODY_LIMIT_KEY, (long) EventGateway.MAX_MESSAGE_BYTES);
+    var request = context.request().pause();
+    var monitored = MonitoredRequest.current(request.connection());
+    authenticator
+        .authenticate(request)
+        .compose(principal ->
+            authenticator.authorize(principal, Permission.MONITORING_READ, RateLimitClass.ADMIN))
+        .map(_ -> new Handshake(EventClient.channelOf(request), admission.admit(request)))
+        .onSuccess(_ -> monitored.onAuthenticated())
+        .andThen(_ -> request.resume())
+        .onSuccess(handshake -> context.put(HANDSHAKE_KEY, handshake).next())
+        .onFailure(context::fail);
+  }
+
+  /// Returns whether the bridge should carry out the event.
+  private boolean onBridgeEvent(BridgeEvent event) {
+    var socket = event.socket();
+    switch (event.type()) {
+      case SOCKET_CREATED -> {
+        Handshake handshake = requireNonNull(socket.routingContext().get(HANDSHAKE_KEY));
+        clients.put(
+            socket,
+            new EventClient(
+                handshake.channel(), handshake.accessCheck(), socket::write, socket::close));
+      }
+      case SOCKET_CLOSED -> clients.remove(socket);
+      case SOCKET_ERROR -> {
+        var client = clients.remove(socket);
+        if (client != null) {
+          client.close(EventClient.MESSAGE_TOO_BIG, "Invalid or oversized message");
+        }
+      }
+      case SEND, PUBLISH -> {
+        return false;
+      }
+      case RECEIVE -> {
+        send(socket, event.getRawMessage());
+        return false;
+      }
+      default -> {}
+    }
+    return true;
+  }
+
+  /// Writes in place of the bridge, which would queue without limit for a slow client.
+  private void send(SockJSSocket socket, JsonObject message) {
+    var client = clients.get(socket);
+    if (client != null
+        && message.remove("headers") instanceof JsonObject headers
+        && senderId.equals(headers.getString(SENDER_HEADER))) {
+      client.send(message.encode());
+    }
+  }
+
+  void deliver(UiEventType type, JsonObject event) {
+    if (!clients.isEmpty()) {
+      var options =
+          new DeliveryOptions()
+              .setLocalOnly(true)
+              .setTracingPolicy(TracingPolicy.IGNORE)
+              .addHeader(SENDER_HEADER, senderId);
+      vertx.eventBus().publish(type.address(), event, options);
+    }
+  }
+
+  void checkClients() {
+    List.copyOf(clients.values()).forEach(EventClient::check);
+  }
+
+  void closeClients() {
+    List.copyOf(clients.values())
+        .forEach(client -> client.close(EventClient.GOING_AWAY, "The node is stopping"));
+  }
+
+  int clientCount() {
+    return clients.size();
+  }
+}

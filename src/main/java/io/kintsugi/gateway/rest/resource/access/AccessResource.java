@@ -1,0 +1,290 @@
+package io.kintsugi.gateway.rest.resource.access;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.AuditEntry;
+import io.kintsugi.contract.access.AccessContract.ChosenKey;
+import io.kintsugi.contract.access.AccessContract.CreateCredential;
+import io.kintsugi.contract.access.AccessContract.CreateUser;
+import io.kintsugi.contract.access.AccessContract.Credential;
+import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
+import io.kintsugi.contract.access.AccessContract.ListCredentials;
+import io.kintsugi.contract.access.AccessContract.ListUsers;
+import io.kintsugi.contract.access.AccessContract.RemoveCredential;
+import io.kintsugi.contract.access.AccessContract.RemoveUser;
+import io.kintsugi.contract.access.AccessContract.SetGrants;
+import io.kintsugi.contract.access.AccessContract.User;
+import io.kintsugi.contract.access.AuditKind;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.IdentityContract;
+import io.kintsugi.contract.access.IdentityContract.ChangeUser;
+import io.kintsugi.contract.access.IdentityContract.NameChanges;
+import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.json.ResponseEnvelope;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// Manages users, bearer tokens and S3 keys, and lists the audit log.
+public final class AccessResource {
+  private static final Duration DEFAULT_TOKEN_LIFETIME = Duration.ofDays(90);
+  private static final Duration MAX_DURATION = Duration.ofDays(36_500);
+  private static final long NEVER = -1;
+
+  private final RuntimeEnvironment env;
+
+  /// The policies of the users that this node's configuration declares, by user.
+  private final Map<String, List<String>> declaredUsers;
+
+  private final List<String> declaredKeys;
+
+  public AccessResource(
+      RuntimeEnvironment env, Map<String, List<String>> declaredUsers, List<String> declaredKeys) {
+    this.env = env;
+    this.declaredUsers = declaredUsers;
+    this.declaredKeys = declaredKeys;
+  }
+
+  public List<RestRoute> routes() {
+    var routes = new ArrayList<RestRoute>();
+    routes.add(RestRoute.get("/api/v1/users", _ -> listUsers()));
+    routes.add(RestRoute.post("/api/v1/users", this::createUser));
+    routes.add(RestRoute.patch("/api/v1/users/{name}", this::changeUser));
+    routes.add(RestRoute.patch("/api/v1/keys/{id}", this::changeKey));
+    routes.add(RestRoute.delete("/api/v1/users/{name}", this::removeUser));
+    for (var kind : CredentialKind.values()) {
+      var path = "/api/v1/" + collection(kind);
+      routes.add(RestRoute.get(path, request -> list(kind, request)));
+      routes.add(
+          RestRoute.post(path, request -> create(kind, request))
+              .withReader(body -> readExpiry(kind, body)));
+      routes.add(RestRoute.delete(path + "/{id}", request -> remove(kind, request)));
+      routes.add(RestRoute.put(path + "/{id}/grants", request -> setGrants(kind, request)));
+    }
+    routes.add(RestRoute.get("/api/v1/audit", this::listAuditEntries));
+    return routes;
+  }
+
+  private static String collection(CredentialKind kind) {
+    return kind == CredentialKind.TOKEN ? "tokens" : "keys";
+  }
+
+  private Future<RestResponse> listUsers() {
+    return env.bus()
+        .request(AccessContract.LIST_USERS, new ListUsers())
+        .map(list -> RestResponse.data(JsonObject.of("users", array(list.users(), this::user))));
+  }
+
+  private Future<RestResponse> createUser(RestRequest request) {
+    var create =
+        request.body(body -> new CreateUser(body.requiredText("name"), readPermissions(body)));
+    return env.bus().request(AccessContract.CREATE_USER, create).map(user -> created(user(user)));
+  }
+
+  private Future<RestResponse> changeUser(RestRequest request) {
+    var change =
+        request.body(body ->
+            new ChangeUser(
+                request.pathParam("name"),
+                body.flag("disabled"),
+                readChanges(body, "policies"),
+                readChanges(body, "groups"),
+                body.has("permissions") ? readPermissions(body) : null));
+    return env.bus()
+        .request(IdentityContract.CHANGE_USER, change)
+        .map(user -> RestResponse.data(user(user)));
+  }
+
+  private Future<RestResponse> changeKey(RestRequest request) {
+    boolean disabled = request.body(body -> Boolean.TRUE.equals(body.flag("disabled")));
+    return env.bus()
+        .request(
+            IdentityContract.SET_KEY_DISABLED,
+            new SetKeyDisabled(request.pathParam("id"), disabled))
+        .map(changed -> RestResponse.data(credential(changed)));
+  }
+
+  /// Reads the fields `add_NAME` and `remove_NAME`.
+  static NameChanges readChanges(JsonFieldReader body, String name) {
+    return new NameChanges(
+        requireNonNullElse(body.texts("add_" + name), List.of()),
+        requireNonNullElse(body.texts("remove_" + name), List.of()));
+  }
+
+  private Future<RestResponse> removeUser(RestRequest request) {
+    return env.bus()
+        .request(AccessContract.REMOVE_USER, new RemoveUser(request.pathParam("name")))
+        .map(user -> RestResponse.data(user(user)));
+  }
+
+  private Future<RestResponse> list(CredentialKind kind, RestRequest request) {
+    var filter = request.query(query -> new ListCredentials(kind, query.text("user")));
+    return env.bus()
+        .request(AccessContract.LIST_CREDENTIALS, filter)
+        .map(list ->
+            RestResponse.data(
+                JsonObject.of(collection(kind), array(list.credentials(), this::credential))));
+  }
+
+  private Future<RestResponse> create(CredentialKind kind, RestRequest request) {
+    var create =
+        request.body(body ->
+            new CreateCredential(
+                kind,
+                requireNonNullElse(body.text("user"), Principal.ADMIN_USER),
+                requireNonNullElse(body.text("description"), ""),
+                // A token that is limited to some buckets must not inherit its user's permissions.
+                body.has("permissions") || body.has("grants") || body.has("policy")
+                    ? readPermissions(body)
+                    : null,
+                readGrants(body),
+                readExpiry(kind, body),
+                body.text("policy"),
+                body.has("access_key") || body.has("secret_key")
+                    ? new ChosenKey(body.text("access_key"), body.text("secret_key"))
+                    : null));
+    var secretField = kind == CredentialKind.TOKEN ? "token" : "secret_key";
+    return env.bus()
+        .request(AccessContract.CREATE_CREDENTIAL, create)
+        .map(issued -> created(credential(issued.credential()).put(secretField, issued.secret())));
+  }
+
+  private Future<RestResponse> setGrants(CredentialKind kind, RestRequest request) {
+    var grants = request.body(AccessResource::readGrants);
+    return env.bus()
+        .request(AccessContract.SET_GRANTS, new SetGrants(kind, request.pathParam("id"), grants))
+        .map(changed -> RestResponse.data(credential(changed)));
+  }
+
+  private Future<RestResponse> remove(CredentialKind kind, RestRequest request) {
+    return env.bus()
+        .request(
+            AccessContract.REMOVE_CREDENTIAL, new RemoveCredential(kind, request.pathParam("id")))
+        .map(removed -> RestResponse.data(credential(removed)));
+  }
+
+  private Future<RestResponse> listAuditEntries(RestRequest request) {
+    var filter =
+        request.query(query -> {
+          var period = query.durationMillis("period");
+          var kind = query.text("kind");
+          return new ListAuditEntries(
+              kind == null ? null : LabeledEnum.find(AuditKind.class, kind).orElse(null),
+              query.text("user"),
+              period == null
+                  ? null
+                  : env.clock().instant().minusMillis(Math.min(period, MAX_DURATION.toMillis())),
+              query.longValue("after"),
+              query.requiredInt("limit"),
+              query.text("search"));
+        });
+    return env.bus()
+        .request(AccessContract.LIST_AUDIT_ENTRIES, filter)
+        .map(page ->
+            RestResponse.data(
+                new JsonObject()
+                    .put("entries", array(page.entries(), AccessResource::auditEntry))
+                    .put("next_after", page.nextCursor())));
+  }
+
+  static List<Permission> readPermissions(JsonFieldReader body) {
+    return requireNonNullElse(body.texts("permissions"), List.<String>of()).stream()
+        .map(label -> LabeledEnum.parse(Permission.class, label))
+        .toList();
+  }
+
+  private static Map<String, GrantLevel> readGrants(JsonFieldReader body) {
+    var grants = new HashMap<String, GrantLevel>();
+    requireNonNullElse(body.textMap("grants"), Map.<String, String>of())
+        .forEach((bucket, label) -> grants.put(bucket, LabeledEnum.parse(GrantLevel.class, label)));
+    return grants;
+  }
+
+  private @Nullable Instant readExpiry(CredentialKind kind, JsonFieldReader body) {
+    long millis =
+        requireNonNullElse(
+            body.durationMillis("expires_in", "never", NEVER),
+            kind == CredentialKind.TOKEN ? DEFAULT_TOKEN_LIFETIME.toMillis() : NEVER);
+    if (millis > MAX_DURATION.toMillis()) {
+      body.reject("expires_in", "must be at most " + MAX_DURATION.toDays() + "d, or never");
+    }
+    return millis == NEVER ? null : env.clock().instant().plusMillis(millis);
+  }
+
+  static RestResponse created(JsonObject data) {
+    return new RestResponse.Data(RestResponse.CREATED, data, Map.of());
+  }
+
+  static <T> JsonArray array(List<T> items, Function<T, Object> toJson) {
+    return new JsonArray(items.stream().map(toJson).toList());
+  }
+
+  private JsonObject user(User user) {
+    return new JsonObject()
+        .put("name", user.name())
+        .put("permissions", array(user.permissions(), Permission::label))
+        .put("disabled", user.identity().disabled())
+        .put("groups", new JsonArray(user.identity().groups()))
+        .put("policies", new JsonArray(user.identity().policies()))
+        .put("has_password", user.hasPassword())
+        .put("declared", declaredUsers.containsKey(user.name()))
+        .put("declared_policies", new JsonArray(declaredUsers.getOrDefault(user.name(), List.of())))
+        .put("created_at", ResponseEnvelope.time(user.created()));
+  }
+
+  private JsonObject credential(Credential credential) {
+    boolean token = credential.kind() == CredentialKind.TOKEN;
+    var json =
+        new JsonObject()
+            .put(token ? "id" : "access_key", credential.id())
+            .put("user", credential.user())
+            .put("description", credential.description());
+    if (token) {
+      json.put("permissions", array(credential.permissions(), Permission::label));
+    } else {
+      json.put("disabled", credential.disabled())
+          .put("declared", declaredKeys.contains(credential.id()));
+    }
+    if (credential.policy() != null) {
+      json.put("policy", credential.policy());
+    }
+    var grants = new JsonObject();
+    new TreeMap<>(credential.grants()).forEach((name, level) -> grants.put(name, level.label()));
+    return json.put("grants", grants)
+        .put("created_at", ResponseEnvelope.time(credential.created()))
+        .put("expires_at", ResponseEnvelope.timeOrNull(credential.expires()))
+        .put("expired", credential.toPrincipal().hasExpiredAt(env.clock().instant()));
+  }
+
+  private static JsonObject auditEntry(AuditEntry entry) {
+    return new JsonObject()
+        .put("time", ResponseEnvelope.time(entry.time()))
+        .put("node", entry.node())
+        .put("user", entry.user())
+        .put("credential", entry.credentialId())
+        .put("protocol", entry.protocol())
+        .put("client", entry.client())
+        .put("action", entry.action())
+        .put("target", entry.target())
+        .put("outcome", entry.outcome());
+  }
+}

@@ -1,0 +1,174 @@
+package io.kintsugi.gateway.rest.resource.access;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IamImportContract.IamItem;
+import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
+import io.kintsugi.contract.access.IamImportContract.ImportIam;
+import io.kintsugi.contract.access.IdentityContract;
+import io.kintsugi.contract.access.IdentityContract.AccessPolicyRef;
+import io.kintsugi.contract.access.IdentityContract.ChangeGroup;
+import io.kintsugi.contract.access.IdentityContract.Group;
+import io.kintsugi.contract.access.IdentityContract.ListAccessPolicies;
+import io.kintsugi.contract.access.IdentityContract.ListGroups;
+import io.kintsugi.contract.access.IdentityContract.NameChanges;
+import io.kintsugi.contract.access.IdentityContract.NamedPolicy;
+import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
+import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.Base64;
+import java.util.List;
+
+/// Manages groups and access policies, and imports those of MinIO.
+public final class IdentityResource {
+  private static final String GROUPS = "/api/v1/groups";
+  private static final String POLICIES = "/api/v1/access-policies";
+
+  private final RuntimeEnvironment env;
+
+  public IdentityResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get(GROUPS, _ -> listGroups()),
+        RestRoute.post(GROUPS, this::createGroup),
+        RestRoute.patch(GROUPS + "/{name}", this::changeGroup),
+        RestRoute.delete(GROUPS + "/{name}", this::removeGroup),
+        RestRoute.post("/api/v1/iam/import", this::importArchive).withBinaryBody(),
+        RestRoute.get(POLICIES, _ -> listPolicies()),
+        RestRoute.get(
+            POLICIES + "/{name}", request -> call(IdentityContract.GET_ACCESS_POLICY, request)),
+        RestRoute.put(POLICIES + "/{name}", this::putPolicy),
+        RestRoute.delete(
+            POLICIES + "/{name}", request -> call(IdentityContract.REMOVE_ACCESS_POLICY, request)));
+  }
+
+  private Future<RestResponse> listGroups() {
+    return env.bus()
+        .request(IdentityContract.LIST_GROUPS, new ListGroups())
+        .map(list ->
+            RestResponse.data(
+                JsonObject.of(
+                    "groups", AccessResource.array(list.groups(), IdentityResource::group))));
+  }
+
+  private Future<RestResponse> createGroup(RestRequest request) {
+    var create =
+        request.body(body ->
+            new ChangeGroup(
+                body.requiredText("name"),
+                false,
+                AccessResource.readPermissions(body),
+                NameChanges.adding(requireNonNullElse(body.texts("policies"), List.of())),
+                NameChanges.adding(requireNonNullElse(body.texts("members"), List.of()))));
+    return env.bus()
+        .request(IdentityContract.CREATE_GROUP, create)
+        .map(group -> AccessResource.created(group(group)));
+  }
+
+  private Future<RestResponse> changeGroup(RestRequest request) {
+    var change =
+        request.body(body ->
+            new ChangeGroup(
+                request.pathParam("name"),
+                body.flag("disabled"),
+                body.has("permissions") ? AccessResource.readPermissions(body) : null,
+                AccessResource.readChanges(body, "policies"),
+                AccessResource.readChanges(body, "members")));
+    return env.bus()
+        .request(IdentityContract.CHANGE_GROUP, change)
+        .map(group -> RestResponse.data(group(group)));
+  }
+
+  private Future<RestResponse> removeGroup(RestRequest request) {
+    return env.bus()
+        .request(IdentityContract.REMOVE_GROUP, new RemoveGroup(request.pathParam("name")))
+        .map(group -> RestResponse.data(group(group)));
+  }
+
+  private Future<RestResponse> importArchive(RestRequest request) {
+    var archive = Base64.getEncoder().encodeToString(request.bytes().getBytes());
+    var call =
+        request.query(query ->
+            new ImportIam(
+                archive, query.text("root_user"), Boolean.TRUE.equals(query.flag("dry_run"))));
+    return env.bus()
+        .request(IamImportContract.IMPORT_IAM, call)
+        .map(report -> {
+          var counts = new JsonObject();
+          for (var outcome : IamItemOutcome.values()) {
+            counts.put(
+                outcome.label(),
+                report.items().stream().filter(item -> item.outcome() == outcome).count());
+          }
+          return RestResponse.data(
+              new JsonObject()
+                  .put("dry_run", call.dryRun())
+                  .put("outcomes", counts)
+                  .put("items", AccessResource.array(report.items(), IdentityResource::item)));
+        });
+  }
+
+  private static JsonObject item(IamItem item) {
+    return new JsonObject()
+        .put("kind", item.kind().label())
+        .put("name", item.name())
+        .put("outcome", item.outcome().label())
+        .put("notes", new JsonArray(item.notes()));
+  }
+
+  private Future<RestResponse> listPolicies() {
+    return env.bus()
+        .request(IdentityContract.LIST_ACCESS_POLICIES, new ListAccessPolicies())
+        .map(list ->
+            RestResponse.data(
+                JsonObject.of(
+                    "policies", AccessResource.array(list.policies(), IdentityResource::summary))));
+  }
+
+  private Future<RestResponse> putPolicy(RestRequest request) {
+    var put =
+        request.body(
+            body -> new PutAccessPolicy(request.pathParam("name"), body.requiredText("document")));
+    return env.bus().request(IdentityContract.PUT_ACCESS_POLICY, put).map(IdentityResource::policy);
+  }
+
+  private Future<RestResponse> call(
+      RpcMethod<AccessPolicyRef, NamedPolicy> method, RestRequest request) {
+    return env.bus()
+        .request(method, new AccessPolicyRef(request.pathParam("name")))
+        .map(IdentityResource::policy);
+  }
+
+  private static RestResponse policy(NamedPolicy policy) {
+    return RestResponse.data(summary(policy).put("document", policy.document()));
+  }
+
+  private static JsonObject summary(NamedPolicy policy) {
+    return new JsonObject()
+        .put("name", policy.name())
+        .put("built_in", policy.builtIn())
+        .put("users", new JsonArray(policy.users()))
+        .put("groups", new JsonArray(policy.groups()));
+  }
+
+  private static JsonObject group(Group group) {
+    return new JsonObject()
+        .put("name", group.name())
+        .put("disabled", group.disabled())
+        .put("permissions", AccessResource.array(group.permissions(), Permission::label))
+        .put("policies", new JsonArray(group.policies()))
+        .put("members", new JsonArray(group.members()));
+  }
+}

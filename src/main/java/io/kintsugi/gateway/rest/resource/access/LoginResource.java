@@ -1,0 +1,215 @@
+package io.kintsugi.gateway.rest.resource.access;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.contract.access.LoginContract;
+import io.kintsugi.contract.access.LoginContract.ChangePassword;
+import io.kintsugi.contract.access.LoginContract.FinishOidcLogin;
+import io.kintsugi.contract.access.LoginContract.GetLoginMethods;
+import io.kintsugi.contract.access.LoginContract.GetPasswordStatus;
+import io.kintsugi.contract.access.LoginContract.PasswordLogin;
+import io.kintsugi.contract.access.LoginContract.PasswordStatus;
+import io.kintsugi.contract.access.LoginContract.SetPassword;
+import io.kintsugi.contract.access.LoginContract.SignedIn;
+import io.kintsugi.contract.access.LoginContract.StartOidcLogin;
+import io.kintsugi.contract.access.LoginFailure;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.json.ResponseEnvelope;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.kintsugi.gateway.web.TrustedProxies;
+import io.kintsugi.gateway.web.auth.AuditRecorder;
+import io.kintsugi.gateway.web.auth.FailedLoginThrottle;
+import io.kintsugi.gateway.web.auth.FailedLoginThrottle.Attempt;
+import io.kintsugi.gateway.web.auth.SameOriginPolicy;
+import io.kintsugi.gateway.web.auth.SessionCredentials;
+import io.kintsugi.gateway.web.auth.SessionCredentials.SessionKey;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// REST endpoints that manage passwords, and open a browser session with a password or through the
+/// identity provider.
+public final class LoginResource {
+  private static final String PATH = "/api/v1/login";
+  private static final String USER_PASSWORD = "/api/v1/users/{name}/password";
+
+  private final RuntimeEnvironment env;
+  private final TrustedProxies proxies;
+  private final SessionResource sessions;
+  private final FailedLoginThrottle throttle;
+  private final AuditRecorder audit;
+
+  public LoginResource(RuntimeEnvironment env, TrustedProxies proxies, SessionResource sessions) {
+    this.env = env;
+    this.proxies = proxies;
+    this.sessions = sessions;
+    throttle = new FailedLoginThrottle(env);
+    audit = new AuditRecorder(env, "rest");
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get(PATH, _ -> getMethods()),
+        RestRoute.post(PATH + "/password", this::signInWithPassword),
+        RestRoute.put(PATH + "/password", this::changePassword),
+        RestRoute.post(PATH + "/oidc", this::startOidcLogin),
+        RestRoute.post(PATH + "/oidc/callback", this::finishOidcLogin),
+        RestRoute.get(USER_PASSWORD, this::getPassword),
+        RestRoute.put(
+            USER_PASSWORD,
+            request -> setPassword(request, request.body(body -> body.requiredText("password")))),
+        RestRoute.delete(USER_PASSWORD, request -> setPassword(request, null)));
+  }
+
+  private Future<RestResponse> getMethods() {
+    return env.bus()
+        .request(LoginContract.GET_LOGIN_METHODS, new GetLoginMethods())
+        .map(methods -> RestResponse.data(JsonObject.of("provider", methods.providerName())));
+  }
+
+  private Future<RestResponse> signInWithPassword(RestRequest request) {
+    var key = SessionKey.generate();
+    var login = readLogin(request, key.sessionId());
+    var signedIn = env.bus().request(LoginContract.SIGN_IN_WITH_PASSWORD, login);
+    return open(request, key, "signInWithPassword", signedIn);
+  }
+
+  /// The current password is the only proof that counts, so no token or session can be turned into
+  /// a password. The session from which the change is made gets a new cookie and stays open.
+  private Future<RestResponse> changePassword(RestRequest request) {
+    var caller = request.principal();
+    var session = caller == null ? null : SessionCredentials.read(request.http());
+    var login = readLogin(request, session == null ? "" : session.sessionId());
+    var change = new ChangePassword(login, request.body(body -> body.requiredText("new_password")));
+    return record(
+            request,
+            "changePassword",
+            env.bus().request(LoginContract.SIGN_IN_WITH_PASSWORD, login),
+            _ -> env.bus().request(LoginContract.CHANGE_PASSWORD, change))
+        .map(signedIn -> {
+          var data = JsonObject.of("user", login.user());
+          return session != null
+                  && requireNonNull(caller)
+                      .credentialId()
+                      .equals(signedIn.principal().credentialId())
+              ? SessionResource.withCookie(request, data, session.sessionId(), signedIn.session())
+              : RestResponse.data(data);
+        });
+  }
+
+  private PasswordLogin readLogin(RestRequest request, String sessionId) {
+    SameOriginPolicy.require(request.http());
+    return request.body(body ->
+        new PasswordLogin(
+            sessionId,
+            proxies.clientOf(request.http()).network(),
+            body.requiredText("user").strip().toLowerCase(Locale.ROOT),
+            body.requiredText("password")));
+  }
+
+  /// The provider sends the browser back to the dashboard at the address under which it was opened.
+  private Future<RestResponse> startOidcLogin(RestRequest request) {
+    var http = request.http();
+    SameOriginPolicy.require(http);
+    var origin = request.header("Origin");
+    if (origin == null) {
+      origin = (proxies.clientOf(http).secure() ? "https://" : "http://") + http.authority();
+    }
+    return env.bus()
+        .request(LoginContract.START_OIDC_LOGIN, new StartOidcLogin(origin + "/"))
+        .map(login ->
+            RestResponse.data(
+                JsonObject.of(
+                    "authorization_url", login.authorizationUrl(), "login_key", login.loginKey())));
+  }
+
+  private Future<RestResponse> finishOidcLogin(RestRequest request) {
+    SameOriginPolicy.require(request.http());
+    var key = SessionKey.generate();
+    var finish =
+        request.body(body ->
+            new FinishOidcLogin(
+                key.sessionId(),
+                body.requiredText("login_key"),
+                body.requiredText("state"),
+                body.requiredText("code")));
+    return open(
+        request,
+        key,
+        "finishOidcLogin",
+        env.bus().request(LoginContract.FINISH_OIDC_LOGIN, finish));
+  }
+
+  private Future<RestResponse> open(
+      RestRequest request, SessionKey key, String action, Future<SignedIn> login) {
+    return record(request, action, login, Future::succeededFuture)
+        .map(signedIn -> sessions.opened(request, key, signedIn.principal(), signedIn.session()));
+  }
+
+  /// Runs the action with an audit entry once the login has succeeded. A failure gets no entry of
+  /// its own, because anybody can cause one.
+  private Future<SignedIn> record(
+      RestRequest request,
+      String name,
+      Future<SignedIn> login,
+      Function<SignedIn, Future<SignedIn>> action) {
+    var http = request.http();
+    var client = proxies.clientOf(http);
+    return login
+        .compose(signedIn ->
+            audit.record(
+                signedIn.principal(),
+                client,
+                name,
+                () -> String.valueOf(http.path()),
+                () -> action.apply(signedIn)))
+        .recover(cause ->
+            refuse(new Attempt("rest", client, http.bytesRead()), KintsugiException.from(cause)));
+  }
+
+  private Future<SignedIn> refuse(Attempt attempt, KintsugiException failure) {
+    var user = failure.detail(LoginContract.KNOWN_USER);
+    var reason =
+        switch (failure.code()) {
+          case AUTH_ERROR -> user == null ? LoginFailure.UNKNOWN : LoginFailure.WRONG_PASSWORD;
+          case FORBIDDEN, RATE_LIMIT_EXCEEDED -> LoginFailure.REFUSED;
+          default -> null;
+        };
+    if (reason == null) {
+      return Future.failedFuture(failure);
+    }
+    var claimed =
+        user == null ? Principal.ANONYMOUS : new Principal(user, "", List.of(), Map.of(), null);
+    var visible = user == null ? failure : KintsugiException.of(failure.code(), failure.text());
+    return throttle.onFailure(attempt, reason, claimed).compose(_ -> Future.failedFuture(visible));
+  }
+
+  private Future<RestResponse> getPassword(RestRequest request) {
+    return env.bus()
+        .request(
+            LoginContract.GET_PASSWORD_STATUS, new GetPasswordStatus(request.pathParam("name")))
+        .map(LoginResource::toResponse);
+  }
+
+  private Future<RestResponse> setPassword(RestRequest request, @Nullable String password) {
+    return env.bus()
+        .request(LoginContract.SET_PASSWORD, new SetPassword(request.pathParam("name"), password))
+        .map(LoginResource::toResponse);
+  }
+
+  private static RestResponse toResponse(PasswordStatus status) {
+    return RestResponse.data(
+        new JsonObject()
+            .put("user", status.user())
+            .put("has_password", status.changed() != null)
+            .put("changed_at", ResponseEnvelope.timeOrNull(status.changed())));
+  }
+}

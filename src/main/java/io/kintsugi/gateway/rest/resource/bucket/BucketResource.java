@@ -1,0 +1,374 @@
+package io.kintsugi.gateway.rest.resource.bucket;
+
+import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.common.capacity.BucketLayout;
+import io.kintsugi.common.capacity.LayoutAdvisor;
+import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
+import io.kintsugi.contract.catalog.CatalogContract.RemoteWritesChange;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetUploadBacklog;
+import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.bucket.LayoutMode;
+import io.kintsugi.contract.model.bucket.RemoteWriteMode;
+import io.kintsugi.contract.model.bucket.RemoteWritePolicy;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.origin.OriginCapacityContract;
+import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.json.ResponseEnvelope;
+import io.kintsugi.gateway.rest.support.OriginTrustWarnings;
+import io.kintsugi.gateway.rest.support.RemoteWriteAdvice;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.kintsugi.gateway.rest.support.VersionEtags;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// REST endpoints for bucket settings, quotas and the durability report.
+public final class BucketResource {
+
+  private final RuntimeEnvironment env;
+
+  public BucketResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/api/v1/buckets", _ -> list()),
+        RestRoute.get("/api/v1/buckets/{name}", this::get),
+        RestRoute.put("/api/v1/buckets/{name}", this::put),
+        RestRoute.delete("/api/v1/buckets/{name}", this::delete),
+        RestRoute.get("/api/v1/durability", _ -> durability()));
+  }
+
+  private Future<RestResponse> list() {
+    return env.bus()
+        .request(CatalogContract.LIST_BUCKETS, new ListBuckets())
+        .map(all -> {
+          var buckets = all.buckets().stream().map(BucketResource::toJson).toList();
+          return RestResponse.data(new JsonObject().put("buckets", buckets));
+        });
+  }
+
+  private Future<RestResponse> get(RestRequest httpRequest) {
+    return env.bus()
+        .request(CatalogContract.GET_BUCKET, new GetBucket(httpRequest.bucket()))
+        .compose(bucket -> toResponse(RestResponse.OK, bucket));
+  }
+
+  private Future<RestResponse> put(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
+    var ifMatch = VersionEtags.ifMatch(httpRequest);
+    var change = httpRequest.body(body -> readChange(name, body, ifMatch));
+    return resolveAutomaticLayout(change)
+        .compose(resolved -> env.bus().request(CatalogContract.UPDATE_BUCKET, resolved))
+        .compose(bucket -> toResponse(RestResponse.OK, bucket))
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          if (!failure.is(FailureCode.NOT_FOUND)) {
+            return Future.failedFuture(failure);
+          }
+          return VersionEtags.mustExist(httpRequest)
+              ? Future.failedFuture(
+                  KintsugiException.of(
+                      FailureCode.PRECONDITION_FAILED, "Bucket " + name + " does not exist"))
+              : create(change).compose(bucket -> toResponse(RestResponse.CREATED, bucket));
+        });
+  }
+
+  /// A bucket that returns to automatic gets its layout at once. It keeps its parity, unless the
+  /// caller accepts the layout of a new bucket.
+  private Future<UpdateBucket> resolveAutomaticLayout(UpdateBucket change) {
+    if (change.layoutMode() != LayoutMode.AUTO) {
+      return Future.succeededFuture(change);
+    }
+    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var list = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    return Future.all(space, list)
+        .map(_ -> {
+          var pool = new PoolCapacity(space.result());
+          var buckets = list.result().buckets();
+          return buckets.stream()
+              .filter(bucket -> bucket.name().equals(change.name()))
+              .findFirst()
+              .map(bucket ->
+                  change.withAutomaticLayout(
+                      Boolean.TRUE.equals(change.confirmLowerProtection())
+                          ? pool.defaultLayout()
+                          : new LayoutAdvisor(pool, buckets, false).findNext(bucket),
+                      bucket.version()))
+              .orElse(change);
+        });
+  }
+
+  private static UpdateBucket readChange(
+      String name, JsonFieldReader body, @Nullable Long ifMatch) {
+    boolean automatic = body.isKeyword("layout", "auto");
+    return new UpdateBucket(
+        name,
+        automatic ? null : layout(body.object("layout")),
+        body.text("class"),
+        body.choice("strategy", PlacementStrategy.class),
+        body.text("on_shortage"),
+        ifMatch,
+        body.text("versioning"),
+        readQuota(body.object("quota")),
+        readRemoteWrites(body.object("remote_writes")),
+        automatic ? LayoutMode.AUTO : null,
+        body.flag("confirm_lower_protection"));
+  }
+
+  private static @Nullable RemoteWritesChange readRemoteWrites(@Nullable JsonFieldReader body) {
+    return body == null
+        ? null
+        : new RemoteWritesChange(
+            body.choice("mode", RemoteWriteMode.class), body.sizeBytes("max_backlog_bytes"));
+  }
+
+  private static @Nullable QuotaChange readQuota(@Nullable JsonFieldReader quota) {
+    return quota == null
+        ? null
+        : new QuotaChange(
+            readLimit(quota, "max_bytes", quota::sizeBytes),
+            readLimit(quota, "max_objects", quota::longValue));
+  }
+
+  /// Rejects zero, which some systems read as no limit and others as no room.
+  private static @Nullable Long readLimit(
+      JsonFieldReader quota, String name, Function<String, @Nullable Long> reader) {
+    if (quota.isKeyword(name, "none")) {
+      return QuotaChange.NO_LIMIT;
+    }
+    var limit = reader.apply(name);
+    if (limit != null && limit < 1) {
+      quota.reject(name, "must be at least 1, or \"none\" for no limit");
+    }
+    return limit;
+  }
+
+  static @Nullable ErasureLayout layout(@Nullable JsonFieldReader body) {
+    return body == null ? null : new ErasureLayout(body.requiredInt("k"), body.requiredInt("m"));
+  }
+
+  /// Creates the bucket, then applies the settings that creation does not accept. A retry completes
+  /// a partial result.
+  private Future<Bucket> create(UpdateBucket request) {
+    var bus = env.bus();
+    return bus.request(
+            CatalogContract.CREATE_BUCKET,
+            new CreateBucket(request.name(), request.layout(), request.bucketClass(), null))
+        .compose(bucket ->
+            request.strategy() == null
+                    && request.onShortage() == null
+                    && request.versioning() == null
+                    && request.quota() == null
+                    && request.remoteWrites() == null
+                ? Future.succeededFuture(bucket)
+                : bus.request(CatalogContract.UPDATE_BUCKET, request));
+  }
+
+  private Future<RestResponse> delete(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
+    return requireMayDropQuota(httpRequest)
+        .compose(_ -> env.bus().request(CatalogContract.DELETE_BUCKET, new DeleteBucket(name)))
+        .map(_ -> RestResponse.data(new JsonObject().put("name", name).put("deleted", true)));
+  }
+
+  private Future<?> requireMayDropQuota(RestRequest httpRequest) {
+    if (httpRequest.isFromAdministrator()) {
+      return Future.succeededFuture();
+    }
+    return env.bus()
+        .request(CatalogContract.GET_BUCKET, new GetBucket(httpRequest.bucket()))
+        .map(bucket -> {
+          AccessPolicy.requireNoQuotaToDrop(bucket.name(), bucket.quota());
+          return bucket;
+        });
+  }
+
+  private Future<RestResponse> durability() {
+    var report = env.bus().request(CatalogContract.GET_DURABILITY, new GetDurability());
+    var origins = env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins());
+    var backlog =
+        env.bus()
+            .request(CatalogHealContract.GET_UPLOAD_BACKLOG, new GetUploadBacklog())
+            .map(total -> JsonObject.of("shards", total.shards(), "bytes", total.bytes()))
+            .otherwiseEmpty();
+    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var settings = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    return Future.all(report, origins, backlog, space.otherwiseEmpty(), settings.otherwiseEmpty())
+        .map(_ -> {
+          var durability = report.result();
+          var buckets = durability.buckets().stream().map(BucketResource::toJson).toList();
+          if (space.succeeded() && settings.succeeded()) {
+            addOutlook(buckets, new PoolCapacity(space.result()), settings.result().buckets());
+          }
+          return RestResponse.data(
+              new JsonObject()
+                  .put("objects", durability.objects())
+                  .put("bytes", durability.bytes())
+                  .put("at", ResponseEnvelope.time(durability.computedAt()))
+                  .put("upload_backlog", backlog.result())
+                  .put("shared_devices", findSharedDevices(origins.result().origins()))
+                  .put(
+                      "warnings",
+                      OriginTrustWarnings.forPool(durability.buckets(), origins.result().origins()))
+                  .put("buckets", buckets));
+        });
+  }
+
+  /// Adds the room that each bucket has, and a warning if the pool could protect it better.
+  private static void addOutlook(
+      List<JsonObject> reports, PoolCapacity pool, List<Bucket> buckets) {
+    var advisor = new LayoutAdvisor(pool, buckets, false);
+    var byName = buckets.stream().collect(Collectors.toMap(Bucket::name, bucket -> bucket));
+    for (var report : reports) {
+      var bucket = byName.get(report.getString("bucket"));
+      if (bucket != null) {
+        double usableBytes = pool.free(BucketLayout.of(bucket)).usableBytes();
+        report.put("usable_bytes", CapacityResource.toBytes(usableBytes));
+        if (report.getString("warning") == null) {
+          report.put("warning", advisor.warn(bucket));
+        }
+      }
+    }
+  }
+
+  /// Lists the devices that span several failure domains, which placement treats as independent.
+  private static List<JsonObject> findSharedDevices(List<OriginState> origins) {
+    var byDevice = new TreeMap<String, List<OriginState>>();
+    for (var origin : origins) {
+      if (origin.owned() && origin.device() != null) {
+        // Device numbers are unique only within a node.
+        byDevice
+            .computeIfAbsent(origin.node() + " " + origin.device(), _ -> new ArrayList<>())
+            .add(origin);
+      }
+    }
+    var shared = new ArrayList<JsonObject>();
+    byDevice
+        .values()
+        .forEach(members -> {
+          var device = members.getFirst().device();
+          if (members.stream().map(OriginState::domain).distinct().count() > 1) {
+            var ids = members.stream().map(OriginState::id).sorted().toList();
+            var warning =
+                ("Origins %s share device %s; if it fails, all their shards are lost at once. Move them"
+                        + " to separate disks, or give them the same domain.")
+                    .formatted(String.join(", ", ids), device);
+            shared.add(
+                new JsonObject().put("device", device).put("origins", ids).put("warning", warning));
+          }
+        });
+    return shared;
+  }
+
+  private static JsonObject toJson(BucketDurability durability) {
+    var bySpare = new JsonObject(new TreeMap<>(durability.objectsByRedundancy()));
+    var body =
+        new JsonObject()
+            .put("bucket", durability.bucket())
+            .put("layout", toJson(durability.layout()))
+            .put("objects", durability.objects())
+            .put("bytes", durability.bytes())
+            .put("survives_losses", durability.survivesLosses())
+            .put("survives_node_losses", durability.survivesNodeLosses())
+            .put("survives_zone_losses", durability.survivesZoneLosses())
+            .put("objects_by_spare", bySpare)
+            .put("awaiting_upload", toJson(durability.awaitingUpload()))
+            .put("oldest_verified", ResponseEnvelope.timeOrNull(durability.oldestVerified()));
+    List<String> unreachable = durability.unreachableOrigins();
+    var warning =
+        "Cannot reach %s; the integrity of the shards there is unknown"
+            .formatted(String.join(", ", unreachable));
+    return body.put("unreachable_origins", unreachable)
+        .put("warning", unreachable.isEmpty() ? null : warning);
+  }
+
+  private static JsonObject toJson(AwaitingUpload uploads) {
+    return new JsonObject()
+        .put("objects", uploads.objects())
+        .put("bytes", uploads.bytes())
+        .put("otherwise_intact", uploads.otherwiseIntact());
+  }
+
+  Future<RestResponse> toResponse(int status, Bucket bucket) {
+    return describe(bucket)
+        .map(body -> new RestResponse.Data(status, body, VersionEtags.etag(bucket.version())));
+  }
+
+  Future<JsonObject> describe(Bucket bucket) {
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .map(OriginContract.Origins::origins)
+        .otherwise(List.of())
+        .map(origins -> {
+          var body = toJson(bucket);
+          body.getJsonObject("remote_writes")
+              .put("effect", RemoteWriteAdvice.describe(bucket, origins));
+          return body;
+        });
+  }
+
+  private static JsonObject toJson(RemoteWritePolicy policy) {
+    return JsonObject.of(
+        "mode", policy.mode().label(), "max_backlog_bytes", policy.maxBacklogBytes());
+  }
+
+  private static JsonObject toJson(Bucket bucket) {
+    return new JsonObject()
+        .put("name", bucket.name())
+        .put("layout", toJson(bucket.layout()))
+        .put("layout_mode", bucket.layoutMode().label())
+        .put("class", bucket.bucketClass())
+        .put("strategy", bucket.strategy().label())
+        .put("on_shortage", bucket.onShortage())
+        .put("remote_writes", toJson(bucket.remoteWritePolicy()))
+        .put("warning", bucket.warning())
+        .put("created_at", ResponseEnvelope.time(bucket.created()))
+        .put("version", bucket.version())
+        .put("versioning", bucket.versioning())
+        .put("quota", bucket.quota().hasLimit() ? toJson(bucket.quota()) : null)
+        .put("usage", toJson(bucket.usage()));
+  }
+
+  private static JsonObject toJson(BucketQuota quota) {
+    return JsonObject.of("max_bytes", quota.maxBytes(), "max_objects", quota.maxObjects());
+  }
+
+  private static JsonObject toJson(BucketUsage usage) {
+    return JsonObject.of(
+        "bytes", usage.bytes(), "objects", usage.objects(), "part_bytes", usage.partBytes());
+  }
+
+  private static JsonObject toJson(ErasureLayout readLayout) {
+    return new JsonObject().put("k", readLayout.k()).put("m", readLayout.m());
+  }
+}

@@ -1,0 +1,461 @@
+package io.kintsugi.gateway.rest.resource.bucket;
+
+import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import io.kintsugi.common.authorization.AccessControlList;
+import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.common.authorization.BucketAcl;
+import io.kintsugi.common.authorization.BucketPolicy;
+import io.kintsugi.common.authorization.BucketPolicyValidator;
+import io.kintsugi.common.authorization.PublicAccessBlock;
+import io.kintsugi.common.authorization.S3Action;
+import io.kintsugi.common.journal.StoredPolicyCodec;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.model.bucket.BucketTags;
+import io.kintsugi.contract.model.bucket.ObjectLockConfiguration;
+import io.kintsugi.contract.model.bucket.ObjectLockConfiguration.DefaultRetention;
+import io.kintsugi.contract.model.object.ObjectRetention;
+import io.kintsugi.contract.model.object.TagRules;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.object.CorsContract;
+import io.kintsugi.contract.object.CorsContract.CorsDocument;
+import io.kintsugi.contract.object.CorsContract.CorsRuleFields;
+import io.kintsugi.contract.object.CorsContract.CorsRuleList;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.support.BucketSettingAccess;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.kintsugi.gateway.rest.support.SettingRevisions;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// REST endpoints for those settings of buckets and trees that S3 has too, with the same rights.
+public final class BucketSettingsResource {
+  private static final String BUCKET = "/api/v1/buckets/{name}";
+  private static final String SSE_S3 = "AES256";
+
+  /// The actions that decide which controls a client offers.
+  private static final List<S3Action> REPORTED_ACTIONS =
+      List.of(
+          S3Action.DELETE_BUCKET,
+          S3Action.PUT_BUCKET_VERSIONING,
+          S3Action.PUT_ENCRYPTION,
+          S3Action.PUT_OBJECT_LOCK,
+          S3Action.PUT_BUCKET_TAGGING,
+          S3Action.PUT_BUCKET_POLICY,
+          S3Action.PUT_PUBLIC_ACCESS_BLOCK,
+          S3Action.GET_LIFECYCLE,
+          S3Action.PUT_LIFECYCLE,
+          S3Action.GET_BUCKET_CORS,
+          S3Action.PUT_BUCKET_CORS,
+          S3Action.GET_BUCKET_NOTIFICATION,
+          S3Action.PUT_BUCKET_NOTIFICATION);
+
+  private record NewBucket(
+      boolean versioning, boolean objectLock, boolean encryption, @Nullable ErasureLayout layout) {}
+
+  private final RuntimeEnvironment env;
+  private final BucketResource buckets;
+
+  public BucketSettingsResource(RuntimeEnvironment env) {
+    this.env = env;
+    buckets = new BucketResource(env);
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.post(BUCKET, this::create),
+        RestRoute.get("/api/v1/bucket-exposure", this::listExposure),
+        RestRoute.get(BUCKET + "/settings", this::get),
+        RestRoute.put(BUCKET + "/versioning", this::putVersioning),
+        RestRoute.put(BUCKET + "/encryption", this::putEncryption),
+        RestRoute.put(BUCKET + "/object-lock", this::putObjectLock),
+        RestRoute.put(BUCKET + "/tagging", this::putTags),
+        RestRoute.put(BUCKET + "/public-access-block", this::putPublicAccessBlock),
+        RestRoute.put(BUCKET + "/policy", this::putPolicy),
+        RestRoute.post(BUCKET + "/policy/dry-run", this::dryRunPolicy),
+        RestRoute.get(BUCKET + "/cors", this::getCors),
+        RestRoute.put(BUCKET + "/cors", this::putCors));
+  }
+
+  private Future<RestResponse> create(RestRequest request) {
+    var name = requireOrdinaryName(request.bucket());
+    var wanted =
+        request.body(body ->
+            new NewBucket(
+                Boolean.TRUE.equals(body.flag("versioning")),
+                Boolean.TRUE.equals(body.flag("object_lock")),
+                Boolean.TRUE.equals(body.flag("encryption")),
+                BucketResource.layout(body.object("layout"))));
+    var principal = requireNonNull(request.principal());
+    var access = BucketSettingAccess.withoutDocuments(request, name);
+    access.requireMayCreate();
+    var documents = new EnumMap<BucketDocumentKind, String>(BucketDocumentKind.class);
+    var owner = principal.user();
+    documents.put(
+        BucketDocumentKind.ACL, new BucketAcl(owner, AccessControlList.ownerOnly(owner)).encode());
+    if (wanted.layout() != null) {
+      AccessPolicy.require(principal, Permission.ADMIN);
+    }
+    if (wanted.versioning()) {
+      access.require(S3Action.PUT_BUCKET_VERSIONING);
+    }
+    if (wanted.objectLock()) {
+      access.require(S3Action.PUT_OBJECT_LOCK);
+      documents.put(
+          BucketDocumentKind.OBJECT_LOCK,
+          StoredPolicyCodec.encode(new ObjectLockConfiguration(null)));
+    }
+    if (wanted.encryption()) {
+      access.require(S3Action.PUT_ENCRYPTION);
+      documents.put(BucketDocumentKind.ENCRYPTION, SSE_S3);
+    }
+    return env.bus()
+        .request(
+            CatalogContract.CREATE_BUCKET,
+            new CreateBucket(name, wanted.layout(), null, null, documents))
+        .compose(bucket ->
+            wanted.versioning() && bucket.versioning() == null
+                ? setVersioning(name, "Enabled")
+                : Future.succeededFuture(bucket))
+        .compose(bucket -> buckets.toResponse(RestResponse.CREATED, bucket));
+  }
+
+  private Future<RestResponse> listExposure(RestRequest request) {
+    List<String> names =
+        request.query(query -> requireNonNullElse(query.texts("names"), List.of()));
+    var lookups =
+        names.stream()
+            .distinct()
+            .map(name -> BucketSettingAccess.withoutDocuments(request, name))
+            .map(access -> access.reloadIfExists(env))
+            .toList();
+    return Future.all(lookups)
+        .map(_ ->
+            lookups.stream()
+                .map(Future::result)
+                .filter(access -> access.allows(S3Action.GET_BUCKET_POLICY_STATUS))
+                .filter(
+                    access -> access.rules().isOpenedByPolicy() || access.rules().isOpenedByAcl())
+                .map(BucketSettingAccess::bucket)
+                .toList())
+        .map(exposed -> RestResponse.data(JsonObject.of("public", exposed)));
+  }
+
+  private Future<RestResponse> get(RestRequest request) {
+    return BucketSettingAccess.load(env, request)
+        .compose(access ->
+            findBucket(access.bucket())
+                .compose(found ->
+                    found.isEmpty()
+                        ? Future.<JsonObject>succeededFuture()
+                        : buckets.describe(found.get()))
+                .map(bucket -> RestResponse.data(toJson(access).put("bucket", bucket))));
+  }
+
+  /// Returns empty for a tree.
+  private Future<Optional<Bucket>> findBucket(String name) {
+    return env.bus()
+        .request(CatalogContract.GET_BUCKET, new GetBucket(name))
+        .map(Optional::of)
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                ? Future.succeededFuture(Optional.empty())
+                : Future.failedFuture(cause));
+  }
+
+  private static JsonObject toJson(BucketSettingAccess access) {
+    var allowed = REPORTED_ACTIONS.stream().filter(access::allows).map(S3Action::policyName);
+    var json = JsonObject.of("name", access.bucket(), "allowed", allowed.toList());
+    if (access.allows(S3Action.GET_LIFECYCLE)) {
+      json.put("has_lifecycle_rules", access.document(BucketDocumentKind.LIFECYCLE) != null);
+    }
+    if (access.allows(S3Action.GET_BUCKET_POLICY_STATUS)) {
+      var rules = access.rules();
+      json.put(
+          "public",
+          JsonObject.of("by_policy", rules.isOpenedByPolicy(), "by_acl", rules.isOpenedByAcl()));
+    }
+    for (var section : Section.values()) {
+      if (access.allows(section.readAction)) {
+        json.put(
+            section.name().toLowerCase(Locale.ROOT), section.toJson(access.document(section.kind)));
+      }
+    }
+    return json;
+  }
+
+  /// A document that is part of the settings, under its name in lower case.
+  private enum Section {
+    ENCRYPTION(BucketDocumentKind.ENCRYPTION, S3Action.GET_ENCRYPTION),
+    OBJECT_LOCK(BucketDocumentKind.OBJECT_LOCK, S3Action.GET_OBJECT_LOCK),
+    TAGGING(BucketDocumentKind.TAGGING, S3Action.GET_BUCKET_TAGGING),
+    PUBLIC_ACCESS_BLOCK(BucketDocumentKind.PUBLIC_ACCESS_BLOCK, S3Action.GET_PUBLIC_ACCESS_BLOCK),
+    POLICY(BucketDocumentKind.POLICY, S3Action.GET_BUCKET_POLICY);
+
+    private final BucketDocumentKind kind;
+    private final S3Action readAction;
+
+    Section(BucketDocumentKind kind, S3Action readAction) {
+      this.kind = kind;
+      this.readAction = readAction;
+    }
+
+    JsonObject toJson(@Nullable String text) {
+      var json =
+          switch (this) {
+            case ENCRYPTION -> JsonObject.of("enabled", text != null);
+            case OBJECT_LOCK -> describeObjectLock(text);
+            case TAGGING -> describeTags(text);
+            case PUBLIC_ACCESS_BLOCK -> describeBlock(text);
+            case POLICY -> JsonObject.of("document", requireNonNullElse(text, ""));
+          };
+      return json.put("revision", SettingRevisions.of(text));
+    }
+  }
+
+  private static JsonObject describeObjectLock(@Nullable String text) {
+    var json = JsonObject.of("enabled", text != null);
+    var period = text == null ? null : StoredPolicyCodec.decodeObjectLock(text).defaultRetention();
+    if (period == null) {
+      return json;
+    }
+    var retention = JsonObject.of("mode", period.mode().name());
+    return json.put(
+        "default_retention",
+        period.days() == 0
+            ? retention.put("years", period.years())
+            : retention.put("days", period.days()));
+  }
+
+  private static JsonObject describeTags(@Nullable String text) {
+    var tags = text == null ? Map.<String, String>of() : BucketTags.decode(text).tags();
+    return JsonObject.of("tags", new JsonObject(new TreeMap<>(tags)));
+  }
+
+  private static JsonObject describeBlock(@Nullable String text) {
+    var block = PublicAccessBlock.decode(requireNonNullElse(text, ""));
+    var flags = Stream.of(PublicAccessBlock.Flag.values()).filter(block::has);
+    return JsonObject.of("flags", flags.map(PublicAccessBlock.Flag::wireName).toList());
+  }
+
+  private Future<RestResponse> putVersioning(RestRequest request) {
+    var status = request.body(body -> body.requiredText("status"));
+    return setVersioning(requireOrdinaryName(request.bucket()), status)
+        .map(bucket -> RestResponse.data(JsonObject.of("status", bucket.versioning())));
+  }
+
+  private Future<Bucket> setVersioning(String name, String status) {
+    return env.bus()
+        .request(
+            CatalogContract.UPDATE_BUCKET,
+            new UpdateBucket(name, null, null, null, null, null, status));
+  }
+
+  private Future<RestResponse> putEncryption(RestRequest request) {
+    boolean enabled = request.body(body -> Boolean.TRUE.equals(body.flag("enabled")));
+    // Trees cannot be encrypted, and are not found here.
+    return env.bus()
+        .request(CatalogContract.GET_BUCKET, new GetBucket(request.bucket()))
+        .compose(_ -> save(request, Section.ENCRYPTION, _ -> enabled ? SSE_S3 : null));
+  }
+
+  private Future<RestResponse> putObjectLock(RestRequest request) {
+    var configuration =
+        request.body(body -> {
+          if (!Boolean.TRUE.equals(body.flag("enabled"))) {
+            body.reject("enabled", "must be true, because Object Lock cannot be turned off");
+          }
+          return new ObjectLockConfiguration(readRetention(body.object("default_retention")));
+        });
+    return save(request, Section.OBJECT_LOCK, _ -> StoredPolicyCodec.encode(configuration));
+  }
+
+  private static @Nullable DefaultRetention readRetention(@Nullable JsonFieldReader period) {
+    if (period == null) {
+      return null;
+    }
+    if (period.has("days") == period.has("years")) {
+      period.reject("days", "or years is required, but not both");
+    }
+    return new DefaultRetention(
+        ObjectRetention.Mode.valueOf(period.requiredText("mode")),
+        requireNonNullElse(period.intValue("days"), 0),
+        requireNonNullElse(period.intValue("years"), 0));
+  }
+
+  private Future<RestResponse> putTags(RestRequest request) {
+    Map<String, String> tags =
+        request.body(body -> requireNonNullElse(body.textMap("tags"), Map.of()));
+    var violation = TagRules.findViolation(tags, BucketTags.MAX_TAGS);
+    if (violation.isPresent()) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, violation.get());
+    }
+    return save(
+        request, Section.TAGGING, _ -> tags.isEmpty() ? null : new BucketTags(tags).encode());
+  }
+
+  private Future<RestResponse> putPublicAccessBlock(RestRequest request) {
+    List<String> names = request.body(body -> requireNonNullElse(body.texts("flags"), List.of()));
+    var flags = EnumSet.allOf(PublicAccessBlock.Flag.class);
+    flags.removeIf(flag -> !names.contains(flag.wireName()));
+    var text = flags.isEmpty() ? null : new PublicAccessBlock(flags).encode();
+    return save(request, Section.PUBLIC_ACCESS_BLOCK, _ -> text);
+  }
+
+  private Future<RestResponse> putPolicy(RestRequest request) {
+    var text = request.body(body -> body.requiredText("document"));
+    return save(request, Section.POLICY, access -> validate(access, text) == null ? null : text);
+  }
+
+  private Future<RestResponse> dryRunPolicy(RestRequest request) {
+    var text = request.body(body -> body.requiredText("document"));
+    return BucketSettingAccess.load(env, request)
+        .map(access -> {
+          var policy = validate(access, text);
+          return RestResponse.data(JsonObject.of("public", policy != null && policy.isPublic()));
+        });
+  }
+
+  /// Returns null for a policy without statements.
+  private static @Nullable BucketPolicy validate(BucketSettingAccess access, String text) {
+    try {
+      return text.isBlank()
+          ? null
+          : BucketPolicyValidator.validate(access.bucket(), text, access.rules());
+    } catch (IllegalArgumentException e) {
+      throw toFailure(e);
+    }
+  }
+
+  /// Names the line of a syntax error in the details, so that an editor can show it.
+  private static KintsugiException toFailure(IllegalArgumentException malformed) {
+    var message = requireNonNull(malformed.getMessage());
+    return malformed.getCause() instanceof JsonProcessingException json
+            && json.getLocation() != null
+        ? KintsugiException.of(
+            FailureCode.INVALID_REQUEST,
+            message,
+            "line",
+            Integer.toString(json.getLocation().getLineNr()))
+        : KintsugiException.of(FailureCode.INVALID_REQUEST, message);
+  }
+
+  private Future<RestResponse> getCors(RestRequest request) {
+    return BucketSettingAccess.load(env, request)
+        .compose(access -> describeCors(access.document(BucketDocumentKind.CORS)));
+  }
+
+  private Future<RestResponse> describeCors(@Nullable String text) {
+    var decoded =
+        text == null
+            ? Future.succeededFuture(new CorsRuleList(List.of()))
+            : env.bus().request(CorsContract.DECODE_CORS, new CorsDocument(text));
+    return decoded
+        .map(list -> list.rules().stream().map(BucketSettingsResource::toJson).toList())
+        .map(rules ->
+            RestResponse.data(
+                JsonObject.of("rules", rules, "revision", SettingRevisions.of(text))));
+  }
+
+  private Future<RestResponse> putCors(RestRequest request) {
+    var rules =
+        request.body(body ->
+            body.objects("rules").stream().map(BucketSettingsResource::readCorsRule).toList());
+    var encoded =
+        rules.isEmpty()
+            ? Future.<String>succeededFuture()
+            : env.bus()
+                .request(CorsContract.ENCODE_CORS, new CorsRuleList(rules))
+                .map(CorsDocument::text);
+    return encoded.compose(text ->
+        BucketSettingAccess.load(env, request)
+            .compose(access -> store(request, access, BucketDocumentKind.CORS, text))
+            .compose(_ -> describeCors(text)));
+  }
+
+  private static CorsRuleFields readCorsRule(JsonFieldReader rule) {
+    return new CorsRuleFields(
+        rule.text("id"),
+        requireNonNullElse(rule.texts("origins"), List.of()),
+        requireNonNullElse(rule.texts("methods"), List.of()),
+        requireNonNullElse(rule.texts("allowed_headers"), List.of()),
+        requireNonNullElse(rule.texts("exposed_headers"), List.of()),
+        rule.intValue("max_age_seconds"));
+  }
+
+  private static JsonObject toJson(CorsRuleFields rule) {
+    return new JsonObject()
+        .put("id", rule.id())
+        .put("origins", rule.origins())
+        .put("methods", rule.methods())
+        .put("allowed_headers", rule.allowedHeaders())
+        .put("exposed_headers", rule.exposedHeaders())
+        .put("max_age_seconds", rule.maxAgeSeconds());
+  }
+
+  /// @param content returns the new document, or null to remove it
+  private Future<RestResponse> save(
+      RestRequest request,
+      Section section,
+      Function<BucketSettingAccess, @Nullable String> content) {
+    return BucketSettingAccess.load(env, request)
+        .compose(access -> {
+          var text = content.apply(access);
+          return store(request, access, section.kind, text)
+              .map(_ -> RestResponse.data(section.toJson(text)));
+        });
+  }
+
+  /// If the request has a revision, the catalog replaces only the document that was compared to it.
+  private Future<?> store(
+      RestRequest request,
+      BucketSettingAccess access,
+      BucketDocumentKind kind,
+      @Nullable String text) {
+    var revision = request.body(body -> Optional.ofNullable(body.text("revision")));
+    var present = requireNonNullElse(access.document(kind), "");
+    revision.ifPresent(expected -> SettingRevisions.require(expected, present));
+    return env.bus()
+        .request(
+            CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+            new SetBucketDocument(
+                requireOrdinaryName(access.bucket()),
+                kind,
+                text,
+                revision.isPresent() ? present : null));
+  }
+
+  private static String requireOrdinaryName(String name) {
+    if (name.startsWith(".")) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST,
+          "Names that start with a dot are reserved for internal buckets, which lack this setting");
+    }
+    return name;
+  }
+}

@@ -1,0 +1,199 @@
+package io.kintsugi.gateway.rest.resource.bucket;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.units.DurationFormat;
+import io.kintsugi.contract.importer.ImportContract;
+import io.kintsugi.contract.importer.ImportContract.ChangeImport;
+import io.kintsugi.contract.importer.ImportContract.ControlImport;
+import io.kintsugi.contract.importer.ImportContract.GetImport;
+import io.kintsugi.contract.importer.ImportContract.ImportAction;
+import io.kintsugi.contract.importer.ImportContract.ImportIssue;
+import io.kintsugi.contract.importer.ImportContract.ImportPace;
+import io.kintsugi.contract.importer.ImportContract.ImportSource;
+import io.kintsugi.contract.importer.ImportContract.ImportStatus;
+import io.kintsugi.contract.importer.ImportContract.ImportStep;
+import io.kintsugi.contract.importer.ImportContract.ListImports;
+import io.kintsugi.contract.importer.ImportContract.ListSourceBuckets;
+import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
+import io.kintsugi.contract.importer.ImportContract.StartImport;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.json.ResponseEnvelope;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// REST endpoints for imports from other S3 servers. No response contains the source's credentials.
+public final class ImportResource {
+  private static final String IMPORTS = "/api/v1/imports";
+  private static final String IMPORT = IMPORTS + "/{id}";
+
+  private final RuntimeEnvironment env;
+
+  public ImportResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get(IMPORTS, _ -> list()),
+        RestRoute.post(IMPORTS, this::start),
+        RestRoute.post("/api/v1/import-sources/buckets", this::listSourceBuckets),
+        RestRoute.get(
+            IMPORT, request -> call(ImportContract.GET_IMPORT, new GetImport(id(request)))),
+        RestRoute.patch(IMPORT, this::change),
+        RestRoute.delete(IMPORT, request -> control(request, ImportAction.REMOVE)),
+        RestRoute.post(IMPORT + "/actions", request -> control(request, readAction(request))));
+  }
+
+  private static String id(RestRequest request) {
+    return request.pathParam("id");
+  }
+
+  private static ImportAction readAction(RestRequest request) {
+    return LabeledEnum.parse(ImportAction.class, request.body(body -> body.requiredText("action")));
+  }
+
+  private Future<RestResponse> list() {
+    return env.bus()
+        .request(ImportContract.LIST_IMPORTS, new ListImports())
+        .map(list ->
+            RestResponse.data(
+                JsonObject.of(
+                    "imports",
+                    list.imports().stream().map(status -> toJson(status, false)).toList())));
+  }
+
+  private Future<RestResponse> start(RestRequest request) {
+    return env.bus()
+        .request(ImportContract.START_IMPORT, request.body(ImportResource::readStart))
+        .map(status -> new RestResponse.Data(RestResponse.CREATED, toJson(status, true), Map.of()));
+  }
+
+  private Future<RestResponse> listSourceBuckets(RestRequest request) {
+    var call = request.body(body -> new ListSourceBuckets(readSource(body), readCredentials(body)));
+    return env.bus()
+        .request(ImportContract.LIST_SOURCE_BUCKETS, call)
+        .map(list -> RestResponse.data(JsonObject.of("buckets", list.buckets())));
+  }
+
+  private static ImportSource readSource(JsonFieldReader body) {
+    return new ImportSource(
+        body.requiredText("endpoint").replaceFirst("/$", ""),
+        requireNonNullElse(body.text("region"), "us-east-1"),
+        requireNonNullElse(body.flag("path_style"), true),
+        body.text("ca_certificates"),
+        requireNonNullElse(body.texts("buckets"), List.of()),
+        requireNonNullElse(body.flag("merge"), false));
+  }
+
+  private static StartImport readStart(JsonFieldReader body) {
+    return new StartImport(
+        readSource(body),
+        readCredentials(body),
+        new ImportPace(
+            requireNonNullElse(body.sizeBytes("bytes_per_second"), 0L),
+            requireNonNullElse(readInterval(body), 0L)),
+        requireNonNullElse(body.flag("dry_run"), false));
+  }
+
+  private static SourceCredentials readCredentials(JsonFieldReader body) {
+    return new SourceCredentials(
+        body.requiredText("access_key"),
+        body.requiredText("secret_key"),
+        body.text("session_token"));
+  }
+
+  private static @Nullable Long readInterval(JsonFieldReader body) {
+    return body.durationMillis("interval", "off", 0);
+  }
+
+  private Future<RestResponse> change(RestRequest request) {
+    return call(
+        ImportContract.CHANGE_IMPORT,
+        request.body(body ->
+            new ChangeImport(
+                id(request),
+                body.sizeBytes("bytes_per_second"),
+                readInterval(body),
+                Stream.of("access_key", "secret_key", "session_token").anyMatch(body::has)
+                    ? readCredentials(body)
+                    : null)));
+  }
+
+  private Future<RestResponse> control(RestRequest request, ImportAction action) {
+    return call(ImportContract.CONTROL_IMPORT, new ControlImport(id(request), action));
+  }
+
+  private <Q extends Record> Future<RestResponse> call(
+      RpcMethod<Q, ImportStatus> method, Q request) {
+    return env.bus()
+        .request(method, request)
+        .map(status -> RestResponse.data(toJson(status, true)));
+  }
+
+  private static JsonObject toJson(ImportStatus status, boolean withIssues) {
+    var pass = status.pass();
+    long intervalMillis = status.pace().intervalMillis();
+    return new JsonObject()
+        .put("id", status.id())
+        .put("endpoint", status.source().endpoint())
+        .put("region", status.source().region())
+        .put("path_style", status.source().pathStyle())
+        .put("ca_certificates", status.source().caCertificates())
+        .put("buckets", status.source().buckets())
+        .put("merge", status.source().merge())
+        .put("bytes_per_second", status.pace().bytesPerSecond())
+        .put("interval", intervalMillis == 0 ? "off" : DurationFormat.formatExact(intervalMillis))
+        .put("state", status.state().label())
+        .put("steps", status.steps().stream().map(ImportStep::label).toList())
+        .put("reason", status.reason())
+        .put("failed_attempts", status.failedAttempts())
+        .put("created_at", ResponseEnvelope.timeOrNull(status.created()))
+        .put("pass", pass == null ? null : toJson(pass, withIssues));
+  }
+
+  private static JsonObject toJson(PassReport pass, boolean withIssues) {
+    var counts = pass.counts();
+    var json =
+        new JsonObject()
+            .put("number", pass.number())
+            .put("kind", pass.kind().label())
+            .put("started_at", ResponseEnvelope.timeOrNull(pass.started()))
+            .put("ended_at", ResponseEnvelope.timeOrNull(pass.ended()))
+            .put("buckets_done", pass.bucketsDone())
+            .put("buckets_total", pass.bucketsTotal())
+            .put("bucket", pass.bucket())
+            .put("versions", counts.versions())
+            .put("bytes", counts.bytes())
+            .put("copied", counts.copied())
+            .put("copied_bytes", counts.copiedBytes())
+            .put("updated", counts.updated())
+            .put("deleted", counts.deleted())
+            .put("errors", counts.errors())
+            .put("notes", counts.notes());
+    return withIssues
+        ? json.put("issues", pass.issues().stream().map(ImportResource::toJson).toList())
+        : json;
+  }
+
+  private static JsonObject toJson(ImportIssue issue) {
+    return new JsonObject()
+        .put("code", issue.code().label())
+        .put("error", issue.code().isError())
+        .put("bucket", issue.bucket())
+        .put("key", issue.key())
+        .put("version_id", issue.versionId())
+        .put("message", issue.message());
+  }
+}

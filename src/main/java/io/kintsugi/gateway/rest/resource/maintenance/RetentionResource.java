@@ -1,0 +1,239 @@
+package io.kintsugi.gateway.rest.resource.maintenance;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.units.DurationFormat;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.ExpiredItem;
+import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.SweepReport;
+import io.kintsugi.contract.retention.RetentionContract.SweepRequest;
+import io.kintsugi.contract.retention.RetentionFilter;
+import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.json.ResponseEnvelope;
+import io.kintsugi.gateway.rest.support.BucketSettingAccess;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.kintsugi.gateway.rest.support.VersionEtags;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeParseException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// REST endpoints for retention policies, dry runs and sweeps. PUT changes only the fields it
+/// contains, and accepts the body that GET returns.
+public final class RetentionResource {
+  private static final String GLOBAL = "/admin/policy/retention";
+  private static final String BUCKET = GLOBAL + "/buckets/{name}";
+  private static final String SWEEP = GLOBAL + "/sweep";
+
+  private final RuntimeEnvironment env;
+
+  public RetentionResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get(GLOBAL, _ -> get(null)),
+        RestRoute.put(GLOBAL, request -> put(request, null))
+            .withReader(RetentionResource::readRules),
+        RestRoute.post(GLOBAL + "/dry-run", request -> dryRun(request, null))
+            .withReader(RetentionResource::readRules),
+        RestRoute.get(BUCKET, request -> get(request.bucket())),
+        RestRoute.put(BUCKET, request -> put(request, request.bucket()))
+            .withReader(RetentionResource::readRules),
+        RestRoute.post(BUCKET + "/dry-run", request -> dryRun(request, request.bucket()))
+            .withReader(RetentionResource::readRules),
+        RestRoute.get(SWEEP, _ -> sweep(RetentionContract.GET_SWEEP)),
+        RestRoute.post(SWEEP, _ -> sweep(RetentionContract.START_SWEEP)),
+        RestRoute.delete(SWEEP, _ -> sweep(RetentionContract.CANCEL_SWEEP)));
+  }
+
+  private Future<RestResponse> get(@Nullable String bucket) {
+    return env.bus()
+        .request(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(bucket))
+        .map(policy -> toResponse(policy, bucket));
+  }
+
+  private Future<RestResponse> put(RestRequest request, @Nullable String bucket) {
+    var change = readChange(request, bucket);
+    var authorized =
+        request.isFromAdministrator() ? Future.succeededFuture() : authorize(request, change);
+    return authorized
+        .compose(_ -> env.bus().request(RetentionContract.CHANGE_RETENTION_POLICY, change))
+        .map(policy -> toResponse(policy, bucket));
+  }
+
+  private Future<RestResponse> dryRun(RestRequest request, @Nullable String bucket) {
+    var change = readChange(request, bucket);
+    var showsKeys =
+        request.isFromAdministrator()
+            ? Future.succeededFuture(true)
+            : authorize(request, change).map(BucketSettingAccess::mayListEverything);
+    return showsKeys.compose(shown ->
+        env.bus()
+            .request(RetentionContract.DRY_RUN, change)
+            .map(report -> toResponse(report, shown ? report.examples() : List.of())));
+  }
+
+  /// Applies the checks of PutBucketLifecycleConfiguration to someone who manages only the bucket.
+  private Future<BucketSettingAccess> authorize(RestRequest request, ChangeRetentionPolicy change) {
+    return BucketSettingAccess.load(env, request)
+        .map(access -> {
+          access.requireLifecycleRules(requireNonNullElse(change.rules(), List.of()));
+          return access;
+        });
+  }
+
+  private Future<RestResponse> sweep(RpcMethod<SweepRequest, SweepReport> method) {
+    return env.bus()
+        .request(method, new SweepRequest())
+        .map(report -> toResponse(report, report.examples()));
+  }
+
+  private static ChangeRetentionPolicy readChange(RestRequest request, @Nullable String bucket) {
+    var ifMatch = VersionEtags.ifMatch(request);
+    return request.body(body ->
+        new ChangeRetentionPolicy(
+            bucket,
+            PolicyResource.version(body, ifMatch),
+            body.has("rules") ? readRules(body) : null,
+            body.durationMillis("finished_tasks"),
+            body.durationMillis("alerts"),
+            body.durationMillis("audit"),
+            body.durationMillis("metrics"),
+            null));
+  }
+
+  private static List<RetentionRule> readRules(JsonFieldReader body) {
+    return body.objects("rules").stream().map(RetentionResource::readRule).toList();
+  }
+
+  private static RetentionRule readRule(JsonFieldReader rule) {
+    return new RetentionRule(
+        rule.requiredText("id"),
+        requireNonNullElse(rule.flag("enabled"), true),
+        rule.requiredText("prefix"),
+        rule.durationMillis("expire_after"),
+        rule.durationMillis("noncurrent_after"),
+        requireNonNullElse(rule.intValue("keep_noncurrent"), 0),
+        requireNonNullElse(rule.flag("remove_delete_markers"), false),
+        rule.durationMillis("abort_uploads_after"),
+        readFilter(rule.object("filter")),
+        readExpireAt(rule),
+        false);
+  }
+
+  private static @Nullable RetentionFilter readFilter(@Nullable JsonFieldReader filter) {
+    return filter == null
+        ? null
+        : new RetentionFilter(
+            requireNonNullElse(filter.textMap("tags"), Map.of()),
+            filter.longValue("larger_than"),
+            filter.longValue("smaller_than"));
+  }
+
+  private static @Nullable Instant readExpireAt(JsonFieldReader rule) {
+    var text = rule.text("expire_at");
+    try {
+      return text == null ? null : OffsetDateTime.parse(text).toInstant();
+    } catch (DateTimeParseException _) {
+      rule.reject("expire_at", "must be a time such as 2030-01-01T00:00:00Z");
+      return null;
+    }
+  }
+
+  private static RestResponse toResponse(RetentionPolicy policy, @Nullable String bucket) {
+    var body =
+        new JsonObject()
+            .put("version", policy.version())
+            .put("rules", policy.rules().stream().map(RetentionResource::toJson).toList());
+    if (bucket == null) {
+      putAge(body, "finished_tasks", policy.tasksMillis());
+      putAge(body, "alerts", policy.alertsMillis());
+      putAge(body, "audit", policy.auditMillis());
+      putAge(body, "metrics", policy.metricsMillis());
+    }
+    return new RestResponse.Data(RestResponse.OK, body, VersionEtags.etag(policy.version()));
+  }
+
+  private static RestResponse toResponse(SweepReport report, List<ExpiredItem> examples) {
+    var totals = new JsonObject();
+    report
+        .totals()
+        .forEach(total ->
+            totals.put(
+                label(total.kind()),
+                JsonObject.of("count", total.count(), "bytes", total.sizeBytes())));
+    return RestResponse.data(
+        new JsonObject()
+            .put("state", label(report.state()))
+            .put("started_at", ResponseEnvelope.timeOrNull(report.started()))
+            .put("ended_at", ResponseEnvelope.timeOrNull(report.ended()))
+            .put("buckets_done", report.bucketsDone())
+            .put("buckets_total", report.bucketsTotal())
+            .put("examined", report.examined())
+            .put("expired", totals)
+            .put("examples", examples.stream().map(RetentionResource::toJson).toList())
+            .put("error", report.error()));
+  }
+
+  private static JsonObject toJson(RetentionRule rule) {
+    var json = JsonObject.of("id", rule.id(), "enabled", rule.enabled(), "prefix", rule.prefix());
+    putAge(json, "expire_after", rule.expireAfterMillis());
+    putAge(json, "noncurrent_after", rule.noncurrentAfterMillis());
+    putAge(json, "abort_uploads_after", rule.abortUploadsAfterMillis());
+    if (rule.expireAt() != null) {
+      json.put("expire_at", rule.expireAt().toString());
+    }
+    if (rule.filter() != null) {
+      json.put("filter", toJson(rule.filter()));
+    }
+    return json.put("keep_noncurrent", rule.keepNoncurrent())
+        .put("remove_delete_markers", rule.removeDeleteMarkers());
+  }
+
+  private static JsonObject toJson(RetentionFilter filter) {
+    var json = JsonObject.of("tags", new JsonObject(new TreeMap<>(filter.tags())));
+    if (filter.largerThanBytes() != null) {
+      json.put("larger_than", filter.largerThanBytes());
+    }
+    if (filter.smallerThanBytes() != null) {
+      json.put("smaller_than", filter.smallerThanBytes());
+    }
+    return json;
+  }
+
+  private static JsonObject toJson(ExpiredItem item) {
+    return new JsonObject()
+        .put("kind", label(item.kind()))
+        .put("bucket", item.bucket())
+        .put("key", item.key())
+        .put("id", item.id())
+        .put("bytes", item.sizeBytes())
+        .put("rule", item.rule());
+  }
+
+  private static void putAge(JsonObject json, String name, @Nullable Long millis) {
+    if (millis != null) {
+      json.put(name, DurationFormat.formatExact(millis));
+    }
+  }
+
+  private static String label(Enum<?> value) {
+    return value.name().toLowerCase(Locale.ROOT);
+  }
+}

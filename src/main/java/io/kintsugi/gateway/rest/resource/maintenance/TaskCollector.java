@@ -1,0 +1,253 @@
+package io.kintsugi.gateway.rest.resource.maintenance;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.job.JobCollector;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetHealBacklog;
+import io.kintsugi.contract.maintenance.HealContract;
+import io.kintsugi.contract.maintenance.HealContract.ListHeals;
+import io.kintsugi.contract.maintenance.ScanContract;
+import io.kintsugi.contract.maintenance.ScanContract.ListScans;
+import io.kintsugi.contract.maintenance.ScanContract.ScanStatus;
+import io.kintsugi.contract.metadata.JournalContract;
+import io.kintsugi.contract.metadata.JournalContract.GetJournal;
+import io.kintsugi.contract.metadata.JournalContract.JournalView;
+import io.kintsugi.contract.metadata.JournalContract.RebuildPhase;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.GetPolicies;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
+import io.kintsugi.contract.model.heal.HealCause;
+import io.kintsugi.contract.model.heal.HealStatus;
+import io.kintsugi.contract.model.scan.ScanState;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.model.task.TaskState;
+import io.kintsugi.contract.model.task.TaskSummary;
+import io.kintsugi.contract.model.task.TaskSummary.Progress;
+import io.kintsugi.contract.origin.DrainState;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
+import io.kintsugi.contract.origin.OriginRegistryContract.GetPool;
+import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Summarizes all background work of the cluster: the unfinished tasks that the features schedule
+/// themselves, followed by the periodic jobs. A source that does not respond yields one unknown
+/// task per kind.
+final class TaskCollector {
+  private static final long TIMEOUT_MILLIS = 5_000;
+
+  /// Per state. Further scans and heal requests are listed by their own endpoints.
+  private static final int MAX_LISTED = 1_000;
+
+  private static final String STOPPED = "the system is stopped";
+
+  private final RuntimeEnvironment env;
+
+  TaskCollector(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  /// Never fails.
+  Future<List<TaskSummary>> collect() {
+    var policies = request(RuntimeSettingsContract.GET_POLICIES, new GetPolicies());
+    return concat(
+        Stream.of(
+            orUnknown(scans(), TaskKind.SCAN),
+            orUnknown(policies.compose(this::heals), TaskKind.HEAL, TaskKind.RESTRIPE),
+            orUnknown(policies.compose(this::moves), TaskKind.DRAIN, TaskKind.REBALANCE),
+            orUnknown(
+                request(JournalContract.GET_JOURNAL, new GetJournal()).map(this::rebuild),
+                TaskKind.CATALOG_REBUILD),
+            JobCollector.collect(env)
+                .map(reports ->
+                    reports.stream()
+                        .flatMap(job -> Stream.concat(Stream.of(job.job()), job.parts().stream()))
+                        .toList())));
+  }
+
+  private Future<List<TaskSummary>> scans() {
+    return concat(
+        Stream.of(ScanState.SCANNING, ScanState.STARTED, ScanState.PAUSED)
+            .map(state ->
+                request(ScanContract.LIST_SCANS, new ListScans(state, null, MAX_LISTED))
+                    .map(list -> list.scans().stream().map(TaskCollector::summarize).toList())));
+  }
+
+  private static TaskSummary summarize(ScanStatus scan) {
+    var state =
+        switch (scan.status()) {
+          case PAUSED -> TaskState.PAUSED;
+          case SCANNING -> scan.reason() == null ? TaskState.RUNNING : TaskState.WAITING;
+          default -> TaskState.WAITING;
+        };
+    var progress = scan.progress();
+    var remainingMillis = state == TaskState.RUNNING ? progress.remainingMillis() : null;
+    return TaskSummary.of(TaskKind.SCAN, null, state, scan.reason())
+        .withId(scan.scanId())
+        .withProgress(
+            new Progress(
+                progress.objectsScanned(),
+                Math.max(0, progress.objectsTotal() - progress.objectsScanned()),
+                "objects",
+                remainingMillis == null ? null : Long.valueOf(remainingMillis / 1_000)));
+  }
+
+  private Future<List<TaskSummary>> heals(Policies policies) {
+    var requests =
+        Stream.of(HealStatus.RUNNING, HealStatus.QUEUED)
+            .map(status ->
+                request(HealContract.LIST_HEALS, new ListHeals(status, null, MAX_LISTED))
+                    .map(page ->
+                        page.requests().stream().map(heal -> summarize(heal, policies)).toList()));
+    var automatic =
+        request(CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog())
+            .map(backlog ->
+                backlog.causes().stream()
+                    .filter(queue -> queue.cause() != HealCause.REQUEST && !queue.cause().isMove())
+                    .map(queue -> summarize(queue, policies))
+                    .toList());
+    return concat(Stream.concat(requests, Stream.of(automatic)));
+  }
+
+  private static TaskSummary summarize(HealRequest heal, Policies policies) {
+    return healWork(
+            TaskKind.HEAL,
+            heal.bucket() + "/" + heal.key(),
+            heal.status() == HealStatus.RUNNING,
+            stopReason(policies),
+            heal.reason())
+        .withId(heal.requestId());
+  }
+
+  /// Automatic heals can number millions, so each cause is one task.
+  private static TaskSummary summarize(CauseBacklog queue, Policies policies) {
+    var kind = queue.cause() == HealCause.RESTRIPE ? TaskKind.RESTRIPE : TaskKind.HEAL;
+    var obstacle =
+        policies.heal().autoHealEnabled() ? stopReason(policies) : "auto_heal_enabled is false";
+    var eta = Progress.estimate(queue.completedLastMinute(), queue.open(), "", 60).etaSeconds();
+    var task =
+        kind == TaskKind.RESTRIPE && policies.heal().pausesRestripes()
+            ? TaskSummary.of(kind, null, TaskState.PAUSED, null)
+            : healWork(kind, null, queue.running() > 0, obstacle, queue.reason());
+    return task.withId(queue.cause().taskId())
+        .withProgress(new Progress(null, queue.open(), "segments", eta));
+  }
+
+  private static TaskSummary healWork(
+      TaskKind kind,
+      @Nullable String subject,
+      boolean running,
+      @Nullable String obstacle,
+      @Nullable String retryReason) {
+    if (running) {
+      return TaskSummary.of(kind, subject, TaskState.RUNNING, null);
+    }
+    var reason = requireNonNullElse(retryReason, "queued for a heal worker");
+    return TaskSummary.of(kind, subject, TaskState.WAITING, requireNonNullElse(obstacle, reason));
+  }
+
+  private static @Nullable String stopReason(Policies policies) {
+    return policies.system().status() == RunState.STOPPED ? STOPPED : null;
+  }
+
+  private Future<List<TaskSummary>> moves(Policies policies) {
+    return request(OriginRegistryContract.GET_POOL, new GetPool())
+        .map(pool -> summarizeMoves(pool, stopReason(policies)));
+  }
+
+  private List<TaskSummary> summarizeMoves(PoolView pool, @Nullable String stopReason) {
+    var tasks = new ArrayList<TaskSummary>();
+    pool.origins().stream()
+        .map(origin -> origin.drain())
+        .filter(Objects::nonNull)
+        .filter(drain -> isUnfinished(drain.state()))
+        .forEach(drain -> tasks.add(summarize(drain, stopReason)));
+    var rebalance = pool.rebalance();
+    if (rebalance != null && isUnfinished(rebalance.state())) {
+      tasks.add(
+          move(TaskKind.REBALANCE, rebalance.originId(), rebalance.state(), stopReason)
+              .withId(TaskKind.REBALANCE.label())
+              .withProgress(new Progress(rebalance.movedBytes(), null, "bytes", null)));
+    }
+    return tasks;
+  }
+
+  private TaskSummary summarize(DrainView drain, @Nullable String stopReason) {
+    var obstacle = drain.blockedReason() == null ? stopReason : drain.blockedReason();
+    var task = move(TaskKind.DRAIN, drain.originId(), drain.state(), obstacle);
+    long seconds = task.state() == TaskState.RUNNING ? elapsedSeconds(drain.startedAt()) : 0;
+    return task.withProgress(
+        Progress.estimate(drain.movedSegments(), drain.segmentsLeft(), "segments", seconds));
+  }
+
+  private static boolean isUnfinished(DrainState state) {
+    return state == DrainState.RUNNING || state == DrainState.BLOCKED || state == DrainState.PAUSED;
+  }
+
+  private static TaskSummary move(
+      TaskKind kind, @Nullable String originId, DrainState state, @Nullable String obstacle) {
+    if (state == DrainState.PAUSED) {
+      return TaskSummary.of(kind, originId, TaskState.PAUSED, null);
+    }
+    return TaskSummary.of(
+        kind, originId, obstacle == null ? TaskState.RUNNING : TaskState.WAITING, obstacle);
+  }
+
+  /// A failed rebuild stays listed, because the catalog remains fenced until another succeeds.
+  private List<TaskSummary> rebuild(JournalView journal) {
+    var rebuild = journal.rebuild();
+    if (rebuild == null || rebuild.dryRun() || rebuild.phase() == RebuildPhase.DONE) {
+      return List.of();
+    }
+    if (rebuild.phase() == RebuildPhase.FAILED) {
+      return List.of(
+          TaskSummary.of(TaskKind.CATALOG_REBUILD, null, TaskState.FAILING, rebuild.error()));
+    }
+    long remaining = Math.max(0, rebuild.toSeq() - rebuild.seq());
+    return List.of(
+        TaskSummary.of(TaskKind.CATALOG_REBUILD, null, TaskState.RUNNING, null)
+            .withProgress(new Progress(rebuild.seq(), remaining, "changes", null)));
+  }
+
+  private long elapsedSeconds(@Nullable Instant start) {
+    return start == null ? 0 : Duration.between(start, env.clock().instant()).toSeconds();
+  }
+
+  private <Q extends Record, A extends Record> Future<A> request(
+      RpcMethod<Q, A> method, Q request) {
+    return env.bus().request(method, request, TIMEOUT_MILLIS);
+  }
+
+  private static Future<List<TaskSummary>> orUnknown(
+      Future<List<TaskSummary>> tasks, TaskKind... kinds) {
+    return tasks.otherwise(cause ->
+        Arrays.stream(kinds).map(kind -> JobCollector.unknown(kind, null, cause)).toList());
+  }
+
+  /// Keeps the first of several summaries of a task that changed its state between two requests.
+  private static Future<List<TaskSummary>> concat(Stream<Future<List<TaskSummary>>> sources) {
+    return Future.all(sources.toList())
+        .map(lists -> {
+          var byId = new LinkedHashMap<String, TaskSummary>();
+          lists
+              .<List<TaskSummary>>list()
+              .forEach(list -> list.forEach(task -> byId.putIfAbsent(task.id(), task)));
+          return List.copyOf(byId.values());
+        });
+  }
+}

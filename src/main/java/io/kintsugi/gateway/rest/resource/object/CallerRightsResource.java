@@ -1,0 +1,217 @@
+package io.kintsugi.gateway.rest.resource.object;
+
+import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.common.authorization.S3Action;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.tree.TreeContract;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.json.ResponseEnvelope;
+import io.kintsugi.gateway.rest.support.BucketAccessLoader;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.kintsugi.gateway.web.TrustedProxies;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Gatherers;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// REST endpoints that tell callers which buckets they can use and what they may do there, so that
+/// a user interface need not evaluate policies.
+public final class CallerRightsResource {
+  /// How many bucket policies are loaded at once.
+  private static final int BATCH_SIZE = 16;
+
+  private static final List<S3Action> LISTINGS =
+      List.of(S3Action.LIST_BUCKET, S3Action.LIST_BUCKET_VERSIONS, S3Action.LIST_BUCKET_UPLOADS);
+
+  private static final List<S3Action> OBJECT_ACTIONS =
+      List.of(
+          S3Action.GET_OBJECT,
+          S3Action.GET_OBJECT_VERSION,
+          S3Action.PUT_OBJECT,
+          S3Action.DELETE_OBJECT,
+          S3Action.DELETE_OBJECT_VERSION,
+          S3Action.PUT_OBJECT_TAGGING,
+          S3Action.PUT_OBJECT_VERSION_TAGGING,
+          S3Action.PUT_OBJECT_RETENTION,
+          S3Action.PUT_OBJECT_LEGAL_HOLD,
+          S3Action.BYPASS_GOVERNANCE_RETENTION);
+
+  private static final List<S3Action> SETTINGS =
+      List.of(
+          S3Action.PUT_BUCKET_VERSIONING,
+          S3Action.PUT_BUCKET_POLICY,
+          S3Action.PUT_BUCKET_CORS,
+          S3Action.PUT_BUCKET_NOTIFICATION,
+          S3Action.PUT_LIFECYCLE,
+          S3Action.PUT_ENCRYPTION,
+          S3Action.PUT_OBJECT_LOCK,
+          S3Action.DELETE_BUCKET);
+
+  private static final Set<S3Action> TREE_READS = Set.of(S3Action.LIST_BUCKET, S3Action.GET_OBJECT);
+  private static final Set<S3Action> TREE_WRITES =
+      Set.of(S3Action.PUT_OBJECT, S3Action.DELETE_OBJECT, S3Action.LIST_BUCKET_UPLOADS);
+
+  private record Candidate(String name, boolean isTree, Instant created) {}
+
+  /// What a caller may do with a key, or in a folder.
+  private record Rights(List<S3Action> actions, List<String> prefixes, boolean configures) {}
+
+  private final RuntimeEnvironment env;
+  private final BucketAccessLoader accessLoader;
+
+  public CallerRightsResource(RuntimeEnvironment env, TrustedProxies proxies) {
+    this.env = env;
+    accessLoader = new BucketAccessLoader(env, proxies);
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/api/v1/session/buckets", this::listBuckets),
+        RestRoute.get("/api/v1/buckets/{name}/rights", this::getBucketRights),
+        RestRoute.get("/api/v1/trees/{name}/rights", this::getTreeRights));
+  }
+
+  private Future<RestResponse> listBuckets(RestRequest request) {
+    AccessPolicy.requireConfirmed(requireNonNull(request.principal()));
+    var buckets =
+        env.bus().request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets());
+    var trees = env.bus().request(TreeContract.LIST_TREES, new TreeContract.ListTrees());
+    return Future.all(buckets, trees)
+        .map(_ ->
+            Stream.concat(
+                    buckets.result().buckets().stream()
+                        .map(bucket -> new Candidate(bucket.name(), false, bucket.created())),
+                    trees.result().trees().stream()
+                        .map(tree -> new Candidate(tree.name(), true, tree.created())))
+                .filter(candidate -> !candidate.name().startsWith("."))
+                .sorted(Comparator.comparing(Candidate::name))
+                .toList())
+        .compose(all -> retainUsable(request, all))
+        .map(usable ->
+            RestResponse.data(
+                JsonObject.of(
+                    "buckets", usable.stream().map(CallerRightsResource::toJson).toList())));
+  }
+
+  private Future<List<Candidate>> retainUsable(RestRequest request, List<Candidate> all) {
+    Future<List<Candidate>> usable = Future.succeededFuture(new ArrayList<>());
+    for (var batch : all.stream().gather(Gatherers.windowFixed(BATCH_SIZE)).toList()) {
+      usable =
+          usable.compose(found -> {
+            var checks = batch.stream().map(each -> keepIfUsable(request, each)).toList();
+            return Future.all(checks)
+                .map(_ -> {
+                  checks.forEach(check -> check.result().ifPresent(found::add));
+                  return found;
+                });
+          });
+    }
+    return usable;
+  }
+
+  /// A policy that is too costly to evaluate denies its bucket, but does not hide the others.
+  private Future<Optional<Candidate>> keepIfUsable(RestRequest request, Candidate bucket) {
+    return accessLoader
+        .load(request.http(), requireNonNull(request.principal()), bucket.name(), bucket.isTree())
+        .map(access -> Optional.of(bucket).filter(_ -> access.isUsable()))
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.FORBIDDEN)
+                ? Future.succeededFuture(Optional.empty())
+                : Future.failedFuture(cause));
+  }
+
+  private static JsonObject toJson(Candidate bucket) {
+    return new JsonObject()
+        .put("name", bucket.name())
+        .put("tree", bucket.isTree())
+        .put("created_at", ResponseEnvelope.time(bucket.created()));
+  }
+
+  private Future<RestResponse> getBucketRights(RestRequest request) {
+    var name = ObjectResource.requireUserBucket(request);
+    var rights = requireSomeRights(request);
+    var bucket = env.bus().request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(name));
+    var stored =
+        env.bus()
+            .request(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments(name));
+    return Future.all(bucket, stored)
+        .map(_ ->
+            toResponse(
+                rights,
+                _ -> true,
+                bucket.result().versioning(),
+                stored.result().documents().containsKey(BucketDocumentKind.OBJECT_LOCK)));
+  }
+
+  private Future<RestResponse> getTreeRights(RestRequest request) {
+    var rights = requireSomeRights(request);
+    return env.bus()
+        .request(TreeContract.GET_TREE, new TreeContract.GetTree(request.bucket()))
+        .map(tree ->
+            toResponse(
+                rights,
+                action ->
+                    TREE_READS.contains(action) || (tree.writes() && TREE_WRITES.contains(action)),
+                null,
+                false));
+  }
+
+  /// Throws FORBIDDEN for a caller without any, who must not learn whether the bucket exists.
+  private static Rights requireSomeRights(RestRequest request) {
+    var access = request.access();
+    var key = request.query(query -> Optional.ofNullable(query.text("key")));
+    var prefix =
+        key.orElseGet(() -> request.query(query -> requireNonNullElse(query.text("prefix"), "")));
+    var folder = prefix.substring(0, prefix.lastIndexOf('/') + 1);
+    access.expectDecisions(LISTINGS.size() + OBJECT_ACTIONS.size() + SETTINGS.size());
+    Predicate<S3Action> allowsOnObjects =
+        action ->
+            key.isPresent()
+                ? access.allows(access.toRequest(action, prefix, null))
+                : access.mayAllowInFolder(action, folder);
+    var actions =
+        Stream.concat(
+                LISTINGS.stream().filter(action -> access.mayBrowse(action, prefix)),
+                OBJECT_ACTIONS.stream().filter(allowsOnObjects))
+            .toList();
+    var prefixes =
+        actions.contains(S3Action.LIST_BUCKET) ? List.<String>of() : access.findBrowsablePrefixes();
+    boolean configures =
+        SETTINGS.stream().anyMatch(action -> access.allows(access.toRequest(action, null, null)));
+    if (actions.isEmpty() && prefixes.isEmpty() && !configures) {
+      throw AccessPolicy.denied(GrantLevel.READ, request.bucket());
+    }
+    return new Rights(actions, prefixes, configures);
+  }
+
+  private static RestResponse toResponse(
+      Rights rights, Predicate<S3Action> supported, @Nullable String versioning, boolean locks) {
+    var actions = rights.actions().stream().filter(supported).map(S3Action::policyName).toList();
+    return RestResponse.data(
+        new JsonObject()
+            .put("actions", actions)
+            .put("prefixes", rights.prefixes())
+            .put("may_configure", rights.configures())
+            .put("versioning", versioning)
+            .put("object_lock", locks));
+  }
+}

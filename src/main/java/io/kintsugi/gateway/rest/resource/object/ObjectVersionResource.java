@@ -1,0 +1,392 @@
+package io.kintsugi.gateway.rest.resource.object;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.authorization.ConditionKeys;
+import io.kintsugi.common.authorization.S3Action;
+import io.kintsugi.common.encryption.DataKey;
+import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
+import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
+import io.kintsugi.contract.catalog.CatalogContract.ListedVersion;
+import io.kintsugi.contract.catalog.CatalogContract.VersionPage;
+import io.kintsugi.contract.model.object.CopyOptions;
+import io.kintsugi.contract.model.object.EncryptionMode;
+import io.kintsugi.contract.model.object.EncryptionRequest;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.ObjectRetention;
+import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.object.TagRules;
+import io.kintsugi.contract.model.object.VersionAttributes;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.support.BucketAccess;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// REST endpoints to list and restore object versions, and for their metadata, tags and locks. The
+/// catalog enforces the locks.
+public final class ObjectVersionResource {
+  private static final String OBJECT = "/api/v1/buckets/{name}/object";
+
+  /// Bounds the queries that fill one page of latest versions.
+  private static final int MAX_QUERIES_PER_PAGE = 20;
+
+  private final RuntimeEnvironment env;
+
+  public ObjectVersionResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/api/v1/buckets/{name}/versions", this::list),
+        RestRoute.get(OBJECT, this::describe),
+        RestRoute.post(OBJECT + "/restore", this::restore),
+        RestRoute.put(OBJECT + "/tags", this::putTags),
+        RestRoute.put(OBJECT + "/retention", this::putRetention),
+        RestRoute.delete(OBJECT + "/retention", request -> setRetention(request, null)),
+        RestRoute.put(OBJECT + "/legal-hold", this::putLegalHold));
+  }
+
+  private Future<RestResponse> list(RestRequest request) {
+    var bucket = ObjectResource.requireUserBucket(request);
+    var listing =
+        request.query(query ->
+            new ListVersions(
+                bucket,
+                requireNonNullElse(query.text("prefix"), ""),
+                query.text("delimiter"),
+                query.text("after"),
+                query.text("after_version"),
+                query.requiredInt("limit")));
+    var page =
+        request.query(query -> Boolean.TRUE.equals(query.flag("latest")))
+            ? listLatest(listing, MAX_QUERIES_PER_PAGE)
+            : env.bus().request(CatalogContract.LIST_VERSIONS, listing);
+    return page.map(found ->
+        RestResponse.data(
+            new JsonObject()
+                .put(
+                    "versions",
+                    found.versions().stream().map(ObjectVersionResource::toJson).toList())
+                .put("common_prefixes", found.commonPrefixes())
+                .put("next", found.nextKey())
+                .put("next_version", found.nextVersion())));
+  }
+
+  /// Each further query skips the remaining versions of the key at which the previous one ended.
+  private Future<VersionPage> listLatest(ListVersions listing, int queriesLeft) {
+    return env.bus()
+        .request(CatalogContract.LIST_VERSIONS, listing)
+        .compose(page -> {
+          var latest = page.versions().stream().filter(ListedVersion::latest).toList();
+          int missing = listing.max() - latest.size() - page.commonPrefixes().size();
+          if (page.nextKey() == null || missing == 0 || queriesLeft == 1) {
+            return Future.succeededFuture(
+                new VersionPage(latest, page.commonPrefixes(), page.nextKey(), null));
+          }
+          var next =
+              new ListVersions(
+                  listing.bucket(),
+                  listing.prefix(),
+                  listing.delimiter(),
+                  page.nextKey(),
+                  null,
+                  missing);
+          return listLatest(next, queriesLeft - 1)
+              .map(rest ->
+                  new VersionPage(
+                      concat(latest, rest.versions()),
+                      concat(page.commonPrefixes(), rest.commonPrefixes()),
+                      rest.nextKey(),
+                      null));
+        });
+  }
+
+  private static <T> List<T> concat(List<T> first, List<T> second) {
+    return Stream.concat(first.stream(), second.stream()).toList();
+  }
+
+  private static JsonObject toJson(ListedVersion version) {
+    return ObjectResource.toJson(
+            version.key(), version.sizeBytes(), version.etag(), version.created())
+        .put("version_id", version.publicId())
+        .put("latest", version.latest())
+        .put("delete_marker", version.deleteMarker());
+  }
+
+  /// As in S3, tags and locks each need the right to read them, and the user metadata of an SSE-C
+  /// object needs its key.
+  private Future<RestResponse> describe(RestRequest request) {
+    var object = ObjectResource.requireVersion(request);
+    var access = request.access();
+    Predicate<S3Action> allows =
+        action -> access.allows(access.toRequest(action, object.key(), object.versionId()));
+    return env.bus()
+        .request(CatalogContract.HEAD_OBJECT, object)
+        .map(head -> {
+          var info = head.info();
+          var attributes = info.attributes();
+          var encryption = EncryptionMetadata.mode(info.headers());
+          var json =
+              ObjectResource.toJson(head.key(), info)
+                  .put("version_id", head.publicId())
+                  .put("content_type", info.contentType())
+                  .put(
+                      "encryption",
+                      encryption == null ? null : encryption.name().replace('_', '-'));
+          if (encryption != EncryptionMode.SSE_C) {
+            json.put("metadata", toJson(info.metadata()));
+          }
+          if (allows.test(S3Action.GET_OBJECT_TAGGING)) {
+            json.put("tags", toJson(VersionAttributes.tags(attributes)));
+          }
+          if (allows.test(S3Action.GET_OBJECT_RETENTION)) {
+            json.put("retention", toJson(ObjectRetention.fromAttributes(attributes)));
+          }
+          if (allows.test(S3Action.GET_OBJECT_LEGAL_HOLD)) {
+            json.put("legal_hold", "ON".equals(attributes.get(VersionAttributes.LEGAL_HOLD)));
+          }
+          return RestResponse.data(json);
+        });
+  }
+
+  private static JsonObject toJson(Map<String, String> pairs) {
+    return new JsonObject(new TreeMap<String, Object>(pairs));
+  }
+
+  /// Keeps the milliseconds, so that writing the value back does not shorten the retention.
+  private static @Nullable JsonObject toJson(@Nullable ObjectRetention retention) {
+    return retention == null
+        ? null
+        : JsonObject.of("mode", retention.mode().name(), "until", retention.until().toString());
+  }
+
+  /// Copies a version to its own key, as CopyObject does.
+  private Future<RestResponse> restore(RestRequest request) {
+    var source = ObjectResource.requireVersion(request);
+    var access = request.access();
+    access.require(access.toRequest(S3Action.GET_OBJECT, source.key(), source.versionId()));
+    var head = env.bus().request(CatalogContract.HEAD_OBJECT, source);
+    var bucket =
+        env.bus()
+            .request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(source.bucket()));
+    var documents = loadDocuments(source.bucket());
+    return Future.all(head, bucket, documents)
+        .compose(_ -> {
+          var info = head.result().info();
+          DataKey.verifyCustomerKey(null, source.bucket(), source.key(), info.headers());
+          boolean encrypts =
+              EncryptionMetadata.isEncrypted(info.headers())
+                  || documents.result().containsKey(BucketDocumentKind.ENCRYPTION);
+          var tags = authorizeCopy(access, source, info);
+          requireVersioningEnabled(bucket.result());
+          return copy(request, source, info, tags, encrypts);
+        })
+        .map(stored ->
+            RestResponse.data(JsonObject.of("key", source.key(), "version_id", stored.publicId())));
+  }
+
+  /// Returns the tags that the copy gets, which are none if the caller may not read them.
+  private static Map<String, String> authorizeCopy(
+      BucketAccess access, HeadObject source, ObjectInfo info) {
+    var key = source.key();
+    Map<String, String> tags =
+        access.allows(access.toRequest(S3Action.GET_OBJECT_TAGGING, key, source.versionId()))
+            ? VersionAttributes.tags(info.attributes())
+            : Map.of();
+    var values = tagConditions(tags);
+    values.put(ConditionKeys.COPY_SOURCE, List.of(source.bucket() + "/" + key));
+    access.require(access.toRequest(S3Action.PUT_OBJECT, key, null, values));
+    if (!tags.isEmpty()) {
+      access.require(access.toRequest(S3Action.PUT_OBJECT_TAGGING, key, null, values));
+    }
+    return tags;
+  }
+
+  private static void requireVersioningEnabled(CatalogContract.Bucket bucket) {
+    if (!"Enabled".equals(bucket.versioning())) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot restore a version while versioning is not enabled for %s, because the copy could overwrite another version. Enable versioning first."
+              .formatted(bucket.name()),
+          FailureReason.BUCKET_STATE);
+    }
+  }
+
+  /// Abandons the copy if the client gives up, so that it cannot replace the client's next write.
+  private Future<ObjectContract.ObjectStored> copy(
+      RestRequest request,
+      HeadObject source,
+      ObjectInfo info,
+      Map<String, String> tags,
+      boolean encrypts) {
+    var requestId = UUID.randomUUID().toString();
+    var kept = List.of(StoredHeaders.STORAGE_CLASS, StoredHeaders.WEBSITE_REDIRECT);
+    var copy =
+        new ObjectContract.CopyObject(
+            source.bucket(),
+            source.key(),
+            source.versionId(),
+            new WritePrecondition(info.etag(), null),
+            source.bucket(),
+            source.key(),
+            null,
+            WritePrecondition.NONE,
+            requestId,
+            VersionAttributes.ofTags(tags),
+            List.of(),
+            new CopyOptions(VersionAttributes.select(info.headers(), kept), null),
+            null,
+            encrypts ? EncryptionRequest.SSE_S3 : null,
+            request.caller());
+    var stored = env.bus().request(ObjectContract.COPY_OBJECT, copy);
+    request.onAbandoned(() ->
+        env.bus()
+            .publish(ObjectContract.COPY_ABANDONED, new ObjectContract.CopyAbandoned(requestId)));
+    return stored;
+  }
+
+  private Future<RestResponse> putTags(RestRequest request) {
+    var object = ObjectResource.requireVersion(request);
+    Map<String, String> tags =
+        request.body(body -> requireNonNullElse(body.textMap("tags"), Map.of()));
+    var violation = TagRules.findViolation(tags, TagRules.MAX_OBJECT_TAGS);
+    if (violation.isPresent()) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, violation.get());
+    }
+    require(request, S3Action.PUT_OBJECT_TAGGING, object, tagConditions(tags));
+    return update(
+        object, List.of(VersionAttributes.TAG_PREFIX), VersionAttributes.ofTags(tags), false);
+  }
+
+  private static Map<String, List<String>> tagConditions(Map<String, String> tags) {
+    var values = new HashMap<String, List<String>>();
+    values.put(ConditionKeys.REQUEST_TAG_KEYS, List.copyOf(tags.keySet()));
+    tags.forEach(
+        (key, value) -> values.put(ConditionKeys.REQUEST_TAG_PREFIX + key, List.of(value)));
+    return values;
+  }
+
+  private Future<RestResponse> putRetention(RestRequest request) {
+    return setRetention(
+        request,
+        request.body(body ->
+            new ObjectRetention(
+                ObjectRetention.Mode.valueOf(body.requiredText("mode")), readUntil(body))));
+  }
+
+  private Instant readUntil(JsonFieldReader body) {
+    var now = env.clock().instant();
+    try {
+      var until = Instant.parse(body.requiredText("until"));
+      if (!until.isAfter(now)) {
+        body.reject("until", "must be in the future");
+      }
+      return until;
+    } catch (DateTimeParseException _) {
+      body.reject("until", "must be a time such as 2030-01-15T10:30:00Z");
+      return now;
+    }
+  }
+
+  /// A null retention removes the present one.
+  private Future<RestResponse> setRetention(
+      RestRequest request, @Nullable ObjectRetention retention) {
+    var object = ObjectResource.requireVersion(request);
+    var values = retention == null ? Map.<String, List<String>>of() : lockConditions(retention);
+    require(request, S3Action.PUT_OBJECT_RETENTION, object, values);
+    boolean bypass = ObjectDeletionResource.asksForBypass(request);
+    if (bypass) {
+      require(request, S3Action.BYPASS_GOVERNANCE_RETENTION, object, values);
+    }
+    return requireObjectLock(object.bucket())
+        .compose(_ ->
+            update(
+                object,
+                List.of(VersionAttributes.RETENTION_PREFIX),
+                retention == null ? Map.of() : retention.toAttributes(),
+                bypass));
+  }
+
+  private Map<String, List<String>> lockConditions(ObjectRetention retention) {
+    long days = ObjectRetention.daysBetween(env.clock().instant(), retention.until());
+    return Map.of(
+        ConditionKeys.LOCK_MODE, List.of(retention.mode().name()),
+        ConditionKeys.LOCK_RETAIN_UNTIL, List.of(retention.until().toString()),
+        ConditionKeys.LOCK_REMAINING_DAYS, List.of(Long.toString(days)));
+  }
+
+  private Future<RestResponse> putLegalHold(RestRequest request) {
+    var object = ObjectResource.requireVersion(request);
+    var status = request.body(body -> Boolean.TRUE.equals(body.flag("enabled")) ? "ON" : "OFF");
+    require(
+        request,
+        S3Action.PUT_OBJECT_LEGAL_HOLD,
+        object,
+        Map.of(ConditionKeys.LOCK_LEGAL_HOLD, List.of(status)));
+    return requireObjectLock(object.bucket())
+        .compose(
+            _ -> update(object, List.of(), Map.of(VersionAttributes.LEGAL_HOLD, status), false));
+  }
+
+  private static void require(
+      RestRequest request, S3Action action, HeadObject object, Map<String, List<String>> values) {
+    var access = request.access();
+    access.require(access.toRequest(action, object.key(), object.versionId(), values));
+  }
+
+  private Future<Void> requireObjectLock(String bucket) {
+    return loadDocuments(bucket)
+        .compose(documents ->
+            documents.containsKey(BucketDocumentKind.OBJECT_LOCK)
+                ? Future.succeededFuture()
+                : Future.failedFuture(
+                    KintsugiException.of(
+                        FailureCode.CONFLICT,
+                        "Object Lock is not enabled for " + bucket,
+                        FailureReason.BUCKET_STATE)));
+  }
+
+  private Future<Map<BucketDocumentKind, String>> loadDocuments(String bucket) {
+    return env.bus()
+        .request(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments(bucket))
+        .map(StoredBucketDocuments::documents);
+  }
+
+  private Future<RestResponse> update(
+      HeadObject object, List<String> removedPrefixes, Map<String, String> values, boolean bypass) {
+    return env.bus()
+        .request(
+            CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
+            new UpdateVersionAttributes(
+                object.bucket(), object.key(), object.versionId(), removedPrefixes, values, bypass))
+        .map(head ->
+            RestResponse.data(JsonObject.of("key", head.key(), "version_id", head.publicId())));
+  }
+}

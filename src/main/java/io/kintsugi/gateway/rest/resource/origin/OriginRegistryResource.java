@@ -1,0 +1,287 @@
+package io.kintsugi.gateway.rest.resource.origin;
+
+import io.kintsugi.common.health.UnconfiguredOriginLookup;
+import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.DrainState;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.ListViews;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
+import io.kintsugi.contract.origin.OriginRegistryContract.Rebalance;
+import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.contract.origin.TrafficLimits;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.support.OriginTrustWarnings;
+import io.kintsugi.gateway.rest.support.PoolJsonMapper;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// REST endpoints to add, update, drain, rebalance and remove origins at runtime, and to configure
+/// the pool. Credentials are write-only.
+public final class OriginRegistryResource {
+
+  private final RuntimeEnvironment env;
+
+  public OriginRegistryResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.post("/api/v1/origins", this::create)
+            .withReader(OriginRegistryResource::readCreate),
+        RestRoute.get("/api/v1/origins/{id}", this::get),
+        RestRoute.patch("/api/v1/origins/{id}", this::update)
+            .withReader(body -> readChange(body, false)),
+        RestRoute.delete("/api/v1/origins/{id}", this::remove),
+        RestRoute.get("/api/v1/origins/{id}/stats", this::stats),
+        RestRoute.get("/api/v1/origins/{id}/drain", this::drainStatus),
+        RestRoute.post("/api/v1/origins/{id}/drain", this::drain),
+        RestRoute.post(
+            "/api/v1/origins/{id}/rebalance",
+            httpRequest -> rebalance(httpRequest, httpRequest.pathParam("id"))),
+        RestRoute.get("/api/v1/pool", _ -> pool()),
+        RestRoute.patch("/api/v1/pool", this::changePool),
+        RestRoute.get("/api/v1/pool/stats", _ -> poolStats()),
+        RestRoute.post("/api/v1/pool/rebalance", httpRequest -> rebalance(httpRequest, null)),
+        RestRoute.get("/api/v1/pool/explain", this::explain));
+  }
+
+  private Future<OriginView> findOrigin(String id) {
+    return env.bus()
+        .request(OriginRegistryContract.LIST_VIEWS, new ListViews())
+        .compose(views ->
+            views.origins().stream()
+                .filter(view -> view.definition().id().equals(id))
+                .findFirst()
+                .map(Future::succeededFuture)
+                .orElseGet(() -> failNotFound(id)));
+  }
+
+  private Future<OriginView> failNotFound(String id) {
+    return UnconfiguredOriginLookup.list(env)
+        .compose(unconfigured -> {
+          var problem =
+              unconfigured.stream()
+                  .filter(origin -> origin.id().equals(id))
+                  .map(origin -> "is " + origin.reason())
+                  .findFirst()
+                  .orElse("not found");
+          return Future.failedFuture(
+              KintsugiException.of(
+                  FailureCode.NOT_FOUND, "Origin " + id + " " + problem, FailureReason.ORIGIN));
+        });
+  }
+
+  private Future<RestResponse> get(RestRequest httpRequest) {
+    var id = httpRequest.pathParam("id");
+    return findOrigin(id)
+        .compose(view -> OriginTrafficLookup.addTo(PoolJsonMapper.toJson(view), env, id))
+        .map(RestResponse::data);
+  }
+
+  private Future<RestResponse> stats(RestRequest httpRequest) {
+    return findOrigin(httpRequest.pathParam("id"))
+        .map(view -> RestResponse.data(PoolJsonMapper.stats(view)));
+  }
+
+  private Future<RestResponse> create(RestRequest httpRequest) {
+    var request = httpRequest.body(OriginRegistryResource::readCreate);
+    return env.bus()
+        .request(OriginRegistryContract.CREATE_ORIGIN, request)
+        .map(view ->
+            new RestResponse.Data(
+                RestResponse.CREATED,
+                PoolJsonMapper.toJson(view)
+                    .put(
+                        "warning",
+                        view.warning() != null
+                            ? view.warning()
+                            : OriginTrustWarnings.forNewOrigin(view.definition())),
+                Map.of()));
+  }
+
+  private static CreateOrigin readCreate(JsonFieldReader body) {
+    var id = body.requiredText("id");
+    var kind = body.choice(body.has("kind") ? "kind" : "origin_type", OriginKind.class);
+    if (!body.has("kind") && !body.has("origin_type")) {
+      body.reject("origin_type", "is missing");
+    }
+    var change = readChange(body, true);
+    var defaults =
+        OriginDefinition.of(
+            id,
+            Objects.requireNonNullElse(kind, OriginKind.LOCAL),
+            Objects.requireNonNullElse(change.settings(), Map.of()));
+    var role = body.choice("role", OriginRole.class);
+    return new CreateOrigin(
+        change.applyTo(defaults).role(role).build(),
+        Objects.requireNonNullElse(change.credentials(), OriginCredentials.NONE),
+        body.text("node"));
+  }
+
+  private Future<RestResponse> update(RestRequest httpRequest) {
+    var change = httpRequest.body(body -> readChange(body, false));
+    return env.bus()
+        .request(
+            OriginRegistryContract.CHANGE_ORIGIN,
+            new ChangeOrigin(httpRequest.pathParam("id"), change))
+        .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));
+  }
+
+  /// @param creating whether to reject empty settings
+  private static OriginChange readChange(JsonFieldReader body, boolean creating) {
+    return new OriginChange(
+        readSettings(body, creating),
+        body.intValue("priority"),
+        body.text("domain"),
+        body.flag("enabled"),
+        body.flag("read_enabled"),
+        body.flag("write_enabled"),
+        body.sizeBytes("reserve_bytes"),
+        body.sizeBytes("capacity"),
+        body.number("cost_per_gb"),
+        body.sizeBytes("size_threshold"),
+        body.number("weight"),
+        readCredentials(body),
+        body.flag("remote"),
+        new TrafficLimits(
+            body.sizeBytes("bandwidth_limit"),
+            body.longValue("monthly_requests"),
+            body.sizeBytes("monthly_download")));
+  }
+
+  private static Map<String, String> readSettings(JsonFieldReader body, boolean creating) {
+    var settings = new HashMap<String, String>();
+    for (var name : OriginKind.allSettings()) {
+      var value = body.text(name);
+      if (value != null && creating && value.isEmpty()) {
+        body.reject(name, "must not be empty");
+      }
+      if (value != null) {
+        settings.put(name, value);
+      }
+    }
+    return settings;
+  }
+
+  private static @Nullable OriginCredentials readCredentials(JsonFieldReader body) {
+    var values = body.textMap("credentials");
+    return values == null ? null : new OriginCredentials(values);
+  }
+
+  private Future<RestResponse> remove(RestRequest httpRequest) {
+    boolean force = httpRequest.query(query -> Boolean.TRUE.equals(query.flag("force")));
+    return env.bus()
+        .request(
+            OriginRegistryContract.REMOVE_ORIGIN,
+            new RemoveOrigin(httpRequest.pathParam("id"), force))
+        .map(removed ->
+            RestResponse.data(
+                new JsonObject()
+                    .put("id", removed.originId())
+                    .put("removed", true)
+                    .put("segments_lost", removed.segments())));
+  }
+
+  private Future<RestResponse> drain(RestRequest httpRequest) {
+    var action =
+        httpRequest.body(body ->
+            Objects.requireNonNullElse(
+                body.choice("action", DrainAction.class), DrainAction.START));
+    return env.bus()
+        .request(
+            OriginRegistryContract.DRAIN_ORIGIN,
+            new DrainOrigin(httpRequest.pathParam("id"), action))
+        .map(drain -> RestResponse.data(PoolJsonMapper.toJson(drain)));
+  }
+
+  private Future<RestResponse> drainStatus(RestRequest httpRequest) {
+    var id = httpRequest.pathParam("id");
+    return findOrigin(id)
+        .map(view ->
+            RestResponse.data(
+                PoolJsonMapper.toJson(
+                    view.drain() == null
+                        ? new OriginRegistryContract.DrainView(
+                            id,
+                            DrainState.NONE,
+                            null,
+                            view.usage().segments(),
+                            view.usage().liveBytes(),
+                            0,
+                            0)
+                        : view.drain())));
+  }
+
+  private Future<RestResponse> rebalance(RestRequest httpRequest, @Nullable String id) {
+    var action =
+        httpRequest.body(body ->
+            Objects.requireNonNullElse(
+                body.choice("action", DrainAction.class), DrainAction.START));
+    return env.bus()
+        .request(OriginRegistryContract.REBALANCE, new Rebalance(id, action))
+        .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));
+  }
+
+  private Future<RestResponse> pool() {
+    return env.bus()
+        .request(OriginRegistryContract.GET_POOL, new OriginRegistryContract.GetPool())
+        .map(pool -> RestResponse.data(PoolJsonMapper.toJson(pool)));
+  }
+
+  private Future<RestResponse> poolStats() {
+    return env.bus()
+        .request(OriginRegistryContract.GET_POOL, new OriginRegistryContract.GetPool())
+        .map(pool -> RestResponse.data(PoolJsonMapper.stats(pool)));
+  }
+
+  private Future<RestResponse> changePool(RestRequest httpRequest) {
+    var change =
+        httpRequest.body(body ->
+            new OriginRegistryContract.ChangePool(
+                body.choice("strategy", PlacementStrategy.class),
+                body.intValue("replication_factor"),
+                body.durationMillis("health_check_interval"),
+                body.flag("auto_failover"),
+                body.intValue("min_healthy_backends")));
+    return env.bus()
+        .request(OriginRegistryContract.CHANGE_POOL, change)
+        .map(config -> RestResponse.data(PoolJsonMapper.toJson(config)));
+  }
+
+  private Future<RestResponse> explain(RestRequest httpRequest) {
+    var request =
+        httpRequest.query(query ->
+            new PlacementRequest(
+                query.requiredInt("count"),
+                List.of(),
+                query.choice("strategy", PlacementStrategy.class),
+                query.requiredLong("size"),
+                query.requiredLong("key")));
+    return env.bus()
+        .request(OriginRegistryContract.EXPLAIN_PLACEMENT, request)
+        .map(found -> RestResponse.data(PoolJsonMapper.toJson(found)));
+  }
+}

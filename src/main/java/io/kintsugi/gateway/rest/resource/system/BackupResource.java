@@ -1,0 +1,133 @@
+package io.kintsugi.gateway.rest.resource.system;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
+import io.kintsugi.contract.metadata.BackupContract;
+import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
+import io.kintsugi.contract.metadata.BackupContract.ClusterKeyState;
+import io.kintsugi.contract.metadata.BackupContract.ConfirmKeyCopy;
+import io.kintsugi.contract.metadata.BackupContract.CreateBackup;
+import io.kintsugi.contract.metadata.BackupContract.GetClusterKeyState;
+import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.json.ResponseEnvelope;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// REST endpoints to create and restore a backup, and to confirm a copy of the cluster key.
+public final class BackupResource {
+  private static final Pattern CURSOR = Pattern.compile("([0-3])-([0-2])-(\\d{1,18})-(\\d{1,15})");
+
+  private final RuntimeEnvironment env;
+
+  public BackupResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.post("/admin/backup", _ -> create()),
+        RestRoute.post("/admin/backup/metrics", this::backUpMetrics),
+        new RestRoute("POST", "/admin/restore", RestRoute.BodyType.BACKUP, this::restore),
+        RestRoute.get("/admin/cluster-key", _ -> getKey()),
+        RestRoute.post("/admin/cluster-key/confirm", this::confirmKeyCopy));
+  }
+
+  private Future<RestResponse> backUpMetrics(RestRequest request) {
+    var cursor = request.query(query -> Optional.ofNullable(query.text("cursor")));
+    return env.bus()
+        .request(
+            BackupContract.BACK_UP_METRICS,
+            cursor.map(BackupResource::parse).orElse(MetricCursor.START))
+        .map(part ->
+            RestResponse.data(
+                new JsonObject()
+                    .put("samples", part.samples())
+                    .put("content", part.content())
+                    .put("next_cursor", format(part.next()))));
+  }
+
+  private static MetricCursor parse(String cursor) {
+    var fields = CURSOR.matcher(cursor);
+    if (!fields.matches()) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "cursor must be the next_cursor of an earlier response");
+    }
+    return new MetricCursor(
+        Integer.parseInt(fields.group(1)),
+        Integer.parseInt(fields.group(2)),
+        Long.parseLong(fields.group(3)),
+        Long.parseLong(fields.group(4)));
+  }
+
+  private static @Nullable String format(@Nullable MetricCursor cursor) {
+    return cursor == null
+        ? null
+        : "%s-%s-%s-%s"
+            .formatted(
+                cursor.partition(), cursor.resolution(), cursor.receivedMillis(), cursor.offset());
+  }
+
+  private Future<RestResponse> getKey() {
+    return env.bus()
+        .request(BackupContract.GET_CLUSTER_KEY_STATE, new GetClusterKeyState())
+        .map(BackupResource::describeKey);
+  }
+
+  private Future<RestResponse> confirmKeyCopy(RestRequest request) {
+    var confirmation = request.body(body -> new ConfirmKeyCopy(body.text("key_id")));
+    return env.bus()
+        .request(BackupContract.CONFIRM_KEY_COPY, confirmation)
+        .map(BackupResource::describeKey);
+  }
+
+  private static RestResponse describeKey(ClusterKeyState key) {
+    return RestResponse.data(
+        new JsonObject()
+            .put("key_id", key.keyId())
+            .put("node", key.node())
+            .put("file", key.file())
+            .put("copy_confirmed", key.copyConfirmed()));
+  }
+
+  private Future<RestResponse> create() {
+    return env.bus()
+        .request(BackupContract.CREATE_BACKUP, new CreateBackup())
+        .map(file -> RestResponse.data(toJson(file.summary()).put("content", file.content())));
+  }
+
+  private Future<RestResponse> restore(RestRequest request) {
+    boolean dryRun = request.query(query -> Boolean.TRUE.equals(query.flag("dry_run")));
+    return env.bus()
+        .request(
+            BackupContract.RESTORE_BACKUP,
+            new RestoreBackup(request.bytes().toString(ISO_8859_1), dryRun))
+        .map(summary ->
+            RestResponse.data(
+                toJson(summary)
+                    .put("dry_run", dryRun)
+                    .put("changed_policies", new JsonArray(summary.changedPolicies()))));
+  }
+
+  private static JsonObject toJson(BackupSummary summary) {
+    var tables = new JsonArray();
+    for (var table : summary.tables()) {
+      tables.add(new JsonObject().put("table", table.table()).put("rows", table.rows()));
+    }
+    return new JsonObject()
+        .put("created_at", ResponseEnvelope.time(summary.createdAt()))
+        .put("tables", tables)
+        .put("skipped_schemas", new JsonArray(summary.skippedSchemas()));
+  }
+}

@@ -1,0 +1,134 @@
+package io.kintsugi.gateway.rest.resource.system;
+
+import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.common.journal.JournaledWriter;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
+import io.kintsugi.contract.access.AccessContract.InitialCredentials;
+import io.kintsugi.contract.metadata.JournalContract;
+import io.kintsugi.contract.metadata.JournalContract.FoundStore;
+import io.kintsugi.contract.metadata.JournalContract.GetJournal;
+import io.kintsugi.contract.metadata.JournalContract.JournalView;
+import io.kintsugi.contract.metadata.JournalContract.RebuildView;
+import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.json.ResponseEnvelope;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeMap;
+
+/// REST endpoints to found a store, inspect the catalog's journal and rebuild the catalog from the
+/// origins.
+public final class CatalogResource {
+  private static final long UNFENCE_WAIT_MILLIS = 5_000;
+
+  private final RuntimeEnvironment env;
+
+  public CatalogResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/admin/catalog", _ -> get()),
+        RestRoute.post("/admin/catalog/rebuild", this::rebuild),
+        RestRoute.post("/api/v1/cluster/found", this::found));
+  }
+
+  private Future<RestResponse> found(RestRequest httpRequest) {
+    var request = httpRequest.body(body -> new FoundStore(Boolean.TRUE.equals(body.flag("force"))));
+    return env.bus()
+        .request(JournalContract.FOUND_STORE, request)
+        .compose(store ->
+            createInitialCredentials()
+                .map(credentials ->
+                    RestResponse.data(
+                        new JsonObject()
+                            .put("cluster_id", store.clusterId())
+                            .put("created", store.created())
+                            .put("token", credentials.token())
+                            .put("access_key", credentials.accessKey())
+                            .put("secret_key", credentials.secretKey()))));
+  }
+
+  /// Waits until this node has learned that the fence is lifted. A failure does not undo the
+  /// founding, and a repeated request issues the credentials.
+  private Future<InitialCredentials> createInitialCredentials() {
+    return RetryPolicy.runWithDeadline(
+            env, UNFENCE_WAIT_MILLIS, () -> true, new JournaledWriter(env.bus())::requireUnfenced)
+        .compose(_ ->
+            env.bus()
+                .request(
+                    AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()),
+                    new CreateInitialCredentials()));
+  }
+
+  private Future<RestResponse> get() {
+    return env.bus()
+        .request(JournalContract.GET_JOURNAL, new GetJournal())
+        .map(view -> RestResponse.data(toJson(view)));
+  }
+
+  private Future<RestResponse> rebuild(RestRequest httpRequest) {
+    var request = httpRequest.body(CatalogResource::parseRequest);
+    if (request.acceptGap() || request.fromEmpty() || !request.discardJournals().isEmpty()) {
+      AccessPolicy.requireConfirmed(Objects.requireNonNull(httpRequest.principal()));
+    }
+    return env.bus()
+        .request(JournalContract.START_REBUILD, request)
+        .map(view -> RestResponse.data(toJson(view)));
+  }
+
+  private static StartRebuild parseRequest(JsonFieldReader body) {
+    return new StartRebuild(
+        Boolean.TRUE.equals(body.flag("dry_run")),
+        Boolean.TRUE.equals(body.flag("accept_gap")),
+        Boolean.TRUE.equals(body.flag("from_empty")),
+        Objects.requireNonNullElse(body.texts("discard_journals"), List.of()));
+  }
+
+  private static JsonObject toJson(JournalView view) {
+    var rebuild = view.rebuild();
+    return new JsonObject()
+        .put("state", view.state().label())
+        .put("reason", view.reason())
+        .put("journal_seq", view.durableSeq())
+        .put("copies", view.copies())
+        .put("origins", new JsonArray(view.origins()))
+        .put("warning", view.warning())
+        .put("rebuild", rebuild == null ? null : toJson(rebuild));
+  }
+
+  public static JsonObject toJson(RebuildView rebuild) {
+    var counts = new JsonObject(new TreeMap<>(rebuild.counts()));
+    var ended = rebuild.ended();
+    return new JsonObject()
+        .put("dry_run", rebuild.dryRun())
+        .put("phase", rebuild.phase().label())
+        .put("phase_completed", rebuild.progress().completed())
+        .put("phase_total", rebuild.progress().total())
+        .put("from_seq", rebuild.fromSeq())
+        .put("to_seq", rebuild.toSeq())
+        .put("seq", rebuild.seq())
+        .put("snapshot_seq", rebuild.snapshotSeq())
+        .put("sources", new JsonArray(rebuild.sources()))
+        .put("gaps", new JsonArray(rebuild.gaps()))
+        .put("refused", new JsonArray(rebuild.refused()))
+        .put("uncertain", new JsonArray(rebuild.uncertain()))
+        .put("not_imported", new JsonArray(rebuild.notAdopted()))
+        .put("loss_accepted", rebuild.lossAccepted())
+        .put("caveat", rebuild.caveat())
+        .put("counts", counts)
+        .put("started", ResponseEnvelope.time(rebuild.started()))
+        .put("ended", ended == null ? null : ResponseEnvelope.time(ended))
+        .put("error", rebuild.error());
+  }
+}

@@ -1,0 +1,94 @@
+package io.kintsugi.gateway.s3.auth;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.common.sigv4.SigV4;
+import io.kintsugi.contract.access.LoginContract.ParentKey;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
+import io.kintsugi.gateway.s3.protocol.S3GatewayException;
+import java.security.GeneralSecurityException;
+import java.time.Instant;
+import java.util.Base64;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
+
+/// An access key with its rights, its secret and a cache of derived signing keys. The secret is
+/// never exposed.
+public final class S3Credentials {
+  private static final int MAX_CACHED_KEYS = 64;
+
+  private final Principal principal;
+  private final String secret;
+  private final Map<String, byte[]> signingKeys =
+      new LinkedHashMap<>() {
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<String, byte[]> eldest) {
+          return size() > MAX_CACHED_KEYS;
+        }
+      };
+
+  /// Creates the credentials of the configured key, which has all rights.
+  public S3Credentials(String accessKey, String secret) {
+    this(Principal.administrator(accessKey), secret);
+  }
+
+  S3Credentials(Principal principal, String secret) {
+    this.principal = principal;
+    this.secret = secret;
+  }
+
+  String accessKey() {
+    return principal.credentialId();
+  }
+
+  /// Returns the owner even if the key has expired, for the audit log.
+  public Principal owner() {
+    return principal;
+  }
+
+  boolean hasSameSecret(S3Credentials other) {
+    return Digests.constantTimeEquals(secret, other.secret);
+  }
+
+  /// Identifies this key in the temporary keys that it obtains.
+  public ParentKey asParent() {
+    return new ParentKey(accessKey(), Digests.sha256Hex(secret));
+  }
+
+  /// Returns the owner of the key. Throws AccessDenied if the key has expired.
+  Principal principalAt(Instant now) {
+    if (principal.hasExpiredAt(now)) {
+      throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "The access key has expired.");
+    }
+    return principal;
+  }
+
+  /// Returns the Signature Version 2 of the text.
+  String signV2(String text) {
+    try {
+      var mac = Mac.getInstance("HmacSHA1");
+      mac.init(new SecretKeySpec(secret.getBytes(UTF_8), "HmacSHA1"));
+      return Base64.getEncoder().encodeToString(mac.doFinal(text.getBytes(UTF_8)));
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("HmacSHA1 is not available in this JDK", e);
+    }
+  }
+
+  byte[] stsSigningKey(String date, String region) {
+    return SigV4.signingKey(secret, date, region, SigV4Signature.STS_SERVICE);
+  }
+
+  byte[] signingKey(String date, String region) {
+    return signingKeys.computeIfAbsent(
+        date + "/" + region, _ -> SigV4.signingKey(secret, date, region));
+  }
+
+  @Override
+  public String toString() {
+    return "Credentials[" + accessKey() + "]";
+  }
+}

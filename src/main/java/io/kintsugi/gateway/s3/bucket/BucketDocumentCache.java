@@ -1,0 +1,133 @@
+package io.kintsugi.gateway.s3.bucket;
+
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.BucketDocumentsChanged;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Reads and writes bucket documents for one gateway instance, and caches them for a second.
+///
+/// A change on this node waits until every instance has dropped its entry, so the next request sees
+/// it. A change on another node takes effect through its event or, if that is lost, when the entry
+/// expires. Concurrent requests share one load. Failures and missing buckets are not cached, and
+/// loads in progress are kept apart, so that made-up names cannot evict a bucket.
+public final class BucketDocumentCache {
+  private static final long TTL_NANOS = CatalogAttributeContract.DOCUMENT_TTL.toNanos();
+  private static final long MAX_BYTES = 8L * 1024 * 1024;
+  private static final int ENTRY_OVERHEAD_BYTES = 1024;
+  private static final int MAX_NAME_LENGTH = 63;
+
+  /// @param loadStartNanos the documents reflect every change that was committed before this time
+  private record Entry(long loadStartNanos, Future<BucketDocuments> documents) {
+    int weight() {
+      return ENTRY_OVERHEAD_BYTES + documents.result().estimatedBytes();
+    }
+  }
+
+  private final RuntimeEnvironment env;
+  private final Cache<String, Entry> entries =
+      Caffeine.newBuilder()
+          .executor(Runnable::run)
+          .maximumWeight(MAX_BYTES)
+          .<String, Entry>weigher((_, entry) -> entry.weight())
+          .build();
+  private final Map<String, Entry> loading = new HashMap<>();
+
+  public BucketDocumentCache(RuntimeEnvironment env) {
+    this.env = env;
+    env.bus()
+        .handle(
+            CatalogAttributeContract.INVALIDATE_BUCKET_DOCUMENTS,
+            changed -> {
+              invalidate(changed.bucket());
+              return Future.succeededFuture(new EmptyResponse());
+            });
+    env.bus()
+        .subscribe(
+            CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
+            changed -> invalidate(changed.bucket()));
+  }
+
+  private void invalidate(String bucket) {
+    entries.invalidate(bucket);
+    loading.remove(bucket);
+  }
+
+  /// Never fails; see [BucketDocuments#isAvailable].
+  public Future<BucketDocuments> get(String bucket) {
+    if (bucket.length() > MAX_NAME_LENGTH) {
+      return Future.succeededFuture(BucketDocuments.NONE);
+    }
+    var entry = loading.containsKey(bucket) ? loading.get(bucket) : entries.getIfPresent(bucket);
+    if (entry == null || env.nanos() - entry.loadStartNanos() >= TTL_NANOS) {
+      return load(bucket, entry == null ? null : entry.documents().result());
+    }
+    var documents = entry.documents();
+    // A new future keeps the caller out of the trace of the request that loaded the entry.
+    return documents.succeeded() ? Future.succeededFuture(documents.result()) : documents;
+  }
+
+  /// @param previous reused if nothing has changed, which preserves its parsed forms
+  private Future<BucketDocuments> load(String bucket, @Nullable BucketDocuments previous) {
+    long startNanos = env.nanos();
+    var documents =
+        env.bus()
+            .request(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments(bucket))
+            .map(stored ->
+                previous != null && previous.hasTexts(stored.documents())
+                    ? previous
+                    : BucketDocuments.of(stored.documents()))
+            .otherwise(cause -> {
+              var failure = KintsugiException.from(cause);
+              return failure.is(FailureCode.NOT_FOUND)
+                  ? BucketDocuments.NONE
+                  : BucketDocuments.unavailable(failure);
+            });
+    var entry = new Entry(startNanos, documents);
+    loading.put(bucket, entry);
+    return documents.onSuccess(loaded -> {
+      // A load that was invalidated or superseded may have read the state before a change.
+      if (!loading.remove(bucket, entry)) {
+        return;
+      }
+      if (loaded.isAvailable() && loaded.exists()) {
+        entries.put(bucket, entry);
+      } else {
+        entries.invalidate(bucket);
+      }
+    });
+  }
+
+  /// Replaces a document. Fails with NOT_FOUND if the bucket does not exist.
+  public Future<Void> put(String bucket, BucketDocumentKind kind, String content) {
+    return set(new SetBucketDocument(bucket, kind, content));
+  }
+
+  /// Removes a document if it is present. Fails with NOT_FOUND if the bucket does not exist.
+  public Future<Void> remove(String bucket, BucketDocumentKind kind) {
+    return set(new SetBucketDocument(bucket, kind, null));
+  }
+
+  /// Also invalidates from here, because the catalog may run on another node or answer too late.
+  private Future<Void> set(SetBucketDocument request) {
+    return env.bus()
+        .request(CatalogAttributeContract.SET_BUCKET_DOCUMENT, request)
+        .eventually(() ->
+            env.bus()
+                .request(
+                    CatalogAttributeContract.INVALIDATE_BUCKET_DOCUMENTS,
+                    new BucketDocumentsChanged(request.bucket())))
+        .mapEmpty();
+  }
+}

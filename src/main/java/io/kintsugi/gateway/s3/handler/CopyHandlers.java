@@ -1,0 +1,260 @@
+package io.kintsugi.gateway.s3.handler;
+
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.model.checksum.ObjectChecksum;
+import io.kintsugi.contract.model.object.CopyOptions;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.object.VersionAttributes;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.gateway.s3.http.KeepAliveResponse;
+import io.kintsugi.gateway.s3.http.S3Exchange;
+import io.kintsugi.gateway.s3.http.S3RequestContext;
+import io.kintsugi.gateway.s3.protocol.ChecksumHeaders;
+import io.kintsugi.gateway.s3.protocol.CopySource;
+import io.kintsugi.gateway.s3.protocol.EncryptionHeaders;
+import io.kintsugi.gateway.s3.protocol.ObjectHeaders;
+import io.kintsugi.gateway.s3.protocol.RangeHeader;
+import io.kintsugi.gateway.s3.protocol.ReadPreconditions;
+import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
+import io.kintsugi.gateway.s3.protocol.S3GatewayException;
+import io.kintsugi.gateway.s3.protocol.S3Operation;
+import io.kintsugi.gateway.s3.protocol.S3RequestHead;
+import io.kintsugi.gateway.s3.protocol.XmlWriter;
+import io.vertx.core.Future;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Handles CopyObject and UploadPartCopy between regular buckets.
+public final class CopyHandlers {
+  private static final String SOURCE_CONDITION_PREFIX = "x-amz-copy-source-";
+  private static final String SOURCE_VERSION_ID = "x-amz-copy-source-version-id";
+
+  /// A copy restarts if its source is replaced after the tags were authorized.
+  private static final int MAX_ATTEMPTS = 5;
+
+  private final RuntimeEnvironment env;
+  private final KeepAliveResponse keepAlive;
+
+  public CopyHandlers(RuntimeEnvironment env, KeepAliveResponse keepAlive) {
+    this.env = env;
+    this.keepAlive = keepAlive;
+  }
+
+  public Future<Void> copyObject(S3RequestContext context, S3Operation.CopyObject copy) {
+    var head = context.head();
+    ObjectHeaders.rejectUnsupported(head);
+    boolean replacesMetadata = ObjectHeaders.replacesMetadata(head);
+    if (!replacesMetadata && isSelfCopy(copy) && !changesSettings(head)) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_REQUEST,
+          "This copy request is illegal because it is trying to copy an object to itself without"
+              + " changing the object's metadata, storage class, website redirect location or"
+              + " encryption attributes.");
+    }
+    var info = replacesMetadata ? ObjectHeaders.parseInfo(head, 0, env.clock().instant()) : null;
+    var response =
+        authorizeAndCopy(context, copy, info)
+            .map(stored -> {
+              var exchange = context.exchange();
+              VersionStateHeaders.addExpiration(context, copy.key(), stored.info());
+              PutHandlers.addVersionHeader(exchange, stored.publicId());
+              exchange.addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
+              RequestEncryption.addResponseHeaders(context, stored.info());
+              var xml =
+                  XmlWriter.document("CopyObjectResult")
+                      .put("LastModified", stored.info().created())
+                      .put("ETag", ObjectHeaders.quote(stored.info().etag()));
+              return ChecksumHeaders.writeObject(
+                  xml, ObjectChecksum.fromHeaders(stored.info().headers()));
+            })
+            .recover(CopyHandlers::translateDeleteMarker);
+    return keepAlive.respond(context.exchange(), response);
+  }
+
+  private static boolean isSelfCopy(S3Operation.CopyObject copy) {
+    return copy.source().equals(new CopySource(copy.bucket(), copy.key(), null));
+  }
+
+  public static boolean changesSettings(S3RequestHead head) {
+    return head.header(StoredHeaders.STORAGE_CLASS) != null
+        || EncryptionHeaders.parse(head) != null
+        || EncryptionHeaders.sourceCustomerKey(head) != null
+        || !ObjectHeaders.parseCopyOptions(head).equals(CopyOptions.NONE);
+  }
+
+  private Future<ObjectContract.ObjectStored> authorizeAndCopy(
+      S3RequestContext context, S3Operation.CopyObject copy, @Nullable ObjectInfo info) {
+    var inherited = NewVersionAttributes.inheritedByCopy(context);
+    if (!inherited.isEmpty() && context.exchange().access().isSubjectToPolicies()) {
+      return copyWithAuthorizedTags(context, copy, info, MAX_ATTEMPTS);
+    }
+    var attributes = NewVersionAttributes.of(context);
+    var sourceCondition =
+        isSelfCopy(copy) && context.exchange().access().pinVersion(null) != null
+            ? findAuthorizedSource(context, copy.source())
+                .map(found -> new WritePrecondition(found.etag(), null))
+            : checkSourceConditions(context.head(), copy.source());
+    return sourceCondition.compose(
+        condition -> requestCopy(context, copy, condition, info, attributes, inherited));
+  }
+
+  private Future<ObjectInfo> findAuthorizedSource(S3RequestContext context, CopySource source) {
+    var versionId = context.exchange().access().pinVersion(source.versionId());
+    return findSource(
+        new CopySource(source.bucket(), source.key(), versionId),
+        ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX));
+  }
+
+  /// Applies the target's policy to the source's tags. The copy gets exactly the tags that were
+  /// authorized, and is pinned to the content that had them.
+  private Future<ObjectContract.ObjectStored> copyWithAuthorizedTags(
+      S3RequestContext context,
+      S3Operation.CopyObject copy,
+      @Nullable ObjectInfo info,
+      int attemptsLeft) {
+    var access = context.exchange().access();
+    var attributes = new HashMap<>(NewVersionAttributes.of(context));
+    return findAuthorizedSource(context, copy.source())
+        .compose(found -> {
+          var tags = VersionAttributes.tags(found.attributes());
+          access.requireInheritedTags(copy, tags);
+          attributes.putAll(VersionAttributes.ofTags(tags));
+          var condition = new WritePrecondition(found.etag(), null);
+          return requestCopy(context, copy, condition, info, attributes, List.of());
+        })
+        .recover(cause ->
+            attemptsLeft > 1 && KintsugiException.from(cause).is(FailureReason.SOURCE)
+                ? copyWithAuthorizedTags(context, copy, info, attemptsLeft - 1)
+                : Future.failedFuture(cause));
+  }
+
+  /// A self-copy is pinned by `condition` only. Naming a version would make it a restore, which
+  /// undoes a concurrent overwrite.
+  ///
+  /// @param inherited the name prefixes of the attributes to take from the source
+  private Future<ObjectContract.ObjectStored> requestCopy(
+      S3RequestContext context,
+      S3Operation.CopyObject copy,
+      WritePrecondition condition,
+      @Nullable ObjectInfo info,
+      Map<String, String> attributes,
+      List<String> inherited) {
+    var source = copy.source();
+    return requestCancellable(
+        context.exchange(),
+        ObjectContract.COPY_OBJECT,
+        new ObjectContract.CopyObject(
+            source.bucket(),
+            source.key(),
+            isSelfCopy(copy) ? null : context.exchange().access().pinVersion(source.versionId()),
+            condition,
+            copy.bucket(),
+            copy.key(),
+            info,
+            ReadPreconditions.parseWriteCondition(context.head()),
+            context.exchange().id(),
+            attributes,
+            inherited,
+            ObjectHeaders.parseCopyOptions(context.head()),
+            EncryptionHeaders.sourceCustomerKey(context.head()),
+            RequestEncryption.forNewObject(context),
+            context.caller()));
+  }
+
+  public Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {
+    var head = context.head();
+    ObjectHeaders.rejectUnsupported(head);
+    var range = RangeHeader.parseCopyRange(head);
+    var source = copy.source();
+    var response =
+        checkSourceConditions(head, source)
+            .compose(condition ->
+                requestCancellable(
+                    context.exchange(),
+                    ObjectContract.COPY_PART,
+                    new ObjectContract.CopyPart(
+                        source.bucket(),
+                        source.key(),
+                        context.exchange().access().pinVersion(source.versionId()),
+                        condition,
+                        range,
+                        copy.bucket(),
+                        copy.key(),
+                        copy.uploadId(),
+                        copy.number(),
+                        context.exchange().id(),
+                        EncryptionHeaders.sourceCustomerKey(head),
+                        EncryptionHeaders.customerKey(head),
+                        context.caller())))
+            .map(stored -> {
+              context.exchange().addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
+              RequestEncryption.addResponseHeaders(context, stored.encryption());
+              var xml =
+                  XmlWriter.document("CopyPartResult")
+                      .put("LastModified", env.clock().instant())
+                      .put("ETag", ObjectHeaders.quote(stored.etag()));
+              return ChecksumHeaders.writePart(xml, stored.checksum());
+            })
+            .recover(CopyHandlers::translateDeleteMarker);
+    return keepAlive.respond(context.exchange(), response);
+  }
+
+  /// Abandons the copy if the client gives up, so that it cannot overwrite the client's next write.
+  private <Q extends Record, A extends Record> Future<A> requestCancellable(
+      S3Exchange exchange, RpcMethod<Q, A> method, Q request) {
+    var response = env.bus().request(method, request);
+    exchange.onAbandoned(
+        response,
+        () ->
+            env.bus()
+                .publish(
+                    ObjectContract.COPY_ABANDONED,
+                    new ObjectContract.CopyAbandoned(exchange.id())));
+    return response;
+  }
+
+  /// Reports a delete marker at the source without the marker headers, which clients would
+  /// attribute to the target.
+  private static Future<XmlWriter> translateDeleteMarker(Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    if (!failure.is(FailureCode.NOT_FOUND) || failure.detail("marker") == null) {
+      return Future.failedFuture(cause);
+    }
+    return Future.failedFuture(
+        failure.is(FailureReason.DELETE_MARKER)
+            ? S3GatewayException.of(
+                S3ErrorCode.INVALID_REQUEST,
+                "The source of a copy request may not specifically refer to a delete marker by"
+                    + " version id.")
+            : S3GatewayException.of(S3ErrorCode.NO_SUCH_KEY));
+  }
+
+  /// Evaluates the source conditions, including dates, and pins the copy to the evaluated ETag.
+  private Future<WritePrecondition> checkSourceConditions(S3RequestHead head, CopySource source) {
+    var conditions = ReadPreconditions.parse(head, SOURCE_CONDITION_PREFIX);
+    if (conditions.isEmpty()) {
+      return Future.succeededFuture(WritePrecondition.NONE);
+    }
+    return findSource(source, conditions).map(found -> new WritePrecondition(found.etag(), null));
+  }
+
+  private Future<ObjectInfo> findSource(CopySource source, ReadPreconditions conditions) {
+    return env.bus()
+        .request(
+            CatalogContract.HEAD_OBJECT,
+            new CatalogContract.HeadObject(source.bucket(), source.key(), source.versionId()))
+        .compose(found ->
+            conditions.evaluate(found.info()) == ReadPreconditions.Result.PROCEED
+                ? Future.succeededFuture(found.info())
+                : Future.failedFuture(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED)));
+  }
+}

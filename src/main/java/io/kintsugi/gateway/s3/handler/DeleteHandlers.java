@@ -1,0 +1,192 @@
+package io.kintsugi.gateway.s3.handler;
+
+import io.kintsugi.common.authorization.S3Action;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.s3.http.BufferedRequestBody;
+import io.kintsugi.gateway.s3.http.S3Exchange;
+import io.kintsugi.gateway.s3.http.S3RequestContext;
+import io.kintsugi.gateway.s3.protocol.DeletePreconditions;
+import io.kintsugi.gateway.s3.protocol.ObjectHeaders;
+import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
+import io.kintsugi.gateway.s3.protocol.S3GatewayException;
+import io.kintsugi.gateway.s3.protocol.S3Operation;
+import io.kintsugi.gateway.s3.protocol.S3RequestHead;
+import io.kintsugi.gateway.s3.protocol.XmlRequestParser;
+import io.kintsugi.gateway.s3.protocol.XmlWriter;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Handles DeleteObject and DeleteObjects.
+public final class DeleteHandlers {
+  private static final int MAX_DOCUMENT_BYTES = 4 * 1024 * 1024;
+
+  private final RuntimeEnvironment env;
+
+  public DeleteHandlers(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public Future<Void> deleteObject(S3RequestContext context, S3Operation.DeleteObject delete) {
+    var condition = parseCondition(context.head());
+    var key = new CatalogContract.DeleteKey(delete.key(), delete.versionId(), condition);
+    return delete(delete.bucket(), List.of(withBypass(context, delete.bucket(), key)))
+        .compose(deleted -> {
+          for (var outcome : deleted.keys()) {
+            var code = outcome.failedCode();
+            if (code != null) {
+              return Future.failedFuture(toError(code));
+            }
+            addVersionHeaders(context.exchange(), outcome);
+          }
+          context.exchange().respond(204);
+          return Future.succeededFuture();
+        });
+  }
+
+  /// Rejects unsupported conditions, because ignoring one could delete data that the client meant
+  /// to protect.
+  public static WritePrecondition parseCondition(S3RequestHead head) {
+    ObjectHeaders.rejectUnsupported(head);
+    if (head.header("if-none-match") != null) {
+      throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED);
+    }
+    return DeletePreconditions.parse(head);
+  }
+
+  private static void addVersionHeaders(S3Exchange exchange, CatalogContract.DeletedKey outcome) {
+    var versionId = outcome.versionId();
+    var marker = outcome.markerId();
+    exchange.addResponseHeader(
+        PutHandlers.VERSION_ID_HEADER, versionId == null ? marker : versionId);
+    exchange.addResponseHeader("x-amz-delete-marker", marker == null ? null : "true");
+  }
+
+  public Future<Void> deleteObjects(S3RequestContext context, String bucket) {
+    return readDeleteRequest(env, context, bucket)
+        .compose(document ->
+            delete(bucket, distinct(document.keys()))
+                .onSuccess(deleted ->
+                    context
+                        .exchange()
+                        .respond(200, addRejected(toXml(deleted, document.quiet()), document))))
+        .mapEmpty();
+  }
+
+  private static CatalogContract.DeleteKey withBypass(
+      S3RequestContext context, String bucket, CatalogContract.DeleteKey key) {
+    return key.withBypassGovernance(
+        ObjectLockHandlers.bypassesGovernance(context, bucket, key.key(), key.versionId()));
+  }
+
+  private Future<CatalogContract.DeleteResult> delete(
+      String bucket, List<CatalogContract.DeleteKey> keys) {
+    return env.bus()
+        .request(CatalogContract.DELETE_OBJECTS, new CatalogContract.DeleteObjects(bucket, keys));
+  }
+
+  private record VersionedKey(String key, @Nullable String versionId) {}
+
+  private static List<CatalogContract.DeleteKey> distinct(List<CatalogContract.DeleteKey> keys) {
+    var byName = new LinkedHashMap<VersionedKey, CatalogContract.DeleteKey>();
+    keys.forEach(key -> byName.putIfAbsent(new VersionedKey(key.key(), key.versionId()), key));
+    return List.copyOf(byName.values());
+  }
+
+  private static XmlWriter toXml(CatalogContract.DeleteResult deleted, boolean quiet) {
+    var xml = XmlWriter.document("DeleteResult");
+    for (var outcome : deleted.keys()) {
+      var code = outcome.failedCode();
+      if (code != null) {
+        var error = toError(code);
+        xml.open("Error")
+            .put("Key", outcome.key())
+            .put("VersionId", outcome.versionId())
+            .put("Code", error.code().wireName())
+            .put("Message", error.text())
+            .close();
+      } else if (!quiet) {
+        var marker = outcome.markerId();
+        xml.open("Deleted")
+            .put("Key", outcome.key())
+            .put("VersionId", outcome.versionId())
+            .put("DeleteMarker", marker == null ? null : true)
+            .put("DeleteMarkerVersionId", marker)
+            .close();
+      }
+    }
+    return xml;
+  }
+
+  private static S3GatewayException toError(String failureCode) {
+    var code = FailureCode.parse(failureCode, FailureCode.INTERNAL_ERROR);
+    return S3GatewayException.from(
+        KintsugiException.of(
+            code,
+            code == FailureCode.FORBIDDEN
+                ? "Access Denied because object protected by object lock."
+                : "The object was not deleted."));
+  }
+
+  /// Reads a DeleteObjects body, which S3 requires to be covered by a checksum, and authorizes each
+  /// of its keys.
+  public static Future<XmlRequestParser.DeleteRequest> readDeleteRequest(
+      RuntimeEnvironment env, S3RequestContext context, String bucket) {
+    if (!context.hasIntegrityCheck()) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_REQUEST, "Missing required header for this request: Content-MD5");
+    }
+    var exchange = context.exchange();
+    return BufferedRequestBody.parse(
+            env, context, MAX_DOCUMENT_BYTES, true, XmlRequestParser::parseDelete)
+        .compose(document ->
+            // A large policy and 1,000 long keys would occupy the event loop for too long.
+            exchange.access().isSubjectToPolicies()
+                ? exchange.compute(() -> authorizeKeys(context, bucket, document))
+                : Future.succeededFuture(authorizeKeys(context, bucket, document)));
+  }
+
+  private static XmlRequestParser.DeleteRequest authorizeKeys(
+      S3RequestContext context, String bucket, XmlRequestParser.DeleteRequest document) {
+    var access = context.exchange().access();
+    access.expectEntries(document.keys().size());
+    var allowed = new ArrayList<CatalogContract.DeleteKey>();
+    var rejected = new ArrayList<>(document.rejected());
+    for (var key : document.keys()) {
+      context.exchange().requireConnected();
+      var action = S3Action.DELETE_OBJECT.forVersion(key.versionId());
+      var read = S3Action.GET_OBJECT.forVersion(key.versionId());
+      boolean permitted =
+          access.allows(action, bucket, key.key(), key.versionId())
+              && (!key.condition().revealsObject()
+                  || access.allows(read, bucket, key.key(), key.versionId()));
+      if (permitted) {
+        allowed.add(withBypass(context, bucket, key));
+      } else {
+        rejected.add(
+            new XmlRequestParser.RejectedEntry(
+                key.key(), key.versionId(), S3GatewayException.of(S3ErrorCode.ACCESS_DENIED)));
+      }
+    }
+    return new XmlRequestParser.DeleteRequest(allowed, document.quiet(), rejected);
+  }
+
+  /// Adds an error to a `DeleteResult` for each entry that was not attempted.
+  public static XmlWriter addRejected(XmlWriter xml, XmlRequestParser.DeleteRequest document) {
+    for (var entry : document.rejected()) {
+      xml.open("Error")
+          .put("Key", entry.key())
+          .put("VersionId", entry.versionId())
+          .put("Code", entry.error().code().wireName())
+          .put("Message", entry.error().text())
+          .close();
+    }
+    return xml;
+  }
+}

@@ -1,0 +1,86 @@
+package io.kintsugi.gateway.s3.protocol;
+
+import io.kintsugi.core.Pure;
+import java.nio.charset.StandardCharsets;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.ZoneOffset;
+import java.time.ZonedDateTime;
+import java.time.format.DateTimeFormatter;
+import java.util.Locale;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Formats and validates HTTP header values.
+@Pure
+public final class HttpHeaderFormat {
+  private static final DateTimeFormatter DATE =
+      DateTimeFormatter.ofPattern("EEE, dd MMM uuuu HH:mm:ss 'GMT'", Locale.ROOT)
+          .withZone(ZoneOffset.UTC);
+
+  private static final Pattern NAME = Pattern.compile("[\\w!#$%&'*+.^`|~-]+");
+
+  private static final char DELETE = 0x7f;
+
+  private HttpHeaderFormat() {}
+
+  public static String formatDate(Instant instant) {
+    return DATE.format(instant);
+  }
+
+  /// Rejects an `x-amz-*` or `response-*` query parameter that would not be a valid header.
+  static void validateHeaderParam(S3RequestHead.Param param) {
+    var name = param.name().toLowerCase(Locale.ROOT);
+    if (name.startsWith("x-amz-") || name.startsWith("response-")) {
+      validateHeader(name, param.value());
+    }
+  }
+
+  /// Rejects a name and value from a query or a form that would not be a valid header.
+  public static void validateHeader(String name, String value) {
+    if (!NAME.matcher(name).matches()) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT, "Invalid header name: " + name + ".");
+    }
+    encodeValue(value);
+  }
+
+  /// Encodes a value as UTF-8 with one char per byte, the form in which Netty writes headers.
+  public static String encodeValue(String value) {
+    boolean ascii = true;
+    for (int i = 0; i < value.length(); i++) {
+      char c = value.charAt(i);
+      if ((c < ' ' && c != '\t') || c == DELETE) {
+        throw S3GatewayException.of(
+            S3ErrorCode.INVALID_ARGUMENT, "A header value has control characters in it.");
+      }
+      ascii &= c < 0x80;
+    }
+    return ascii
+        ? value
+        : new String(value.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+  }
+
+  /// Returns null if the date is missing or malformed.
+  public static @Nullable Instant parseDate(@Nullable String text) {
+    if (text == null) {
+      return null;
+    }
+    try {
+      return ZonedDateTime.parse(text.strip(), DateTimeFormatter.RFC_1123_DATE_TIME).toInstant();
+    } catch (DateTimeException e) {
+      return null;
+    }
+  }
+
+  /// Returns null unless the text is an ISO 8601 time with an offset and a four-digit year.
+  public static @Nullable Instant parseIsoTime(String text) {
+    try {
+      var time = OffsetDateTime.parse(text.strip()).withOffsetSameInstant(ZoneOffset.UTC);
+      return time.getYear() < 0 || time.getYear() > 9999 ? null : time.toInstant();
+    } catch (DateTimeException _) {
+      return null;
+    }
+  }
+}

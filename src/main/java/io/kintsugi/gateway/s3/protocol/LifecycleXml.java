@@ -1,0 +1,348 @@
+package io.kintsugi.gateway.s3.protocol;
+
+import io.kintsugi.contract.retention.RetentionFilter;
+import io.kintsugi.contract.retention.RetentionRule;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Converts between S3 lifecycle configurations and retention rules.
+///
+/// Every unknown or repeated element is refused. Ignoring a filter would delete objects that the
+/// client meant to keep.
+public final class LifecycleXml {
+  private static final long DAY_MILLIS = Duration.ofDays(1).toMillis();
+  private static final String ROOT = "LifecycleConfiguration";
+  private static final String NONCURRENT = "NoncurrentVersionExpiration";
+  private static final String ABORT = "AbortIncompleteMultipartUpload";
+  private static final String MARKER = "ExpiredObjectDeleteMarker";
+  private static final String LARGER = "ObjectSizeGreaterThan";
+  private static final String SMALLER = "ObjectSizeLessThan";
+  private static final String KEEP = "NewerNoncurrentVersions";
+
+  /// Part of a configuration that was read from MinIO.
+  private static final String MINIO_TIMESTAMP = "ExpiryUpdatedAt";
+
+  /// The shortest age that a rule can have.
+  private static final long AT_ONCE_MILLIS = 1_000;
+
+  /// Fits 1,000 rules with ten tags each.
+  private static final int MAX_ELEMENTS = 50_000;
+
+  private LifecycleXml() {}
+
+  /// A configuration as rules, and as the XML to return for them.
+  ///
+  /// @param xml the elements as they were sent, with an ID for every rule
+  public record Parsed(List<RetentionRule> rules, String xml) {
+    public Parsed {
+      rules = List.copyOf(rules);
+    }
+  }
+
+  public static Parsed parse(byte[] document) {
+    var rules = new ArrayList<RetentionRule>();
+    var xml = XmlWriter.document(ROOT);
+    for (var element : children(XmlElement.parse(document, ROOT, MAX_ELEMENTS))) {
+      if (element.name().equals("Rule")) {
+        var rule = parseRule(element, "rule-" + (rules.size() + 1));
+        rules.add(rule);
+        xml.open("Rule").put("ID", rule.id());
+        element.children().stream()
+            .filter(child -> !child.name().equals("ID"))
+            .forEach(child -> copy(child, xml));
+        xml.close();
+      } else if (!element.name().equals(MINIO_TIMESTAMP)) {
+        throw unsupported(element);
+      }
+    }
+    if (rules.isEmpty()) {
+      throw malformed("A lifecycle configuration needs at least one Rule.");
+    }
+    return new Parsed(rules, xml.body());
+  }
+
+  /// Returns the response for the XML of a [Parsed] configuration.
+  public static XmlWriter copy(String stored) {
+    var xml = XmlWriter.document(ROOT);
+    XmlElement.parseStored(stored, ROOT).children().forEach(rule -> copy(rule, xml));
+    return xml;
+  }
+
+  /// Writes values as the parser has understood them, because clients may be stricter.
+  private static void copy(XmlElement element, XmlWriter xml) {
+    var text =
+        switch (element.name()) {
+          case "Prefix", "ID", "Key", "Value" -> element.text();
+          case MARKER -> Boolean.toString(parseFlag(element));
+          default -> element.text().strip();
+        };
+    xml.open(element.name()).text(text);
+    element.children().forEach(child -> copy(child, xml));
+    xml.close();
+  }
+
+  /// Ages that were set through the REST API are rounded up to whole days.
+  public static XmlWriter write(List<RetentionRule> rules) {
+    var xml = XmlWriter.document(ROOT);
+    for (var rule : rules) {
+      xml.open("Rule").put("ID", rule.id());
+      writeFilter(xml, rule);
+      xml.put("Status", rule.enabled() ? "Enabled" : "Disabled");
+      if (rule.expireAfterMillis() != null
+          || rule.expireAt() != null
+          || rule.removeDeleteMarkers()) {
+        xml.open("Expiration")
+            .put("Days", toDays(rule.expireAfterMillis()))
+            .put("Date", rule.expireAt())
+            .put(MARKER, rule.removeDeleteMarkers() ? "true" : null)
+            .close();
+      }
+      if (rule.noncurrentAfterMillis() != null) {
+        xml.open(NONCURRENT)
+            .put("NoncurrentDays", toDays(rule.noncurrentAfterMillis()))
+            .put(KEEP, rule.keepNoncurrent() == 0 ? null : rule.keepNoncurrent())
+            .close();
+      }
+      if (rule.abortUploadsAfterMillis() != null) {
+        xml.open(ABORT).put("DaysAfterInitiation", toDays(rule.abortUploadsAfterMillis())).close();
+      }
+      xml.close();
+    }
+    return xml;
+  }
+
+  private static void writeFilter(XmlWriter xml, RetentionRule rule) {
+    if (rule.plainPrefix()) {
+      xml.put("Prefix", rule.prefix());
+      return;
+    }
+    var filter = rule.filter();
+    if (filter == null) {
+      xml.open("Filter").put("Prefix", rule.prefix()).close();
+      return;
+    }
+    var prefix = rule.prefix().isEmpty() ? null : rule.prefix();
+    long conditions =
+        filter.tags().size()
+            + Stream.of(prefix, filter.largerThanBytes(), filter.smallerThanBytes())
+                .filter(Objects::nonNull)
+                .count();
+    xml.open("Filter");
+    if (conditions > 1) {
+      xml.open("And");
+    }
+    xml.put("Prefix", prefix);
+    filter
+        .tags()
+        .forEach((key, value) -> xml.open("Tag").put("Key", key).put("Value", value).close());
+    xml.put(LARGER, filter.largerThanBytes()).put(SMALLER, filter.smallerThanBytes());
+    if (conditions > 1) {
+      xml.close();
+    }
+    xml.close();
+  }
+
+  private static @Nullable Long toDays(@Nullable Long millis) {
+    return millis == null ? null : Math.ceilDiv(millis, DAY_MILLIS);
+  }
+
+  public static RetentionRule parseRule(XmlElement element, String defaultId) {
+    var rule = fields(element, "ID", "Status", "Prefix", "Filter", "Expiration", NONCURRENT, ABORT);
+    var expiration = fields(rule.get("Expiration"), "Days", "Date", MARKER);
+    var noncurrent = fields(rule.get(NONCURRENT), "NoncurrentDays", KEEP);
+    var abort = fields(rule.get(ABORT), "DaysAfterInitiation");
+    var id = text(rule.get("ID"));
+    int keep = parseCount(noncurrent.get(KEEP));
+    if (expiration.containsKey("Days") && expiration.containsKey("Date")) {
+      throw malformed("An Expiration has either Days or a Date.");
+    }
+    var conditions = findConditions(rule);
+    boolean removesMarkers = parseFlag(expiration.get(MARKER));
+    // Terraform sends an Expiration that expires nothing if a rule has no other action.
+    boolean idle =
+        rule.containsKey("Expiration")
+            && Set.of(MARKER).containsAll(expiration.keySet())
+            && !removesMarkers
+            && noncurrent.isEmpty()
+            && abort.isEmpty();
+    return new RetentionRule(
+        id.isEmpty() ? defaultId : id,
+        choice("Status", text(rule.get("Status")), "Enabled", "Disabled") && !idle,
+        text(single(conditions, "Prefix")),
+        parseDays(expiration.get("Days")),
+        parseNoncurrentAge(noncurrent.get("NoncurrentDays"), keep),
+        keep,
+        removesMarkers,
+        parseDays(abort.get("DaysAfterInitiation")),
+        new RetentionFilter(
+            parseTags(conditions),
+            parseSize(single(conditions, LARGER)),
+            parseSize(single(conditions, SMALLER))),
+        parseDate(expiration.get("Date")),
+        rule.containsKey("Prefix") && !rule.containsKey("Filter"));
+  }
+
+  /// As in MinIO, a number of versions to keep needs no age.
+  private static @Nullable Long parseNoncurrentAge(@Nullable XmlElement days, int keep) {
+    return keep > 0 && parseCount(days) == 0 ? Long.valueOf(AT_ONCE_MILLIS) : parseDays(days);
+  }
+
+  private static int parseCount(@Nullable XmlElement element) {
+    return element == null || text(element).strip().matches("0?") ? 0 : parsePositive(element);
+  }
+
+  /// Returns the elements that select objects, all of which must match.
+  private static List<XmlElement> findConditions(Map<String, XmlElement> rule) {
+    var prefix = rule.get("Prefix");
+    var filter = rule.get("Filter");
+    if (filter == null) {
+      return prefix == null ? List.of() : List.of(prefix);
+    }
+    var conditions = children(filter);
+    if (conditions.size() > 1) {
+      throw malformed("A Filter can have only one element.");
+    }
+    var and = single(conditions, "And");
+    conditions = and == null ? conditions : children(and);
+    for (var condition : conditions) {
+      if (!List.of("Prefix", "Tag", LARGER, SMALLER).contains(condition.name())) {
+        throw unsupported(condition);
+      }
+    }
+    if (prefix == null) {
+      return conditions;
+    }
+    if (single(conditions, "Prefix") != null) {
+      throw malformed("A Rule has its Prefix either inside or outside the Filter.");
+    }
+    return Stream.concat(conditions.stream(), Stream.of(prefix)).toList();
+  }
+
+  private static @Nullable XmlElement single(List<XmlElement> elements, String name) {
+    var found = elements.stream().filter(element -> element.name().equals(name)).toList();
+    if (found.size() > 1) {
+      throw malformed(name + " must not be repeated.");
+    }
+    return found.isEmpty() ? null : found.getFirst();
+  }
+
+  private static Map<String, String> parseTags(List<XmlElement> conditions) {
+    var tags = new HashMap<String, String>();
+    for (var condition : conditions) {
+      if (condition.name().equals("Tag")) {
+        var tag = fields(condition, "Key", "Value");
+        if (!tag.containsKey("Key")) {
+          throw malformed("A Tag needs a Key.");
+        }
+        if (tags.put(text(tag.get("Key")), text(tag.get("Value"))) != null) {
+          throw S3GatewayException.of(
+              S3ErrorCode.INVALID_REQUEST, "Duplicate Tag Keys are not allowed.");
+        }
+      }
+    }
+    return tags;
+  }
+
+  private static @Nullable Long parseSize(@Nullable XmlElement element) {
+    if (element == null) {
+      return null;
+    }
+    var text = text(element).strip();
+    if (!text.matches("[0-9]{1,18}")) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT, element.name() + " must be a number of bytes.");
+    }
+    return Long.parseLong(text);
+  }
+
+  private static @Nullable Instant parseDate(@Nullable XmlElement element) {
+    if (element == null) {
+      return null;
+    }
+    var date = HttpHeaderFormat.parseIsoTime(text(element));
+    if (date == null || !date.truncatedTo(ChronoUnit.DAYS).equals(date)) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT, "Date must be an ISO 8601 time at midnight UTC.");
+    }
+    return date;
+  }
+
+  private static boolean parseFlag(@Nullable XmlElement marker) {
+    var text = text(marker).toLowerCase(Locale.ROOT);
+    return !text.isBlank() && choice(MARKER, text, "true", "false");
+  }
+
+  private static boolean choice(String name, String value, String yes, String no) {
+    if (!List.of(yes, no).contains(value.strip())) {
+      throw malformed(name + " must be " + yes + " or " + no + ".");
+    }
+    return value.strip().equals(yes);
+  }
+
+  private static @Nullable Long parseDays(@Nullable XmlElement element) {
+    return element == null ? null : parsePositive(element) * DAY_MILLIS;
+  }
+
+  private static int parsePositive(XmlElement element) {
+    var text = text(element).strip();
+    if (!text.matches("[1-9][0-9]{0,8}")) {
+      var name = element.name();
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT,
+          name + " must be a positive integer.",
+          "ArgumentName",
+          name);
+    }
+    return Integer.parseInt(text);
+  }
+
+  private static String text(@Nullable XmlElement element) {
+    if (element == null) {
+      return "";
+    }
+    if (!element.children().isEmpty()) {
+      throw malformed(element.name() + " must contain only text.");
+    }
+    return element.text();
+  }
+
+  private static Map<String, XmlElement> fields(@Nullable XmlElement parent, String... supported) {
+    var fields = new HashMap<String, XmlElement>();
+    for (var child : parent == null ? List.<XmlElement>of() : children(parent)) {
+      if (!List.of(supported).contains(child.name())) {
+        throw unsupported(child);
+      }
+      if (fields.put(child.name(), child) != null) {
+        throw malformed(child.name() + " must not be repeated.");
+      }
+    }
+    return fields;
+  }
+
+  private static List<XmlElement> children(XmlElement parent) {
+    if (!parent.text().isBlank()) {
+      throw malformed(parent.name() + " must not contain text.");
+    }
+    return parent.children();
+  }
+
+  private static S3GatewayException unsupported(XmlElement element) {
+    return S3GatewayException.of(
+        S3ErrorCode.NOT_IMPLEMENTED,
+        "The lifecycle element " + element.name() + " is not implemented.");
+  }
+
+  private static S3GatewayException malformed(String message) {
+    return S3GatewayException.of(S3ErrorCode.MALFORMED_XML, message);
+  }
+}

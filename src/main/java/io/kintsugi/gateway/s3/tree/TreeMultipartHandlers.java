@@ -1,0 +1,127 @@
+package io.kintsugi.gateway.s3.tree;
+
+import static io.kintsugi.contract.tree.TreeWriteContract.STAGING_BUCKET;
+
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.model.checksum.ObjectChecksum;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.s3.handler.MultipartHandlers;
+import io.kintsugi.gateway.s3.handler.PutHandlers;
+import io.kintsugi.gateway.s3.http.KeepAliveResponse;
+import io.kintsugi.gateway.s3.http.S3RequestContext;
+import io.kintsugi.gateway.s3.protocol.ObjectHeaders;
+import io.kintsugi.gateway.s3.protocol.ReadPreconditions;
+import io.kintsugi.gateway.s3.protocol.S3NameValidator;
+import io.kintsugi.gateway.s3.protocol.S3Operation;
+import io.kintsugi.gateway.web.TreeUploadStaging;
+import io.vertx.core.Future;
+
+/// Handles multipart uploads to trees, whose parts wait in the [TreeUploadStaging].
+public final class TreeMultipartHandlers {
+  private final RuntimeEnvironment env;
+  private final TreeUploadStaging staging;
+  private final TreeCopyHandlers copyHandlers;
+  private final PutHandlers putHandlers;
+  private final MultipartHandlers multipartHandlers;
+  private final KeepAliveResponse keepAlive;
+
+  public TreeMultipartHandlers(
+      RuntimeEnvironment env,
+      TreeCopyHandlers copyHandlers,
+      PutHandlers putHandlers,
+      MultipartHandlers multipartHandlers,
+      KeepAliveResponse keepAlive) {
+    this.env = env;
+    staging = new TreeUploadStaging(env);
+    this.copyHandlers = copyHandlers;
+    this.putHandlers = putHandlers;
+    this.multipartHandlers = multipartHandlers;
+    this.keepAlive = keepAlive;
+  }
+
+  private static String stagingKey(String bucket, String key) {
+    return S3NameValidator.validateKey(TreeUploadStaging.keyOf(bucket, key));
+  }
+
+  Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
+    ObjectHeaders.rejectUnsupported(context.head());
+
+    var info = ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant());
+    return staging
+        .create(stagingKey(create.bucket(), create.key()), info)
+        .onSuccess(upload -> MultipartHandlers.respondCreated(context, create, upload))
+        .mapEmpty();
+  }
+
+  Future<Void> uploadPart(S3RequestContext context, S3Operation.UploadPart put) {
+    return putHandlers.uploadPart(
+        context,
+        new S3Operation.UploadPart(
+            STAGING_BUCKET, stagingKey(put.bucket(), put.key()), put.uploadId(), put.number()));
+  }
+
+  Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {
+    return copyHandlers.copyPart(
+        context, copy, STAGING_BUCKET, stagingKey(copy.bucket(), copy.key()));
+  }
+
+  Future<Void> abort(S3RequestContext context, S3Operation.AbortUpload abort) {
+    return multipartHandlers.abort(
+        context,
+        new S3Operation.AbortUpload(
+            STAGING_BUCKET, stagingKey(abort.bucket(), abort.key()), abort.uploadId()));
+  }
+
+  Future<Void> listParts(S3RequestContext context, S3Operation.ListParts list) {
+    return multipartHandlers.listParts(
+        context, list, STAGING_BUCKET, stagingKey(list.bucket(), list.key()));
+  }
+
+  Future<Void> listUploads(S3RequestContext context, S3Operation.ListUploads list) {
+    var request =
+        new CatalogMultipartContract.ListUploads(
+            list.bucket(),
+            list.listOptions().prefix(),
+            list.keyMarker(),
+            list.uploadIdMarker(),
+            list.listOptions().max());
+    var exchange = context.exchange();
+    return staging
+        .list(request)
+        .onSuccess(page ->
+            exchange.respond(200, MultipartHandlers.toXml(list, page, exchange.access().rules())))
+        .mapEmpty();
+  }
+
+  /// Completes the upload. After a failure the staged data remains, so the client can retry.
+  Future<Void> complete(S3RequestContext context, S3Operation.CompleteUpload complete) {
+    var condition = ReadPreconditions.parseWriteCondition(context.head());
+    var stagingKey = stagingKey(complete.bucket(), complete.key());
+    return multipartHandlers
+        .readCompletion(
+            context,
+            new S3Operation.CompleteUpload(STAGING_BUCKET, stagingKey, complete.uploadId()),
+            WritePrecondition.NONE)
+        .compose(request -> {
+          var response =
+              env.bus()
+                  .request(CatalogMultipartContract.COMPLETE_UPLOAD, request)
+                  .compose(staged ->
+                      staging
+                          .publish(
+                              complete.bucket(),
+                              complete.key(),
+                              staged,
+                              condition,
+                              context.caller())
+                          .map(stored ->
+                              MultipartHandlers.completeResult(
+                                  context,
+                                  complete,
+                                  stored.entry().etag(),
+                                  ObjectChecksum.fromHeaders(staged.info().headers()))));
+          return keepAlive.respond(context.exchange(), response);
+        });
+  }
+}

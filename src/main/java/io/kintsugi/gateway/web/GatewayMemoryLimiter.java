@@ -1,0 +1,209 @@
+package io.kintsugi.gateway.web;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.vertx.core.Future;
+import io.vertx.core.http.HttpHeaders;
+import io.vertx.core.http.HttpServerRequest;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+
+/// Bounds the memory that request and response bodies occupy in the gateways of this process.
+/// Thread-safe.
+///
+/// A streamed transfer has a [TransferBuffer], whose minimum is so small that the budget has one
+/// for every S3 connection. Any other body is reserved with [#run] and rejected at once if it does
+/// not fit. It cannot wait, because the HTTP server keeps reading a paused request until its own
+/// queue is full.
+public final class GatewayMemoryLimiter {
+  /// Shared by all gateway instances.
+  public static final GatewayMemoryLimiter SHARED =
+      new GatewayMemoryLimiter(MemoryBudgets.PROCESS.gatewayBytes());
+
+  /// The most that the server's queue and the gateway's buffer hold of a streamed body.
+  public static final long MAX_BUFFERED_BYTES = 3L << 20;
+
+  /// The size of a [TransferBuffer] that has borrowed nothing.
+  public static final int MIN_TRANSFER_BYTES = 32 * 1024;
+
+  /// Transfers can borrow at most a third of the budget.
+  private static final int LOAN_DIVISOR = 3;
+
+  /// One transfer gets at most a quarter of what the others have left to borrow. Busy transfers
+  /// thus converge on equal shares, and something remains for a new one.
+  private static final int LOAN_SHARE_DIVISOR = 4;
+
+  /// The transfers of one caller leave an eighth of the loans to the others, even if they stall.
+  private static final int OTHER_CALLERS_DIVISOR = 8;
+
+  private static final long MAX_SMALL_BYTES = 256L << 10;
+
+  /// One eighth of the budget is reserved, so that large uploads cannot starve small ones.
+  private static final int SMALL_RESERVE_DIVISOR = 8;
+
+  /// Requests that are not authorized yet can take at most a quarter of the budget.
+  private static final int UNAUTHORIZED_DIVISOR = 4;
+
+  private final long budgetBytes;
+  private final AtomicLong unauthorizedBytes = new AtomicLong();
+  private final AtomicLong usedBytes = new AtomicLong();
+  private final AtomicLong loanedBytes = new AtomicLong();
+  private final Map<String, Long> loanedBytesByCaller = new ConcurrentHashMap<>();
+  private final AtomicInteger transfers = new AtomicInteger();
+
+  GatewayMemoryLimiter(long budgetBytes) {
+    this.budgetBytes = budgetBytes;
+  }
+
+  /// Returns how much of the request's body can accumulate while the request is paused.
+  public static long bufferedBytes(HttpServerRequest request) {
+    if (request.headers().contains(HttpHeaders.TRANSFER_ENCODING)) {
+      return MAX_BUFFERED_BYTES;
+    }
+    var length = request.getHeader(HttpHeaders.CONTENT_LENGTH);
+    try {
+      return length == null ? 0 : Math.clamp(Long.parseLong(length), 0, MAX_BUFFERED_BYTES);
+    } catch (NumberFormatException e) {
+      return MAX_BUFFERED_BYTES;
+    }
+  }
+
+  /// Counts bytes that have arrived for a request that is not authorized yet, and returns whether
+  /// they fit. They must be released with [#releaseUnauthorized] in either case.
+  public boolean addUnauthorized(long bytes) {
+    long totalBytes = usedBytes.addAndGet(bytes);
+    return unauthorizedBytes.addAndGet(bytes) <= budgetBytes / UNAUTHORIZED_DIVISOR
+        && totalBytes <= budgetBytes;
+  }
+
+  public void releaseUnauthorized(long bytes) {
+    unauthorizedBytes.addAndGet(-bytes);
+    usedBytes.addAndGet(-bytes);
+  }
+
+  /// Reserves memory until the operation has completed.
+  ///
+  /// @return the operation's result, or UNAVAILABLE with the reason SLOW_DOWN if it does not fit
+  public <T> Future<T> run(long costBytes, Supplier<Future<T>> operation) {
+    return run(costBytes, costBytes <= MAX_SMALL_BYTES, operation);
+  }
+
+  /// Like [#run], but may use the reserve of small uploads, so that large ones cannot block it.
+  public <T> Future<T> runUrgent(long costBytes, Supplier<Future<T>> operation) {
+    return run(costBytes, true, operation);
+  }
+
+  private <T> Future<T> run(long costBytes, boolean urgent, Supplier<Future<T>> operation) {
+    if (costBytes == 0) {
+      return Future.succeededFuture().compose(_ -> operation.get());
+    }
+    long reservedBytes = urgent ? 0 : budgetBytes / SMALL_RESERVE_DIVISOR;
+    Future<T> result =
+        usedBytes.addAndGet(costBytes) > budgetBytes - reservedBytes
+            ? Future.failedFuture(slowDown())
+            : Future.succeededFuture().compose(_ -> operation.get());
+    return result.andThen(_ -> usedBytes.addAndGet(-costBytes));
+  }
+
+  /// Returns a buffer of the minimum size. Throws UNAVAILABLE with the reason SLOW_DOWN if even
+  /// that does not fit.
+  public TransferBuffer openTransfer(String caller) {
+    if (usedBytes.addAndGet(MIN_TRANSFER_BYTES) > budgetBytes) {
+      usedBytes.addAndGet(-MIN_TRANSFER_BYTES);
+      throw slowDown();
+    }
+    transfers.incrementAndGet();
+    return new TransferBuffer(caller);
+  }
+
+  public int transferCount() {
+    return transfers.get();
+  }
+
+  public long usedBytes() {
+    return usedBytes.get();
+  }
+
+  public void registerMeters(MeterRegistry registry) {
+    Gauge.builder("kintsugi.gateway.transfers", transfers, AtomicInteger::get)
+        .description("Downloads and HTTP/1 uploads in progress")
+        .register(registry);
+    Gauge.builder("kintsugi.gateway.memory.bytes", usedBytes, AtomicLong::get)
+        .description("Memory reserved for request and response bodies")
+        .register(registry);
+  }
+
+  private static KintsugiException slowDown() {
+    return KintsugiException.of(
+        FailureCode.UNAVAILABLE,
+        "The memory budget for request and response bodies is exhausted. Reduce the request rate.",
+        FailureReason.SLOW_DOWN);
+  }
+
+  /// The memory of one streamed transfer: a guaranteed minimum, plus what it has borrowed. Confined
+  /// to one thread.
+  public final class TransferBuffer {
+    private final String caller;
+    private long loanBytes;
+    private boolean closed;
+
+    private TransferBuffer(String caller) {
+      this.caller = caller;
+    }
+
+    /// Returns the size to which the buffer may grow now, or should shrink.
+    public long allowedBytes() {
+      return MIN_TRANSFER_BYTES + lendableBytes() / LOAN_SHARE_DIVISOR;
+    }
+
+    /// Grows to this size or not at all. It may take twice the usual share, because it cannot make
+    /// do with less.
+    public boolean tryResize(long sizeBytes) {
+      boolean fits = sizeBytes <= MIN_TRANSFER_BYTES + 2 * lendableBytes() / LOAN_SHARE_DIVISOR;
+      if (fits) {
+        resize(sizeBytes);
+      }
+      return fits;
+    }
+
+    /// Returns what the other transfers have left to borrow.
+    private long lendableBytes() {
+      long maxLoanedBytes = budgetBytes / LOAN_DIVISOR;
+      long leftToAll = maxLoanedBytes - loanedBytes.get();
+      long leftToCaller =
+          maxLoanedBytes
+              - maxLoanedBytes / OTHER_CALLERS_DIVISOR
+              - loanedBytesByCaller.getOrDefault(caller, 0L);
+      long leftInBudget = budgetBytes - budgetBytes / SMALL_RESERVE_DIVISOR - usedBytes.get();
+      return Math.max(0, loanBytes + Math.min(leftToAll, Math.min(leftToCaller, leftInBudget)));
+    }
+
+    public void resize(long sizeBytes) {
+      long addedBytes = Math.max(0, sizeBytes - MIN_TRANSFER_BYTES) - loanBytes;
+      if (!closed && addedBytes != 0) {
+        loanBytes += addedBytes;
+        loanedBytes.addAndGet(addedBytes);
+        loanedBytesByCaller.merge(
+            caller, addedBytes, (held, added) -> held + added == 0 ? null : held + added);
+        usedBytes.addAndGet(addedBytes);
+      }
+    }
+
+    /// Idempotent.
+    public void close() {
+      if (!closed) {
+        resize(0);
+        closed = true;
+        usedBytes.addAndGet(-MIN_TRANSFER_BYTES);
+        transfers.decrementAndGet();
+      }
+    }
+  }
+}

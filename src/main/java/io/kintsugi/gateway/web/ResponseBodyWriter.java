@@ -1,0 +1,46 @@
+package io.kintsugi.gateway.web;
+
+import io.kintsugi.core.stream.BufferLease;
+import io.kintsugi.core.stream.ZeroCopyBuffers;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpServerResponse;
+import java.util.List;
+
+/// Writes object data to an HTTP response with at most one write in flight.
+///
+/// `writeQueueFull` is not sufficient, because it counts messages instead of bytes. Entire objects
+/// would leave their stream, and with it the memory budget, while their clients read nothing.
+public final class ResponseBodyWriter {
+  private ResponseBodyWriter() {}
+
+  /// Writes the entire source and ends the response. After a failure the response stays open.
+  public static Future<Void> transfer(DownloadWindow window, HttpServerResponse response) {
+    var source = window.source();
+    Promise<Void> transferred = Promise.promise();
+    source.exceptionHandler(transferred::tryFail);
+    source.endHandler(transferred::tryComplete);
+    source.handler(bytes ->
+        write(response, window, List.of(bytes))
+            .onSuccess(_ -> source.resume())
+            .onFailure(transferred::tryFail));
+    source.resume();
+    return transferred.future().compose(_ -> response.end());
+  }
+
+  /// Writes the buffers together and releases them. Pauses their source, which the caller resumes
+  /// when the result succeeds.
+  public static Future<Void> write(
+      HttpServerResponse response, DownloadWindow window, List<Buffer> buffers) {
+    window.source().pause();
+    var bytes = ZeroCopyBuffers.concatenate(buffers);
+    int lengthBytes = bytes.length();
+    return response
+        .write(bytes)
+        .onSuccess(_ -> {
+          buffers.forEach(BufferLease::release);
+          window.onWritten(lengthBytes);
+        });
+  }
+}

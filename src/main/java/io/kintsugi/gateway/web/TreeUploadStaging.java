@@ -1,0 +1,177 @@
+package io.kintsugi.gateway.web;
+
+import static io.kintsugi.contract.tree.TreeWriteContract.STAGING_BUCKET;
+
+import io.kintsugi.common.checksum.ChecksumCalculator;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
+import io.kintsugi.contract.model.bucket.BucketEventType;
+import io.kintsugi.contract.model.object.ByteRange;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.contract.object.ObjectContract.GetObject;
+import io.kintsugi.contract.object.ObjectContract.ObjectOpened;
+import io.kintsugi.contract.tree.TreeWriteContract;
+import io.kintsugi.contract.tree.TreeWriteContract.PutEntry;
+import io.kintsugi.contract.tree.TreeWriteContract.StoredEntry;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import java.util.List;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Stages the multipart uploads to trees, for both gateways. Parts are regular shards in an
+/// internal bucket. On completion, the staged object is written to the tree as one file and
+/// deleted.
+public final class TreeUploadStaging {
+  private static final Logger LOG = LoggerFactory.getLogger(TreeUploadStaging.class);
+
+  private final RuntimeEnvironment env;
+
+  public TreeUploadStaging(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  /// Returns the key in the staging bucket for a file of a tree.
+  public static String keyOf(String tree, String key) {
+    return tree + "/" + key;
+  }
+
+  /// Starts an upload, and creates the staging bucket if this is the first.
+  public Future<Upload> create(String stagingKey, ObjectInfo info) {
+    var request = new CreateUpload(STAGING_BUCKET, stagingKey, info);
+    return env.bus()
+        .request(CatalogMultipartContract.CREATE_UPLOAD, request)
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureReason.BUCKET)
+                ? ensureStagingBucket()
+                    .compose(
+                        _ -> env.bus().request(CatalogMultipartContract.CREATE_UPLOAD, request))
+                : Future.failedFuture(cause));
+  }
+
+  private Future<?> ensureStagingBucket() {
+    return env.bus()
+        .request(CatalogContract.CREATE_BUCKET, new CreateBucket(STAGING_BUCKET, null, null, null))
+        .mapEmpty()
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.CONFLICT)
+                ? Future.succeededFuture()
+                : Future.failedFuture(cause));
+  }
+
+  /// Lists uploads as if the tree that the request names were a bucket.
+  public Future<UploadPage> list(ListUploads request) {
+    var tree = request.bucket();
+    var afterKey = request.afterKey();
+    var staged =
+        new ListUploads(
+            STAGING_BUCKET,
+            keyOf(tree, request.prefix()),
+            afterKey == null ? null : keyOf(tree, afterKey),
+            afterKey == null ? null : request.afterId(),
+            request.max());
+    return env.bus()
+        .request(CatalogMultipartContract.LIST_UPLOADS, staged)
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureReason.BUCKET)
+                ? Future.succeededFuture(new UploadPage(List.of(), false))
+                : Future.failedFuture(cause))
+        .map(page ->
+            new UploadPage(
+                page.uploads().stream().map(upload -> inTree(tree, upload)).toList(),
+                page.truncated()));
+  }
+
+  private static Upload inTree(String tree, Upload staged) {
+    var key = staged.key().substring(keyOf(tree, "").length());
+    return new Upload(staged.uploadId(), tree, key, staged.info(), staged.created());
+  }
+
+  /// Writes a completed upload to its tree. After a failure the staged object remains, so the
+  /// client can repeat the completion.
+  public Future<StoredEntry> publish(
+      String tree, String key, CommitResult staged, WritePrecondition condition, String caller) {
+    var stagingKey = keyOf(tree, key);
+    return DownloadWindow.runCopy(
+            env,
+            caller,
+            window ->
+                open(stagingKey, staged, window, caller)
+                    .compose(opened -> {
+                      var info = opened.info().withAttributes(Map.of());
+                      var sink = env.streams().offer();
+                      var request =
+                          new PutEntry(
+                              tree,
+                              key,
+                              info.sizeBytes(),
+                              condition,
+                              info,
+                              sink.offer(),
+                              caller,
+                              BucketEventType.COMPLETE_UPLOAD);
+                      var stored =
+                          env.bus().requestWithBody(sink, TreeWriteContract.PUT_ENTRY, request);
+                      new ChecksumCalculator(env, null)
+                          .pipe(window.source(), sink, window::onWritten);
+                      return stored;
+                    }))
+        .onSuccess(_ -> deleteStaged(stagingKey, staged.info().etag()));
+  }
+
+  private Future<ObjectOpened> open(
+      String stagingKey, CommitResult staged, DownloadWindow window, String caller) {
+    var request =
+        new GetObject(
+            STAGING_BUCKET,
+            stagingKey,
+            null,
+            ByteRange.ALL,
+            window.source().ticket(),
+            null,
+            caller);
+    return env.bus()
+        .request(ObjectContract.GET_OBJECT, request)
+        .recover(cause ->
+            Future.failedFuture(
+                KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                    ? KintsugiException.of(
+                        FailureCode.NOT_FOUND, "The upload has ended", FailureReason.UPLOAD)
+                    : cause))
+        .map(opened -> {
+          if (!opened.versionId().equals(staged.versionId())) {
+            throw KintsugiException.of(
+                FailureCode.CONFLICT, "Another upload to the same key has completed meanwhile");
+          }
+          return opened;
+        });
+  }
+
+  private void deleteStaged(String stagingKey, String etag) {
+    env.bus()
+        .request(
+            CatalogContract.DELETE_OBJECTS,
+            new DeleteObjects(
+                STAGING_BUCKET,
+                List.of(new DeleteKey(stagingKey, null, new WritePrecondition(etag, null)))))
+        .onFailure(cause ->
+            LOG.warn(
+                "Failed to delete staged upload key={} error={}",
+                stagingKey,
+                KintsugiException.from(cause).text()));
+  }
+}

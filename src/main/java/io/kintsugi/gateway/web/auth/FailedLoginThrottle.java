@@ -1,0 +1,75 @@
+package io.kintsugi.gateway.web.auth;
+
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.FailedLogin;
+import io.kintsugi.contract.access.LoginFailure;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.web.RequestClient;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
+
+/// Reports the failed logins of a gateway instance, and delays the responses of a client that has
+/// had too many.
+///
+/// It acts only after a credential has failed, so a valid one is unaffected even if it comes from
+/// the same address. A delayed request occupies a connection and memory that valid ones may need,
+/// so only a few small ones are delayed at a time. Confined to one event loop.
+public final class FailedLoginThrottle {
+  static final Duration DELAY = Duration.ofSeconds(1);
+  static final int MAX_DELAYED = 64;
+  static final long MAX_DELAYED_BODY_BYTES = 16 * 1024;
+
+  /// A request that presents a credential.
+  ///
+  /// @param protocol `s3`, `rest` or `grpc`
+  /// @param bodyBytes the most memory that the body can take until the request is answered
+  public record Attempt(String protocol, RequestClient client, long bodyBytes) {}
+
+  private final RuntimeEnvironment env;
+  private int delayedCount;
+
+  public FailedLoginThrottle(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  /// Completes when the failure may be sent. Fails with RATE_LIMIT_EXCEEDED if the client is over
+  /// its limit, and with nothing else.
+  ///
+  /// @param claimed the owner of the access key, or the anonymous principal if there is none
+  public Future<Void> onFailure(Attempt attempt, LoginFailure reason, Principal claimed) {
+    var login =
+        new FailedLogin(
+            env.node(),
+            attempt.protocol(),
+            attempt.client().network(),
+            reason,
+            claimed.user(),
+            claimed.credentialId());
+    return env.bus()
+        .request(AccessContract.RECORD_FAILED_LOGIN, login)
+        .transform(result ->
+            result.failed()
+                    && KintsugiException.from(result.cause()).is(FailureCode.RATE_LIMIT_EXCEEDED)
+                ? delay(attempt).compose(_ -> Future.failedFuture(result.cause()))
+                : Future.succeededFuture());
+  }
+
+  private Future<Void> delay(Attempt attempt) {
+    if (delayedCount == MAX_DELAYED || attempt.bodyBytes() > MAX_DELAYED_BODY_BYTES) {
+      return Future.succeededFuture();
+    }
+    delayedCount++;
+    Promise<Void> elapsed = Promise.promise();
+    env.after(
+        DELAY,
+        () -> {
+          delayedCount--;
+          elapsed.complete();
+        });
+    return elapsed.future();
+  }
+}

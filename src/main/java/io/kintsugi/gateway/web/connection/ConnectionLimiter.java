@@ -1,0 +1,237 @@
+package io.kintsugi.gateway.web.connection;
+
+import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.core.AcceptHookTransport;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.netty.channel.Channel;
+import io.netty.handler.codec.http.HttpRequestDecoder;
+import io.netty.util.AttributeKey;
+import io.vertx.core.http.Http1ServerConfig;
+import io.vertx.core.http.HttpConnection;
+import io.vertx.core.http.HttpServerRequest;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/// Keeps idle and slow clients from exhausting the connections and memory of one gateway instance.
+///
+/// At a limit it closes the connection that lags most instead of refusing the newest, so that such
+/// clients cannot lock out others. A slow transfer is left alone until its memory is needed.
+public final class ConnectionLimiter {
+  private static final Duration IDLE_CHECK_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration CONTENTION_REPORT_INTERVAL = Duration.ofMillis(200);
+
+  /// How far a transfer may lag while other requests are rejected for lack of memory.
+  private static final long MAX_CONTENDED_LAG_NANOS = Duration.ofSeconds(5).toNanos();
+
+  /// Added to every lag, so that a connection that has only just begun to hold memory has a cost.
+  private static final double BASE_LAG_NANOS = 1e8;
+
+  /// Replaces the lag while the server works for the client. Such a connection is closed only if it
+  /// holds many times as much as every other.
+  private static final double BUSY_LAG_NANOS = BASE_LAG_NANOS / 16;
+
+  /// How much more a connection counts if it has no request in progress. In a fast flood no
+  /// connection is old, and a transfer that pauses for a moment would otherwise lag most.
+  private static final int IDLE_WEIGHT = 16;
+
+  private static final AttributeKey<ConnectionIdleTracker> TRACKER =
+      AttributeKey.valueOf("kintsugi.tracker");
+
+  /// The limits of one gateway instance.
+  ///
+  /// @param maxConnections includes the files that anonymous requests may have open
+  /// @param maxHeldBytes the memory for request heads, and for bodies that no other budget covers
+  /// @param maxBufferBytes the memory for input that TLS and the decoders cannot process yet
+  public record Limits(
+      int maxConnections, long maxHeldBytes, long maxBufferBytes, Duration idleTimeout) {}
+
+  private final RuntimeEnvironment env;
+  private final Http1ServerConfig http;
+  private final Limits limits;
+  private final boolean monitored;
+  private final Set<ConnectionIdleTracker> connections = new HashSet<>();
+  private final List<Channel> recentlyClosed = new ArrayList<>();
+  private long heldBytes;
+  private long bufferBytes;
+  private int descriptors;
+  private boolean contentionReported;
+
+  private ConnectionLimiter(
+      RuntimeEnvironment env, Http1ServerConfig http, Limits limits, boolean monitored) {
+    this.env = env;
+    this.http = http;
+    this.limits = limits;
+    this.monitored = monitored;
+    env.every(IDLE_CHECK_INTERVAL, this::checkIdleConnections);
+    env.bus().subscribe(ObjectContract.MEMORY_CONTENDED, _ -> timeOutSlowTransfers());
+  }
+
+  /// For an HTTP/1 gateway that calls [#onRequest] and reports its progress to the tracker.
+  public static ConnectionLimiter reported(
+      RuntimeEnvironment env, Http1ServerConfig http, Limits limits) {
+    return new ConnectionLimiter(env, http, limits, false);
+  }
+
+  /// For a gateway that only describes its requests through [MonitoredRequest].
+  public static ConnectionLimiter monitored(
+      RuntimeEnvironment env, Http1ServerConfig http, Limits limits) {
+    return new ConnectionLimiter(env, http, limits, true);
+  }
+
+  /// Counts the sockets of a port from the moment they are accepted.
+  public void watchPort(int port) {
+    AcceptHookTransport.register(
+        port,
+        channel -> {
+          var tracker = track(channel);
+          ChannelAccess.afterProtocolDetection(
+              channel,
+              () -> {
+                // HTTP/2 can be monitored only after its first settings.
+                if (channel.pipeline().get(HttpRequestDecoder.class) != null) {
+                  tracker.onProtocolChosen(http);
+                }
+              });
+        });
+  }
+
+  public void onConnection(HttpConnection connection) {
+    track(ChannelAccess.channel(connection)).onProtocolChosen(http);
+  }
+
+  public ConnectionIdleTracker trackerOf(HttpConnection connection) {
+    return track(ChannelAccess.channel(connection));
+  }
+
+  private ConnectionIdleTracker track(Channel channel) {
+    var known = channel.attr(TRACKER).get();
+    if (known != null) {
+      return known;
+    }
+    var tracker = new ConnectionIdleTracker(env, channel, this);
+    channel.attr(TRACKER).set(tracker);
+    InputBufferMeter.install(channel, tracker, this);
+    if (monitored) {
+      tracker.startMonitor();
+    }
+    connections.add(tracker);
+    addDescriptors(1);
+    var _ = channel.closeFuture().addListener(_ -> tracker.close());
+    return tracker;
+  }
+
+  /// Counts a request on a monitored connection. Returns false if the connection has been closed,
+  /// possibly because of this request.
+  public boolean admit(HttpServerRequest request) {
+    var tracker = track(ChannelAccess.channel(request.connection()));
+    var monitor = tracker.monitor();
+    if (monitor != null && !tracker.isClosed()) {
+      monitor.onRequest(request);
+    }
+    return !tracker.isClosed();
+  }
+
+  /// Returns null if the connection has been closed.
+  public @Nullable ConnectionIdleTracker onRequest(HttpConnection connection) {
+    var tracker = track(ChannelAccess.channel(connection));
+    if (tracker.isClosed()) {
+      return null;
+    }
+    tracker.onRequestStarted();
+    return tracker;
+  }
+
+  /// Makes room for the client's retry if the request was rejected for lack of memory.
+  public void onRequestFailed(Throwable cause) {
+    if (!contentionReported
+        && cause instanceof KintsugiException failure
+        && failure.is(FailureReason.SLOW_DOWN)) {
+      contentionReported = true;
+      env.after(CONTENTION_REPORT_INTERVAL, () -> contentionReported = false);
+      env.bus()
+          .publish(ObjectContract.MEMORY_CONTENDED, new ObjectContract.MemoryContended(env.node()));
+    }
+  }
+
+  void addHeldBytes(long bytes) {
+    heldBytes += bytes;
+    boolean closable = bytes > 0;
+    while (closable && heldBytes > limits.maxHeldBytes()) {
+      closable = closeCostliest(ConnectionIdleTracker::heldBytes);
+    }
+  }
+
+  void addBufferBytes(long bytes) {
+    bufferBytes += bytes;
+    boolean closable = bytes > 0;
+    while (closable && bufferBytes > limits.maxBufferBytes()) {
+      closable = closeCostliest(ConnectionIdleTracker::bufferBytes);
+    }
+  }
+
+  /// Frees the input buffers of closed connections. Netty would first read from all other ready
+  /// connections, which may be thousands. Must not be called from a decoder.
+  void releaseClosedBuffers() {
+    recentlyClosed.forEach(ChannelAccess::releaseDecoderBuffers);
+    recentlyClosed.clear();
+  }
+
+  void addDescriptors(int count) {
+    descriptors += count;
+    boolean closable = count > 0;
+    while (closable && descriptors > limits.maxConnections()) {
+      closable = closeCostliest(tracker -> tracker.hasActiveRequest() ? 1 : IDLE_WEIGHT);
+    }
+  }
+
+  /// Closes the connection with the largest product of lag and use of the exhausted resource.
+  /// Returns false if no connection uses it.
+  private boolean closeCostliest(ToLongFunction<ConnectionIdleTracker> use) {
+    long now = env.nanos();
+    ConnectionIdleTracker costliest = null;
+    double maxCost = 0;
+    for (var tracker : connections) {
+      double lagNanos =
+          tracker.isWaitingForClient() ? tracker.lagNanos(now) + BASE_LAG_NANOS : BUSY_LAG_NANOS;
+      double cost = lagNanos * use.applyAsLong(tracker);
+      if (cost > maxCost) {
+        costliest = tracker;
+        maxCost = cost;
+      }
+    }
+    if (costliest != null) {
+      costliest.close();
+    }
+    return costliest != null;
+  }
+
+  void remove(ConnectionIdleTracker tracker, Channel channel) {
+    recentlyClosed.add(channel);
+    connections.remove(tracker);
+    descriptors--;
+  }
+
+  private void checkIdleConnections() {
+    releaseClosedBuffers();
+    long now = env.nanos();
+    for (var tracker : List.copyOf(connections)) {
+      tracker.checkIdle(now, limits.idleTimeout().toNanos());
+    }
+  }
+
+  private void timeOutSlowTransfers() {
+    long now = env.nanos();
+    for (var tracker : List.copyOf(connections)) {
+      if (tracker.hasActiveRequest() && tracker.lagNanos(now) > MAX_CONTENDED_LAG_NANOS) {
+        tracker.timeOut();
+      }
+    }
+  }
+}

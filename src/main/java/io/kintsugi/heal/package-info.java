@@ -1,5 +1,0 @@
-/// Repairs damaged shards. Heals read only verified data and never overwrite an existing file.
-@NullMarked
-package io.kintsugi.heal;
-
-import org.jspecify.annotations.NullMarked;

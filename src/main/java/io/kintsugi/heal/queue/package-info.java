@@ -1,5 +1,0 @@
-/// Client side of the durable heal queue: claim sizing, backoff resets and outcome reporting.
-@NullMarked
-package io.kintsugi.heal.queue;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Repair of a single segment. Start with [SegmentRepair].
-@NullMarked
-package io.kintsugi.heal.repair;
-
-import org.jspecify.annotations.NullMarked;

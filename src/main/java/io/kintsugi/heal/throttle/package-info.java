@@ -1,5 +1,0 @@
-/// Limits the bandwidth and memory of heals to protect client latency.
-@NullMarked
-package io.kintsugi.heal.throttle;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Reads the journals on the origins, checks the catalog against them and rebuilds it.
-@NullMarked
-package io.kintsugi.journal.recovery;
-
-import org.jspecify.annotations.NullMarked;

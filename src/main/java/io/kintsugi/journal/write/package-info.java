@@ -1,5 +1,0 @@
-/// Replicates catalog changes and snapshots to the origins and prunes old journal files.
-@NullMarked
-package io.kintsugi.journal.write;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,127 @@
+package io.kintsugi.maintenance.gc;
+
+import io.kintsugi.common.job.JobMonitor;
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.common.shard.WriteSessionManager;
+import io.kintsugi.contract.maintenance.GcContract.CompactionStats;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Runs a [PackCompactor] per origin during GC passes. Most passes examine only the packs that have
+/// lost records, because measuring the live data of all packs is expensive for the catalog.
+final class CompactionScheduler {
+  private static final Logger LOG = LoggerFactory.getLogger(CompactionScheduler.class);
+
+  /// The threshold under pressure. The live data of such a pack fits into the default reserve.
+  private static final int PRESSURE_LIVE_PERCENT = 80;
+
+  private final RuntimeEnvironment env;
+  private final GcThrottle throttle;
+  private final IntSupplier livePercent;
+  private final Duration period;
+  private final WriteSessionManager sessions;
+  private final Map<String, PackCompactor> compactors = new HashMap<>();
+  private final JobMonitor monitor;
+  private @Nullable String passError;
+  private long lastRunNanos;
+  private boolean hasRun;
+  private boolean examineAll;
+  private boolean underPressure;
+
+  /// @param livePercent packs with less live data than this are compacted; 0 disables compaction
+  CompactionScheduler(
+      RuntimeEnvironment env, GcThrottle throttle, IntSupplier livePercent, Duration period) {
+    this.env = env;
+    this.throttle = throttle;
+    this.livePercent = livePercent;
+    this.period = period;
+    sessions = new WriteSessionManager(env, "gc");
+    monitor =
+        new JobMonitor(env, TaskKind.COMPACTION, null).stalledAfter(GarbageCollector.STALL_LIMIT);
+  }
+
+  void start() {
+    monitor.serve(env.bus());
+  }
+
+  void recordProgress() {
+    monitor.recordProgress();
+  }
+
+  /// Reports the compactions of one GC pass as one run.
+  void onPassEnded() {
+    if (livePercent.getAsInt() == 0) {
+      monitor.recordEnd(PeriodicJob.defer("compactPercent is 0").cause());
+    } else if (monitor.isRunning()) {
+      monitor.recordEnd(PeriodicJob.outcome(passError).cause());
+    }
+    passError = null;
+  }
+
+  void onPassStarted(boolean manual, boolean pressure) {
+    long now = env.nanos();
+    boolean pressureBegan = pressure && !underPressure;
+    underPressure = pressure;
+    examineAll = manual || pressureBegan || !hasRun || now - lastRunNanos >= period.toNanos();
+    if (examineAll) {
+      lastRunNanos = now;
+      hasRun = true;
+    }
+  }
+
+  void onRecordReleased(String originId, String pack) {
+    if (livePercent.getAsInt() > 0) {
+      compactor(originId).addCandidate(pack);
+    }
+  }
+
+  private PackCompactor compactor(String originId) {
+    return compactors.computeIfAbsent(
+        originId, id -> new PackCompactor(env, throttle, sessions, id));
+  }
+
+  /// Never fails, so that a compaction error does not fail the GC pass.
+  Future<Void> run(String originId, GcTaskContext context) {
+    return run(originId, context, examineAll);
+  }
+
+  /// @param allPacks whether to examine all packs, whatever is due for other origins
+  Future<Void> run(String originId, GcTaskContext context, boolean allPacks) {
+    int percent = livePercent.getAsInt();
+    if (percent == 0) {
+      return Future.succeededFuture();
+    }
+    if (!monitor.isRunning()) {
+      monitor.recordStart();
+    }
+    int threshold = underPressure ? Math.max(percent, PRESSURE_LIVE_PERCENT) : percent;
+    return compactor(originId)
+        .run(context, threshold, allPacks)
+        .recover(cause -> {
+          passError = originId + ": " + KintsugiException.from(cause).text();
+          LOG.info(
+              "Pack compaction failed origin={} error={}",
+              originId,
+              KintsugiException.from(cause).text());
+          return Future.succeededFuture();
+        });
+  }
+
+  CompactionStats stats(String originId) {
+    var compactor = compactors.get(originId);
+    return compactor == null ? CompactionStats.NONE : compactor.stats();
+  }
+
+  Future<Void> close() {
+    return sessions.close();
+  }
+}

@@ -1,0 +1,72 @@
+package io.kintsugi.maintenance.gc;
+
+import static io.kintsugi.contract.maintenance.GcContract.GET_GC_REPORT;
+import static io.kintsugi.contract.maintenance.GcContract.LEAVE_SAFE_MODE;
+import static io.kintsugi.contract.maintenance.GcContract.RUN_GC;
+import static io.kintsugi.contract.maintenance.GcContract.STATUS;
+
+import io.kintsugi.contract.maintenance.GcContract.GcReport;
+import io.kintsugi.contract.maintenance.GcContract.RunGc;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.model.task.SubsystemStatus;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+
+/// Handles the bus calls of garbage collection and safe mode.
+final class GcRequestHandler {
+  private final RuntimeEnvironment env;
+  private final GarbageCollector collector;
+
+  GcRequestHandler(RuntimeEnvironment env, GarbageCollector collector) {
+    this.env = env;
+    this.collector = collector;
+  }
+
+  void register() {
+    var bus = env.bus();
+    bus.handle(STATUS, _ -> Future.succeededFuture(status()));
+    bus.handle(GET_GC_REPORT, _ -> collector.report());
+    bus.handle(RUN_GC, this::run);
+    bus.handle(
+        LEAVE_SAFE_MODE, request -> collector.leaveSafeMode(request.originId(), request.force()));
+  }
+
+  private Future<GcReport> run(RunGc request) {
+    var confirmedOriginId = request.confirmOrphans();
+    if (confirmedOriginId == null) {
+      collector.startManualPass(null);
+      return collector.report();
+    }
+    return collector
+        .report()
+        .compose(report -> {
+          if (report.origins().stream()
+              .noneMatch(origin -> origin.originId().equals(confirmedOriginId))) {
+            throw KintsugiException.of(
+                FailureCode.NOT_FOUND,
+                "Cannot confirm orphans: there is no origin " + confirmedOriginId,
+                FailureReason.ORIGIN);
+          }
+          if (collector.isRunning()) {
+            throw KintsugiException.of(
+                FailureCode.CONFLICT,
+                "Cannot confirm orphans while a GC pass is running. Retry after it ends.",
+                FailureReason.GC_PASS);
+          }
+          collector.startManualPass(confirmedOriginId);
+          return collector.report();
+        });
+  }
+
+  private SubsystemStatus status() {
+    var problems = collector.problems();
+    return new SubsystemStatus(
+        "gc",
+        collector.isRunning() ? RunState.RUNNING : RunState.IDLE,
+        env.clock().instant(),
+        problems.isEmpty() ? null : String.join("; ", problems));
+  }
+}

@@ -1,0 +1,374 @@
+package io.kintsugi.maintenance.gc;
+
+import io.kintsugi.common.shard.WriteSession;
+import io.kintsugi.common.shard.WriteSessionManager;
+import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogGcContract.FindSparsePacks;
+import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordMove;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordVerifyStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordsMoved;
+import io.kintsugi.contract.catalog.CatalogGcContract.SealedPack;
+import io.kintsugi.contract.catalog.CatalogGcContract.SparsePack;
+import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogPackContract;
+import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
+import io.kintsugi.contract.catalog.CatalogPackContract.ListRecords;
+import io.kintsugi.contract.catalog.CatalogPackContract.RecordRow;
+import io.kintsugi.contract.maintenance.GcContract.CompactionStats;
+import io.kintsugi.contract.maintenance.HealContract;
+import io.kintsugi.contract.maintenance.HealContract.DamageReported;
+import io.kintsugi.contract.model.heal.HealCause;
+import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListPacks;
+import io.kintsugi.contract.origin.OriginContract.Pack;
+import io.kintsugi.contract.origin.OriginGcContract;
+import io.kintsugi.contract.origin.OriginGcContract.CopyRecords;
+import io.kintsugi.contract.origin.OriginGcContract.RecordCopied;
+import io.kintsugi.contract.origin.OriginGcContract.RecordCopy;
+import io.kintsugi.contract.origin.OriginGcContract.RecordsCopied;
+import io.kintsugi.contract.origin.OriginGcContract.SealPack;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.StoragePaths;
+import io.kintsugi.core.format.WriteId;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Compacts the sparse packs of one origin: verifies and copies their live records into an open
+/// pack, then updates the locations. The old pack becomes garbage when its last record has moved.
+///
+/// A crash before the location update leaves only unreferenced bytes, so no progress is stored.
+final class PackCompactor {
+  private static final Logger LOG = LoggerFactory.getLogger(PackCompactor.class);
+  private static final BucketScope EVERYTHING = new BucketScope(List.of(), true);
+  private static final int PACKS_PER_REQUEST = 64;
+  private static final int RECORDS_PER_PAGE = 1024;
+  private static final int RECORDS_PER_BATCH = 64;
+  private static final long BYTES_PER_BATCH = 2L << 20;
+
+  /// Each batch costs a remote origin several requests, and may become a pack of its own.
+  private static final int RECORDS_PER_REMOTE_BATCH = 1000;
+
+  /// Less is not worth the requests to a remote origin, unless the pool is full.
+  private static final long MIN_REMOTE_DEAD_BYTES = 1L << 20;
+
+  /// Keeps compaction from delaying the other GC work.
+  private static final long BYTES_PER_PASS = 256L << 20;
+
+  private final RuntimeEnvironment env;
+  private final GcThrottle throttle;
+  private final WriteSessionManager sessions;
+  private final String originId;
+
+  /// Packs that have lost records or are known to be sparse. The first pass after a restart
+  /// examines all packs, so the set is not stored.
+  private final Set<String> candidates = new HashSet<>();
+
+  private long sparsePacks;
+  private long reclaimableBytes;
+  private @Nullable String currentPack;
+  private long movedRecords;
+  private long movedBytes;
+
+  PackCompactor(
+      RuntimeEnvironment env, GcThrottle throttle, WriteSessionManager sessions, String originId) {
+    this.env = env;
+    this.throttle = throttle;
+    this.sessions = sessions;
+    this.originId = originId;
+  }
+
+  CompactionStats stats() {
+    return new CompactionStats(
+        sparsePacks, reclaimableBytes, currentPack, movedRecords, movedBytes);
+  }
+
+  void addCandidate(String pack) {
+    candidates.add(pack);
+  }
+
+  /// @param livePercent packs with less live data than this are compacted
+  /// @param examineAll whether to examine all sealed packs in addition to the candidates
+  Future<Void> run(GcTaskContext context, int livePercent, boolean examineAll) {
+    if (!examineAll && candidates.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    long before = movedRecords;
+    return context
+        .request(OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()))
+        .compose(listing -> selectPacks(context, listing.packs(), livePercent, examineAll))
+        .compose(sparse -> {
+          sparsePacks = sparse.size();
+          reclaimableBytes = sparse.stream().mapToLong(PackCompactor::deadBytes).sum();
+          return compactPacks(context, sparse, 0, movedBytes + BYTES_PER_PASS);
+        })
+        .onComplete(_ -> {
+          currentPack = null;
+          if (movedRecords > before) {
+            LOG.info("Packs compacted origin={} records={}", originId, movedRecords - before);
+          }
+        });
+  }
+
+  /// Returns the packs to compact, and seals the open pack if it is sparse. Those with the least
+  /// live data come first, because they need the least free space.
+  private Future<List<SparsePack>> selectPacks(
+      GcTaskContext context, List<Pack> packs, int livePercent, boolean examineAll) {
+    var open = packs.stream().filter(Pack::open).map(Pack::name).toList();
+    var examined =
+        packs.stream()
+            .filter(pack -> candidates.contains(pack.name()) || (examineAll && !pack.open()))
+            .map(pack -> new SealedPack(pack.name(), pack.sizeBytes()))
+            .toList();
+    return findSparsePacks(context, examined, livePercent, new ArrayList<>())
+        .compose(sparse -> {
+          var selected =
+              sparse.stream()
+                  .filter(pack -> pack.liveRecords() > 0 && isWorthCompacting(context, pack))
+                  .sorted(Comparator.comparingLong(SparsePack::liveBytes))
+                  .toList();
+          candidates.retainAll(open);
+          selected.forEach(pack -> candidates.add(pack.name()));
+          var toSeal = sparse.stream().map(SparsePack::name).filter(open::contains).toList();
+          return SequentialFutures.forEach(toSeal, pack -> seal(context, pack)).map(selected);
+        });
+  }
+
+  private static boolean isWorthCompacting(GcTaskContext context, SparsePack pack) {
+    return !context.remote()
+        || deadBytes(pack) >= MIN_REMOTE_DEAD_BYTES
+        || context.underPressure().getAsBoolean();
+  }
+
+  private Future<?> seal(GcTaskContext context, String pack) {
+    return context.request(
+        OriginGcContract.SEAL_PACK.at(originId), new SealPack(context.incarnation(), pack));
+  }
+
+  private static long deadBytes(SparsePack sparse) {
+    return sparse.sizeBytes() - sparse.liveBytes();
+  }
+
+  private Future<List<SparsePack>> findSparsePacks(
+      GcTaskContext context, List<SealedPack> packs, int livePercent, List<SparsePack> sparse) {
+    if (packs.isEmpty()) {
+      return Future.succeededFuture(sparse);
+    }
+    int batchSize = Math.min(packs.size(), PACKS_PER_REQUEST);
+    var request =
+        new FindSparsePacks(
+            originId, context.incarnation(), packs.subList(0, batchSize), livePercent);
+    return context
+        .request(CatalogGcContract.FIND_SPARSE_PACKS, request)
+        .compose(result -> {
+          sparse.addAll(result.packs());
+          return findSparsePacks(
+              context, packs.subList(batchSize, packs.size()), livePercent, sparse);
+        });
+  }
+
+  private Future<Void> compactPacks(
+      GcTaskContext context, List<SparsePack> sparse, int index, long limitBytes) {
+    if (index == sparse.size() || movedBytes >= limitBytes) {
+      return Future.succeededFuture();
+    }
+    var next = sparse.get(index);
+    currentPack = next.name();
+    long movedBefore = movedRecords;
+    return compactPack(context, next.name(), -1)
+        .compose(_ -> {
+          // Damaged records stay behind. Reading them in every pass would count them again each
+          // time.
+          candidates.remove(next.name());
+          if (movedRecords - movedBefore >= next.liveRecords()) {
+            CrashPoint.COMPACT_EMPTIED.hit();
+            sparsePacks--;
+            reclaimableBytes -= deadBytes(next);
+          }
+          return compactPacks(context, sparse, index + 1, limitBytes);
+        });
+  }
+
+  private Future<Void> compactPack(GcTaskContext context, String sourcePack, long after) {
+    var request = new ListRecords(originId, sourcePack, after, RECORDS_PER_PAGE, EVERYTHING);
+    return context
+        .request(CatalogPackContract.LIST_RECORDS, request)
+        .compose(page -> {
+          var rows =
+              page.records().stream()
+                  .filter(row -> row.incarnation().equals(context.incarnation()))
+                  .toList();
+          var next = page.nextAfter();
+          return copyInBatches(context, sourcePack, rows)
+              .compose(_ ->
+                  next == null ? Future.succeededFuture() : compactPack(context, sourcePack, next));
+        });
+  }
+
+  private Future<Void> copyInBatches(
+      GcTaskContext context, String sourcePack, List<RecordRow> rows) {
+    if (rows.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    int count = 0;
+    long bytes = 0;
+    int maxCount = context.remote() ? RECORDS_PER_REMOTE_BATCH : RECORDS_PER_BATCH;
+    while (count < rows.size() && count < maxCount && bytes < BYTES_PER_BATCH) {
+      bytes += rows.get(count++).sizeBytes();
+    }
+    var batch = rows.subList(0, count);
+    var remaining = rows.subList(count, rows.size());
+    long startNanos = env.nanos();
+    return sessions
+        .acquire()
+        .compose(session -> copyBatch(context, session, sourcePack, batch))
+        .compose(_ -> context.pause(throttle, batch.size(), startNanos))
+        .compose(_ -> copyInBatches(context, sourcePack, remaining));
+  }
+
+  /// Holds the write session's low watermark until the batch is committed.
+  private Future<Void> copyBatch(
+      GcTaskContext context, WriteSession session, String sourcePack, List<RecordRow> rows) {
+    var hold = session.reserve();
+    var attempts = new ArrayList<WriteId>();
+    var copies = new ArrayList<RecordCopy>();
+    for (var row : rows) {
+      var attempt = attempts.isEmpty() ? hold.writeId() : session.nextWriteId();
+      attempts.add(attempt);
+      var name = StoragePaths.shardPath(WriteId.parse(row.writeId()), row.shardIndex(), attempt);
+      copies.add(new RecordCopy(name, row.offset(), row.sizeBytes(), row.footerSha256()));
+    }
+    var request = new CopyRecords(context.incarnation(), sourcePack, copies);
+    return context
+        .request(OriginGcContract.COPY_RECORDS.at(originId), request)
+        .compose(copied ->
+            Future.all(
+                    commitMoves(context, session, sourcePack, toMoves(rows, attempts, copied)),
+                    reportFindings(rows, copied))
+                .map(copied))
+        .onComplete(_ -> hold.release())
+        .compose(this::failIfCopyRejected);
+  }
+
+  private static List<RecordMove> toMoves(
+      List<RecordRow> rows, List<WriteId> attempts, RecordsCopied copied) {
+    var moves = new ArrayList<RecordMove>();
+    for (int i = 0; i < rows.size(); i++) {
+      var row = rows.get(i);
+      var packed = copied.markerVerified() ? copied.records().get(i).packLocation() : null;
+      if (packed != null && copied.records().get(i).status() == ShardStatus.HEALTHY) {
+        moves.add(
+            new RecordMove(
+                row.writeId(),
+                row.shardIndex(),
+                row.attemptId(),
+                attempts.get(i).toString(),
+                packed));
+      }
+    }
+    return moves;
+  }
+
+  private Future<?> commitMoves(
+      GcTaskContext context, WriteSession session, String sourcePack, List<RecordMove> moves) {
+    if (moves.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    var request =
+        new MoveRecords(
+            context.epoch(),
+            session.sessionId(),
+            originId,
+            context.incarnation(),
+            sourcePack,
+            moves);
+    return context
+        .request(CatalogGcContract.MOVE_RECORDS, request)
+        // The call is idempotent, so retry once in case the response was lost.
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.TIMEOUT)
+                ? context.request(CatalogGcContract.MOVE_RECORDS, request)
+                : Future.failedFuture(cause))
+        .onSuccess(response -> updateStats(response, moves));
+  }
+
+  private void updateStats(RecordsMoved response, List<RecordMove> moves) {
+    CrashPoint.COMPACT_MOVED.hit();
+    movedRecords += response.moved();
+    movedBytes += moves.stream().mapToLong(move -> move.packed().sizeBytes()).sum();
+  }
+
+  /// Queues damaged records for healing and updates the origin's verification statistics.
+  private Future<?> reportFindings(List<RecordRow> rows, RecordsCopied copied) {
+    var damages = new ArrayList<Damage>();
+    int verified = 0;
+    int corrupt = 0;
+    for (int i = 0; i < rows.size(); i++) {
+      var record = copied.records().get(i);
+      boolean isCorrupt =
+          record.status() == ShardStatus.CORRUPT || record.status() == ShardStatus.STALE;
+      verified += isCorrupt || record.status() == ShardStatus.HEALTHY ? 1 : 0;
+      corrupt += isCorrupt ? 1 : 0;
+      if (isCorrupt || (record.status() == ShardStatus.MISSING && copied.markerVerified())) {
+        damages.add(toDamage(rows.get(i), record));
+      }
+    }
+    var statsRecorded =
+        env.bus()
+            .request(
+                CatalogGcContract.RECORD_VERIFY_STATS,
+                new RecordVerifyStats(List.of(new VerifySample(originId, verified, corrupt))));
+    return damages.isEmpty() ? statsRecorded : Future.all(statsRecorded, reportDamage(damages));
+  }
+
+  private Damage toDamage(RecordRow row, RecordCopied result) {
+    var detail = result.detail() == null ? "found during compaction" : result.detail();
+    return new Damage(
+        row.writeId(),
+        row.shardIndex(),
+        row.attemptId(),
+        originId,
+        result.status(),
+        result.manifestOnly(),
+        detail);
+  }
+
+  private Future<?> reportDamage(List<Damage> damages) {
+    return env.bus()
+        .request(
+            CatalogHealContract.REPORT_DAMAGE,
+            new ReportDamage(damages, HealCause.SCAN, null, null))
+        .onSuccess(response ->
+            env.bus()
+                .publish(
+                    HealContract.DAMAGE_REPORTED,
+                    new DamageReported(HealCause.SCAN, response.reported())));
+  }
+
+  /// Stops compaction when the origin cannot write copies.
+  private Future<Void> failIfCopyRejected(RecordsCopied copied) {
+    return copied.records().stream()
+        .filter(record -> record.status() == ShardStatus.HEALTHY && record.packLocation() == null)
+        .findFirst()
+        .<Future<Void>>map(record ->
+            Future.failedFuture(
+                KintsugiException.of(
+                    FailureCode.UNAVAILABLE, "Cannot copy pack record: " + record.detail())))
+        .orElse(Future.succeededFuture());
+  }
+}

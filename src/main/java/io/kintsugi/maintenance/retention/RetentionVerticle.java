@@ -1,0 +1,50 @@
+package io.kintsugi.maintenance.retention;
+
+import io.kintsugi.common.lease.SingletonRunner;
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.vertx.core.Future;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// Runs retention sweeps on one node of the cluster, and dry runs on any node.
+public final class RetentionVerticle extends FeatureVerticle<RetentionVerticle.Settings> {
+  /// The timing of the sweeps.
+  ///
+  /// @param initialDelayMillis the delay from taking the lease to the first sweep
+  public record Settings(long periodMillis, long initialDelayMillis) {
+    public Settings {
+      if (periodMillis < 1 || initialDelayMillis < 1) {
+        throw new IllegalArgumentException("periodMillis and initialDelayMillis must be positive");
+      }
+    }
+
+    public Settings() {
+      this(/* periodMillis= */ 3_600_000, /* initialDelayMillis= */ 300_000);
+    }
+  }
+
+  private @Nullable SingletonRunner runner;
+
+  @Override
+  public Future<?> start() {
+    var env = createEnvironment();
+    var initialDelay = Duration.ofMillis(settings().initialDelayMillis());
+    var period = Duration.ofMillis(settings().periodMillis());
+    env.bus().handle(RetentionContract.DRY_RUN, change -> RetentionSweep.dryRun(env, change));
+    runner =
+        new SingletonRunner(
+            env,
+            RetentionContract.LEASE,
+            term -> {
+              new SweepScheduler(term).start(initialDelay, period);
+              return Future.succeededFuture();
+            });
+    return runner.start().compose(_ -> env.bus().registered());
+  }
+
+  @Override
+  public Future<?> stop() {
+    return runner == null ? Future.succeededFuture() : runner.stop();
+  }
+}

@@ -1,0 +1,74 @@
+package io.kintsugi.maintenance.retention;
+
+import io.kintsugi.common.job.ClockGuard;
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.SweepReport;
+import io.kintsugi.contract.retention.RetentionContract.SweepState;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Starts sweeps periodically and on request, on the node that holds the lease.
+final class SweepScheduler {
+  private static final SweepReport NO_SWEEP =
+      new SweepReport(SweepState.IDLE, null, null, 0, 0, 0, List.of(), List.of(), null);
+
+  private final LeaseTerm term;
+  private final PeriodicJob job;
+  private @Nullable RetentionSweep latest;
+
+  SweepScheduler(LeaseTerm term) {
+    this.term = term;
+    job = new PeriodicJob(term, TaskKind.RETENTION, () -> ClockGuard.run(term, this::sweep));
+  }
+
+  void start(Duration firstDelay, Duration period) {
+    var bus = term.bus();
+    bus.handle(RetentionContract.GET_SWEEP, _ -> report());
+    bus.handle(
+        RetentionContract.START_SWEEP,
+        _ -> {
+          if (latest != null && latest.isRunning()) {
+            return report();
+          }
+          // A cancelled sweep may still be finishing its last page.
+          return job.awaitRun()
+              .compose(_ -> {
+                // An operator who asks for a sweep vouches for the clock.
+                job.runNow(this::sweep);
+                return report();
+              });
+        });
+    bus.handle(
+        RetentionContract.CANCEL_SWEEP,
+        _ -> {
+          cancelSweep();
+          return report();
+        });
+    term.onEnd(this::cancelSweep);
+    job.firstAfter(firstDelay)
+        .every(period)
+        .withBackoff()
+        .withProgress(() -> latest == null ? null : latest.progress())
+        .start();
+  }
+
+  private Future<?> sweep() {
+    latest = new RetentionSweep(term, job.monitor()::recordProgress);
+    return latest.run();
+  }
+
+  private void cancelSweep() {
+    if (latest != null) {
+      latest.cancel();
+    }
+  }
+
+  private Future<SweepReport> report() {
+    return Future.succeededFuture(latest == null ? NO_SWEEP : latest.report());
+  }
+}

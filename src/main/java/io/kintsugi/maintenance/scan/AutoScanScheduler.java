@@ -1,0 +1,163 @@
+package io.kintsugi.maintenance.scan;
+
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
+import io.kintsugi.contract.model.heal.Priority;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.Schedules;
+import io.kintsugi.maintenance.scan.task.DamageClassifier;
+import io.kintsugi.maintenance.scan.task.ScanSpec;
+import io.kintsugi.maintenance.scan.task.ScanStateMachine;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Starts automatic scans: periodically, after an origin has been replaced or its device starts to
+/// fail, and when data approaches its maximum verification age.
+final class AutoScanScheduler {
+  private static final Logger LOG = LoggerFactory.getLogger(AutoScanScheduler.class);
+
+  private final RuntimeEnvironment env;
+  private final ScanCoordinator coordinator;
+  private final Map<String, String> incarnations = new HashMap<>();
+  private final Set<String> failingDevices = new HashSet<>();
+  private @Nullable Instant lastFullScanEnded;
+  private boolean starting;
+  private boolean replacementScanDue;
+  private boolean verificationDue;
+  private boolean deviceScanDue;
+
+  AutoScanScheduler(RuntimeEnvironment env, ScanCoordinator coordinator) {
+    this.env = env;
+    this.coordinator = coordinator;
+  }
+
+  /// Compares the origins with the last full scan to detect replacements made while the node was
+  /// down.
+  void restore(ScanHistory.LastFullScan last, List<OriginState> origins) {
+    last.incarnations().forEach(incarnations::putIfAbsent);
+    origins.forEach(this::detectReplacement);
+    origins.forEach(this::detectFailingDevice);
+    lastFullScanEnded = last.ended();
+  }
+
+  void detectFailingDevice(OriginState origin) {
+    if (!origin.deviceFailing()) {
+      failingDevices.remove(origin.id());
+    } else if (DamageClassifier.hasValidMarker(origin) && failingDevices.add(origin.id())) {
+      deviceScanDue = true;
+    }
+  }
+
+  void onVerificationDue() {
+    verificationDue = true;
+  }
+
+  void onFullScanEnded(Instant endedAt) {
+    lastFullScanEnded = endedAt;
+  }
+
+  /// Returns whether the origin has a new incarnation, which means that it lost its data.
+  boolean detectReplacement(OriginState origin) {
+    var incarnation = origin.incarnation();
+    if (incarnation == null) {
+      return false;
+    }
+    if (!DamageClassifier.hasValidMarker(origin)) {
+      // Remember the catalog's incarnation so that a later replacement is detected.
+      incarnations.putIfAbsent(origin.id(), incarnation);
+      return false;
+    }
+    var before = incarnations.put(origin.id(), incarnation);
+    boolean replaced = before != null && !before.equals(incarnation);
+    if (replaced) {
+      LOG.info("Origin replacement detected origin={} incarnation={}", origin.id(), incarnation);
+      replacementScanDue = true;
+    }
+    return replaced;
+  }
+
+  /// Describes the paused scan that blocks an overdue periodic scan, or returns null.
+  @Nullable String blockedReason(@Nullable Policies policies, Collection<ScanRun> runs) {
+    var ended = lastFullScanEnded;
+    if (policies == null || ended == null) {
+      return null;
+    }
+    var interval = Duration.ofMillis(policies.scan().defaultScanIntervalMillis());
+    return !Schedules.isDue(ended, interval, env.clock().instant())
+        ? null
+        : runs.stream()
+            .filter(
+                run -> run.spec().isFullScan() && run.state() instanceof ScanStateMachine.Paused)
+            .findFirst()
+            .map(run ->
+                "%s is paused and blocks periodic scans; resume or cancel it. No full scan has completed since %s"
+                    .formatted(run.scanId(), ended.truncatedTo(ChronoUnit.SECONDS)))
+            .orElse(null);
+  }
+
+  void startIfDue(Policies policies, List<AutoScanPolicy.OpenScan> openScans) {
+    var ended = lastFullScanEnded;
+    if (ended == null || starting) {
+      return;
+    }
+    if (replacementScanDue && AutoScanPolicy.isReplacementScanPending(openScans)) {
+      replacementScanDue = false;
+    }
+    var now = env.clock().instant();
+    double random = env.random().nextDouble();
+    var due =
+        replacementScanDue
+            ? AutoScanPolicy.afterOriginReplaced()
+            : AutoScanPolicy.periodicScanIfDue(policies.scan(), ended, now, openScans, random);
+    if (due == null && deviceScanDue) {
+      due =
+          AutoScanPolicy.selectiveScanUnlessOpen(
+              ScanSpec.Trigger.DEVICE_FAILING, Priority.HIGH, openScans);
+    }
+    if (due == null && verificationDue) {
+      verificationDue = false;
+      due =
+          AutoScanPolicy.selectiveScanUnlessOpen(
+              ScanSpec.Trigger.VERIFICATION_AGE, Priority.NORMAL, openScans);
+    }
+    if (due != null) {
+      startScan(due);
+    }
+  }
+
+  private void startScan(AutoScanPolicy.DueScan due) {
+    starting = true;
+    var cause = due.spec().cause();
+    env.bus()
+        .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
+        .compose(units ->
+            due.spec().isFullScan()
+                ? coordinator.createScan(due.spec(), due.priority(), units.objects(), units.bytes())
+                : coordinator.createScan(due.spec(), due.priority(), 0, 0))
+        .onSuccess(_ -> {
+          replacementScanDue &= cause != ScanSpec.Trigger.ORIGIN_REPLACED;
+          deviceScanDue &= cause != ScanSpec.Trigger.DEVICE_FAILING;
+        })
+        .onFailure(failure ->
+            LOG.atWarn()
+                .addKeyValue("code", KintsugiException.from(failure).code())
+                .log(
+                    "Failed to start automatic scan cause={} error={}",
+                    cause,
+                    KintsugiException.from(failure).text()))
+        .onComplete(_ -> starting = false);
+  }
+}

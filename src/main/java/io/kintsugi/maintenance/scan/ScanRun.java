@@ -1,0 +1,353 @@
+package io.kintsugi.maintenance.scan;
+
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
+import io.kintsugi.contract.maintenance.ScanContract.ScanStatus;
+import io.kintsugi.contract.model.heal.Priority;
+import io.kintsugi.contract.model.scan.ScanState;
+import io.kintsugi.contract.origin.DeviceCheck;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.maintenance.scan.task.CommitWatermarkCache;
+import io.kintsugi.maintenance.scan.task.ScanCheckpoint;
+import io.kintsugi.maintenance.scan.task.ScanEstimator;
+import io.kintsugi.maintenance.scan.task.ScanSpec;
+import io.kintsugi.maintenance.scan.task.ScanStateMachine;
+import io.kintsugi.maintenance.scan.task.ScanTask;
+import io.kintsugi.maintenance.scan.task.ScanTaskContext;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Objects;
+import java.util.SequencedMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The in-memory state of one open scan: its state machine, running tasks and unsaved progress.
+final class ScanRun {
+  private static final Logger LOG = LoggerFactory.getLogger(ScanRun.class);
+  private static final Duration SAVE_RETRY_DELAY = Duration.ofSeconds(1);
+
+  /// @param position the position of the task's unit in the scan
+  record RunningTask(ScanTask task, int position) {}
+
+  private final RuntimeEnvironment env;
+  private final String scanId;
+  private final ScanSpec spec;
+  private final Priority priority;
+  private final Instant created;
+  private final CommitWatermarkCache watermark;
+  private final SequencedMap<Long, RunningTask> tasks = new LinkedHashMap<>();
+  private final List<Issue> unsavedIssues = new ArrayList<>();
+  private final ScanDeviceChecker deviceChecker;
+  private List<DeviceCheck> devices;
+  private ScanStateMachine state;
+  private long version;
+  private long activeMillis;
+  private long activeSinceNanos;
+  private boolean active;
+  private boolean dirty;
+  private boolean planning;
+  private int failures;
+  private @Nullable String waitingReason;
+  private @Nullable Future<Void> saving;
+  private @Nullable List<String> priorityBuckets;
+
+  ScanRun(RuntimeEnvironment env, ScanRow row, ScanSpec spec, ScanStateMachine state) {
+    this.env = env;
+    scanId = row.scanId();
+    priority = row.priority();
+    created = row.created();
+    watermark = new CommitWatermarkCache(env);
+    version = row.version();
+    this.spec = spec;
+    this.state = state;
+    var checkpoint = ScanStateMachine.checkpointOf(state, 0);
+    activeMillis = checkpoint.activeMillis();
+    devices = Objects.requireNonNullElse(checkpoint.devices(), List.of());
+    deviceChecker = new ScanDeviceChecker(env);
+  }
+
+  static ScanRun restore(RuntimeEnvironment env, ScanRow row) {
+    var checkpoint = decodeCheckpoint(row);
+    var waiting = new ScanStateMachine.Waiting(checkpoint);
+    boolean paused = row.status() == ScanState.PAUSED;
+    return new ScanRun(
+        env, row, decodeSpec(row), paused ? new ScanStateMachine.Paused(waiting) : waiting);
+  }
+
+  static ScanSpec decodeSpec(ScanRow row) {
+    return JsonCodec.decode(row.definitionJson(), ScanSpec.class);
+  }
+
+  static ScanCheckpoint decodeCheckpoint(ScanRow row) {
+    var stateJson = row.stateJson();
+    return stateJson == null
+        ? ScanCheckpoint.INITIAL
+        : JsonCodec.decode(stateJson, ScanCheckpoint.class);
+  }
+
+  /// Returns the status of a scan that is not loaded in this process.
+  static ScanStatus status(ScanRow row) {
+    var spec = decodeSpec(row);
+    var checkpoint = decodeCheckpoint(row);
+    boolean completed = row.status() == ScanState.COMPLETED;
+    return new ScanStatus(
+        row.scanId(),
+        spec.strategy(),
+        spec.mode(),
+        row.priority(),
+        row.status(),
+        ScanEstimator.progress(
+            checkpoint.counters(),
+            checkpoint.fraction(),
+            checkpoint.objectsTotal(),
+            checkpoint.activeMillis(),
+            completed),
+        row.created(),
+        row.ended(),
+        checkpoint.reason(),
+        checkpoint.counters().unreachableOrigins(),
+        checkpoint.devices());
+  }
+
+  String scanId() {
+    return scanId;
+  }
+
+  AutoScanPolicy.OpenScan toOpenScan() {
+    boolean notStarted =
+        state instanceof ScanStateMachine.Waiting(var checkpoint) && !checkpoint.started();
+    return new AutoScanPolicy.OpenScan(spec, notStarted);
+  }
+
+  void warn(String event, KintsugiException failure) {
+    LOG.atWarn()
+        .addKeyValue("task", scanId)
+        .addKeyValue("code", failure.code())
+        .log("{} error={}", event, failure.text());
+  }
+
+  ScanTaskContext newTaskContext(long taskId, Consumer<List<String>> objectSink) {
+    return new ScanTaskContext(env, scanId, spec, taskId, watermark, this::addIssues, objectSink);
+  }
+
+  ScanSpec spec() {
+    return spec;
+  }
+
+  Priority priority() {
+    return priority;
+  }
+
+  Instant created() {
+    return created;
+  }
+
+  ScanStateMachine state() {
+    return state;
+  }
+
+  /// Returns the running tasks by id, oldest first.
+  SequencedMap<Long, RunningTask> tasks() {
+    return tasks;
+  }
+
+  boolean isPlanning() {
+    return planning;
+  }
+
+  void setPlanning(boolean value) {
+    planning = value;
+  }
+
+  void setWaitingReason(@Nullable String reason) {
+    waitingReason = reason;
+  }
+
+  /// Returns the priority buckets by which the remaining units are ordered, or null if unknown.
+  @Nullable List<String> priorityBuckets() {
+    return priorityBuckets;
+  }
+
+  void setPriorityBuckets(@Nullable List<String> buckets) {
+    priorityBuckets = buckets;
+  }
+
+  ScanDeviceChecker deviceChecker() {
+    return deviceChecker;
+  }
+
+  void setDevices(List<DeviceCheck> checks) {
+    if (!(state instanceof ScanStateMachine.Ended)) {
+      devices = checks;
+      dirty = true;
+    }
+  }
+
+  void setFailures(int value) {
+    failures = value;
+  }
+
+  int failures() {
+    return failures;
+  }
+
+  void setState(ScanStateMachine next) {
+    state = next;
+    dirty = true;
+  }
+
+  /// Starts or stops the stopwatch that excludes paused time.
+  void setActive(boolean value) {
+    activeMillis = activeMillis();
+    activeSinceNanos = env.nanos();
+    active = value;
+  }
+
+  long activeMillis() {
+    long elapsedMillis = active ? (env.nanos() - activeSinceNanos) / 1_000_000 : 0;
+    return activeMillis + elapsedMillis;
+  }
+
+  void addIssues(List<Issue> issues) {
+    unsavedIssues.addAll(issues);
+    dirty = true;
+  }
+
+  /// Cancels all running tasks and requeues their units.
+  void abortTasks() {
+    var aborted = List.copyOf(tasks.values());
+    tasks.clear();
+    state = ScanStateMachine.requeueRunning(state);
+    aborted.forEach(running -> running.task().cancel());
+  }
+
+  /// Cancels the task that has the least work to lose and requeues its unit.
+  void abortNewestTask() {
+    var newest = tasks.pollLastEntry().getValue();
+    if (state instanceof ScanStateMachine.Scanning scanning) {
+      state = ScanStateMachine.requeue(scanning, newest.position());
+    }
+    newest.task().cancel();
+  }
+
+  ScanStatus status() {
+    var checkpoint = ScanStateMachine.checkpointOf(state, activeMillis());
+    var inner = state instanceof ScanStateMachine.Paused(var previous) ? previous : state;
+    var counters = checkpoint.counters();
+    double fraction = checkpoint.fraction();
+    if (inner instanceof ScanStateMachine.Scanning scanning) {
+      long runningBytes =
+          tasks.values().stream().mapToLong(running -> running.task().scannedBytes()).sum();
+      counters = scanning.totalCounters().plusBytes(runningBytes);
+      fraction = ScanStateMachine.fraction(scanning, runningBytes);
+    }
+    var status = visibleStatus();
+    return new ScanStatus(
+        scanId,
+        spec.strategy(),
+        spec.mode(),
+        priority,
+        status,
+        ScanEstimator.progress(
+            counters,
+            fraction,
+            checkpoint.objectsTotal(),
+            activeMillis(),
+            status == ScanState.COMPLETED),
+        created,
+        null,
+        state instanceof ScanStateMachine.Ended || status == ScanState.PAUSED
+            ? checkpoint.reason()
+            : waitingReason,
+        counters.unreachableOrigins(),
+        devices);
+  }
+
+  /// Hides a final status until it is saved. Otherwise a client could miss unsaved issues or see
+  /// the status revert after a crash.
+  private ScanState visibleStatus() {
+    return state instanceof ScanStateMachine.Ended && !isSaved()
+        ? ScanState.SCANNING
+        : ScanStateMachine.statusOf(state);
+  }
+
+  private boolean isSaved() {
+    return !dirty && unsavedIssues.isEmpty() && saving == null;
+  }
+
+  /// Saves the checkpoint and new issues, one request at a time. Retries transient errors; fails if
+  /// the scan was changed or deleted concurrently.
+  Future<Void> save() {
+    var running = saving;
+    if (running != null) {
+      return running.compose(_ -> save());
+    }
+    if (!dirty && unsavedIssues.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    dirty = false;
+    var issues = List.copyOf(unsavedIssues);
+    var stateJson =
+        JsonCodec.encodeToString(
+            ScanStateMachine.checkpointOf(state, activeMillis()).withDevices(devices));
+    var request =
+        new SaveScan(scanId, version, ScanStateMachine.statusOf(state), stateJson, issues);
+    var saved =
+        env.bus()
+            .request(CatalogScanContract.SAVE_SCAN, request)
+            .<Void>map(row -> {
+              version = row.version();
+              unsavedIssues.subList(0, issues.size()).clear();
+              return null;
+            });
+    saving = saved;
+    return saved
+        .onComplete(_ -> saving = null)
+        .recover(cause -> {
+          dirty = true;
+          return onSaveFailed(KintsugiException.from(cause), stateJson);
+        });
+  }
+
+  private Future<Void> onSaveFailed(KintsugiException failure, String stateJson) {
+    if (failure.is(FailureCode.NOT_FOUND)) {
+      return Future.failedFuture(failure);
+    }
+    warn("Failed to save scan", failure);
+    if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.TIMEOUT)) {
+      return env.bus()
+          .request(CatalogScanContract.FIND_SCAN, new FindScan(scanId))
+          .compose(row -> reconcile(row, stateJson, failure));
+    }
+    return retrySave();
+  }
+
+  /// Resolves a save with an unknown result by comparing the stored checkpoint.
+  private Future<Void> reconcile(ScanRow row, String stateJson, KintsugiException failure) {
+    boolean wasSaved = stateJson.equals(row.stateJson());
+    if (!wasSaved && row.version() != version) {
+      return Future.failedFuture(failure);
+    }
+    version = row.version();
+    return retrySave();
+  }
+
+  private Future<Void> retrySave() {
+    var promise = Promise.<Void>promise();
+    env.after(SAVE_RETRY_DELAY, () -> save().onComplete(promise));
+    return promise.future();
+  }
+}

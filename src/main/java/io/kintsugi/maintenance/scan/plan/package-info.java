@@ -1,0 +1,5 @@
+/// Selects and orders the units of scans that cover only a part of the store.
+@NullMarked
+package io.kintsugi.maintenance.scan.plan;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,190 @@
+package io.kintsugi.maintenance.scan.task;
+
+import io.kintsugi.contract.catalog.CatalogPackContract;
+import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackRef;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackSummary;
+import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
+import io.kintsugi.contract.catalog.CatalogPackContract.SummarizePacks;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Pack;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Quick-scans all packs of one origin by name and size. A pack passes if it is long enough to
+/// contain its last live record; otherwise its records are checked individually.
+final class PackInventoryScanTask implements ScanTask {
+  private static final Logger LOG = LoggerFactory.getLogger(PackInventoryScanTask.class);
+  private static final int NAMES_PER_PAGE = 64;
+  private static final int PACKS_PER_COVERAGE_UPDATE = 1000;
+
+  private final ScanTaskContext context;
+  private final String originId;
+  private final List<PackSummary> summaries = new ArrayList<>();
+  private final List<String> coveredPacks = new ArrayList<>();
+  private Map<String, OriginState> origins = Map.of();
+  private ScanCounters counters = ScanCounters.NONE;
+  private boolean allInScope = true;
+  private @Nullable PackPageScanner activeScanner;
+  private Instant watermark = Instant.EPOCH;
+  private boolean cancelled;
+
+  PackInventoryScanTask(ScanTaskContext context, String originId) {
+    this.context = context;
+    this.originId = originId;
+  }
+
+  @Override
+  public Future<Outcome> run() {
+    return context
+        .watermark()
+        .get()
+        .compose(timestamp -> {
+          watermark = timestamp;
+          return context.fetchOrigins();
+        })
+        .compose(currentOrigins -> {
+          origins = currentOrigins;
+          // Read the catalog first: every record it lists is already on the origin.
+          return loadSummaries(null);
+        })
+        .compose(_ -> listPacks())
+        .compose(storedPacks -> compare(storedPacks))
+        .compose(_ -> recordCoverage(0))
+        .map(_ -> new Outcome(counters, List.of()));
+  }
+
+  private Future<Void> loadSummaries(@Nullable PackRef after) {
+    if (cancelled) {
+      return ScanTaskContext.cancelledFuture();
+    }
+    var bus = context.env().bus();
+    return bus.request(
+            CatalogPackContract.LIST_PACKS, new ListPacks(originId, after, NAMES_PER_PAGE))
+        .compose(page -> {
+          var names = page.packs().stream().map(PackRef::pack).toList();
+          return bus.request(
+                  CatalogPackContract.SUMMARIZE_PACKS,
+                  new SummarizePacks(originId, names, context.spec().scope()))
+              .compose(response -> {
+                summaries.addAll(response.packs());
+                allInScope &= response.allInScope();
+                var next = page.nextAfter();
+                return next == null ? Future.succeededFuture() : loadSummaries(next);
+              });
+        });
+  }
+
+  /// Returns the origin's packs by name, or null if they cannot be listed.
+  private Future<@Nullable Map<String, Pack>> listPacks() {
+    var origin = origins.get(originId);
+    var incarnation = origin == null ? null : origin.incarnation();
+    if (incarnation == null || !DamageClassifier.hasValidMarker(origin)) {
+      return Future.succeededFuture(null);
+    }
+    return context
+        .env()
+        .bus()
+        .request(OriginContract.LIST_PACKS.at(originId), new OriginContract.ListPacks(incarnation))
+        .<@Nullable Map<String, Pack>>map(response -> {
+          var storedPacks = new HashMap<String, Pack>();
+          response.packs().forEach(pack -> storedPacks.put(pack.name(), pack));
+          return storedPacks;
+        })
+        .otherwise(cause -> {
+          LOG.atWarn()
+              .addKeyValue("task", context.scanId())
+              .addKeyValue("code", KintsugiException.from(cause).code())
+              .log(
+                  "Failed to list packs origin={} error={}",
+                  originId,
+                  KintsugiException.from(cause).text());
+          return null;
+        });
+  }
+
+  private Future<Void> compare(@Nullable Map<String, Pack> storedPacks) {
+    Future<Void> done = Future.succeededFuture();
+    for (var summary : summaries) {
+      if (!origins.containsKey(originId)) {
+        // The summary of a removed origin still counts deleted shards. Only live ones matter.
+        done = done.compose(_ -> scanRecords(summary));
+      } else if (storedPacks == null) {
+        count(summary, summary.records());
+      } else if (isLongEnough(summary, storedPacks.get(summary.pack()))) {
+        coveredPacks.add(summary.pack());
+        count(summary, 0);
+      } else {
+        done = done.compose(_ -> scanRecords(summary));
+      }
+    }
+    return done;
+  }
+
+  private boolean isLongEnough(PackSummary summary, @Nullable Pack pack) {
+    var origin = origins.get(originId);
+    return pack != null
+        && pack.sizeBytes() >= summary.endBytes()
+        && origin != null
+        && summary.incarnation() != null
+        && summary.incarnation().equals(origin.incarnation());
+  }
+
+  private void count(PackSummary summary, long unreachable) {
+    var unreachableOrigins = unreachable == 0 ? List.<String>of() : List.of(originId);
+    counters =
+        counters.plus(
+            new ScanCounters(
+                summary.objects(), summary.bytes(), 0, 0, unreachable, unreachableOrigins));
+  }
+
+  private Future<Void> scanRecords(PackSummary summary) {
+    if (cancelled) {
+      return ScanTaskContext.cancelledFuture();
+    }
+    var scanner =
+        new PackPageScanner(context, new ScanUnit.Pack(originId, summary.pack()), origins, null);
+    activeScanner = scanner;
+    return scanner
+        .run()
+        .map(outcome -> {
+          counters = counters.plus(outcome.counters());
+          if (scanner.isCovered()) {
+            coveredPacks.add(summary.pack());
+          }
+          return null;
+        });
+  }
+
+  private Future<Void> recordCoverage(int from) {
+    if (!allInScope || from >= coveredPacks.size()) {
+      return Future.succeededFuture();
+    }
+    int to = Math.min(coveredPacks.size(), from + PACKS_PER_COVERAGE_UPDATE);
+    var request =
+        new RecordPacksVerified(
+            originId, coveredPacks.subList(from, to), context.coverageDepth(originId), watermark);
+    return context
+        .env()
+        .bus()
+        .request(CatalogPackContract.RECORD_PACKS_VERIFIED, request)
+        .compose(_ -> recordCoverage(to));
+  }
+
+  @Override
+  public void cancel() {
+    cancelled = true;
+    if (activeScanner != null) {
+      activeScanner.cancel();
+    }
+  }
+}

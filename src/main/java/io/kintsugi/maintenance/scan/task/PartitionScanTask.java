@@ -1,0 +1,375 @@
+package io.kintsugi.maintenance.scan.task;
+
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
+import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
+import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
+import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
+import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginRef;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyShard;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.PagingLoop;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.maintenance.scan.task.DamageClassifier.OriginFindings;
+import io.kintsugi.maintenance.scan.task.DamageClassifier.SegmentAssessment;
+import io.kintsugi.maintenance.scan.task.DamageClassifier.ShardAssessment;
+import io.vertx.core.Future;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Scans one partition (a directory of shard files) across all origins: reads its catalog rows,
+/// verifies the files, then reports damage, coverage and orphans.
+final class PartitionScanTask implements ScanTask {
+  private static final int ROWS_PER_PAGE = 1000;
+  private static final int NAMES_PER_REQUEST = 1000;
+
+  private final ScanTaskContext context;
+  private final RuntimeEnvironment env;
+  private final ScanSpec spec;
+  private final String partition;
+  private final @Nullable Long objectsLeft;
+  private final PackVerifyClient verifyClient;
+  private final Map<String, OriginState> origins = new HashMap<>();
+  private final Map<String, PartitionFindingsReader> readers = new HashMap<>();
+  private final Map<String, OriginFindings> originResults = new HashMap<>();
+  private final Map<String, Map<String, ShardFinding>> packedFindings = new HashMap<>();
+  private final List<SegmentRow> rows = new ArrayList<>();
+  private Instant watermark = Instant.EPOCH;
+  private boolean cancelled;
+
+  PartitionScanTask(ScanTaskContext context, String partition, @Nullable Long objectsLeft) {
+    this.context = context;
+    env = context.env();
+    spec = context.spec();
+    this.partition = partition;
+    this.objectsLeft = objectsLeft;
+    verifyClient = new PackVerifyClient(context);
+  }
+
+  @Override
+  public long scannedBytes() {
+    long bytes = 0;
+    for (var row : rows) {
+      if (spec.includes(row) && isCountedInPartition(row)) {
+        var segment = row.segment();
+        for (var location : segment.locations()) {
+          var reader = readers.get(location.originId());
+          if (reader != null && reader.hasFinding(DamageClassifier.shardName(segment, location))) {
+            bytes += segment.sizeBytes() / segment.locations().size();
+          }
+        }
+      }
+    }
+    return bytes;
+  }
+
+  @Override
+  public void cancel() {
+    cancelled = true;
+    verifyClient.cancel();
+    readers.values().forEach(PartitionFindingsReader::cancel);
+  }
+
+  @Override
+  public Future<Outcome> run() {
+    return context
+        .watermark()
+        .get()
+        .compose(timestamp -> {
+          watermark = timestamp;
+          return context.fetchOrigins();
+        })
+        .compose(currentOrigins -> {
+          origins.putAll(currentOrigins);
+          return listRows().map(rows::addAll);
+        })
+        .compose(_ -> verifyOnAllOrigins())
+        .compose(_ -> verifyPackedShards())
+        .compose(_ -> classifyAndReport());
+  }
+
+  private Future<List<SegmentRow>> listRows() {
+    return PagingLoop.collect(
+        after ->
+            cancelled
+                ? ScanTaskContext.cancelledFuture()
+                : env.bus()
+                    .request(
+                        CatalogScanContract.LIST_SHARDS,
+                        new ListShards(partition, after, ROWS_PER_PAGE)),
+        ShardRows::nextAfter,
+        ShardRows::segments);
+  }
+
+  private Future<Void> verifyOnAllOrigins() {
+    if (cancelled) {
+      return ScanTaskContext.cancelledFuture();
+    }
+    if (!spec.buckets().isEmpty() && rows.stream().noneMatch(spec::includes)) {
+      return Future.succeededFuture();
+    }
+    var usableOrigins = origins.values().stream().filter(DamageClassifier::hasValidMarker).toList();
+
+    var pending = new ArrayList<Future<Void>>();
+    for (var origin : usableOrigins) {
+      var incarnation = origin.incarnation();
+      if (incarnation != null) {
+        var reader =
+            new PartitionFindingsReader(
+                env, context.scanId(), new OriginRef(origin.id(), incarnation));
+        readers.put(origin.id(), reader);
+        pending.add(
+            reader
+                .read(partition, context.depth(origin.id()), context.taskId())
+                .map(result -> {
+                  originResults.put(origin.id(), result);
+                  return null;
+                }));
+      }
+    }
+    return Future.all(pending).mapEmpty();
+  }
+
+  /// A segment can have both file and packed locations, for example after a partially failed write.
+  private Future<Void> verifyPackedShards() {
+    if (cancelled) {
+      return ScanTaskContext.cancelledFuture();
+    }
+    var mixed =
+        rows.stream().filter(row -> !originResults.isEmpty() && hasPackedShard(row)).toList();
+    var findings = new HashMap<String, ShardFinding>();
+    return new SegmentChecker(context, origins, verifyClient)
+        .verifyPackedShards(mixed, findings)
+        .map(_ -> {
+          for (var row : mixed) {
+            for (var location : row.segment().locations()) {
+              addPackedFinding(
+                  location.originId(),
+                  findings.get(DamageClassifier.shardName(row.segment(), location)));
+            }
+          }
+          return null;
+        });
+  }
+
+  private static boolean hasPackedShard(SegmentRow row) {
+    return row.segment().locations().stream().anyMatch(location -> location.packed() != null);
+  }
+
+  private void addPackedFinding(String originId, @Nullable ShardFinding finding) {
+    if (finding != null) {
+      packedFindings.computeIfAbsent(originId, _ -> new HashMap<>()).put(finding.name(), finding);
+    }
+  }
+
+  private Map<String, OriginFindings> mergeFindings() {
+    var merged = new HashMap<>(originResults);
+    packedFindings.forEach((originId, findings) -> {
+      var files = originResults.getOrDefault(originId, OriginFindings.NONE);
+      var both = new HashMap<>(files.findings());
+      both.putAll(findings);
+      merged.put(originId, new OriginFindings(files.trusted(), both));
+    });
+    return merged;
+  }
+
+  private Future<Outcome> classifyAndReport() {
+    if (cancelled) {
+      return ScanTaskContext.cancelledFuture();
+    }
+    var inScope = writeIdsInScope();
+    if (originResults.isEmpty() && inScope.isEmpty()) {
+      return Future.succeededFuture(new Outcome(ScanCounters.NONE, List.of()));
+    }
+    var merged = mergeFindings();
+    var assessments =
+        rows.stream()
+            .map(row -> DamageClassifier.classify(row, origins, merged, spec::depthOn))
+            .toList();
+    return confirmDamage(assessments)
+        .compose(confirmed ->
+            context
+                .recordVerifyStats(countCorruption(confirmed))
+                .compose(_ -> context.reportDamage(confirmed))
+                .compose(_ -> recordCoverage(confirmed))
+                .compose(_ -> findOrphans())
+                .map(orphans -> summarize(confirmed, inScope, orphans)));
+  }
+
+  private Set<String> writeIdsInScope() {
+    var inScope = new HashSet<String>();
+    long objects = 0;
+    for (var row : rows) {
+      if (spec.includes(row) && (objectsLeft == null || objects < objectsLeft)) {
+        inScope.add(row.segment().writeId());
+        objects += countsAsObject(row) ? 1 : 0;
+      }
+    }
+    return inScope;
+  }
+
+  private static boolean countsAsObject(SegmentRow row) {
+    return row.versionId() != null && row.segment().ordinal() == 0 && isCountedInPartition(row);
+  }
+
+  /// A segment is counted by the scan unit that holds its first shard.
+  private static boolean isCountedInPartition(SegmentRow row) {
+    return row.segment().locations().stream()
+        .noneMatch(location -> location.index() == 0 && location.packed() != null);
+  }
+
+  /// A heal may have moved a shard since the rows were read. Rereads them before reporting damage
+  /// and verifies moved shards at their new location.
+  private Future<List<SegmentAssessment>> confirmDamage(List<SegmentAssessment> assessments) {
+    if (assessments.stream().noneMatch(SegmentAssessment::isDamaged)) {
+      return Future.succeededFuture(assessments);
+    }
+    return listRows()
+        .compose(current -> {
+          var byWriteId = new HashMap<String, SegmentRow>();
+          current.forEach(row -> byWriteId.put(row.segment().writeId(), row));
+          var confirmed = new ArrayList<Future<SegmentAssessment>>();
+          for (var segment : assessments) {
+            var row = byWriteId.get(segment.row().segment().writeId());
+            if (row != null) {
+              confirmed.add(
+                  segment.isDamaged()
+                      ? recheckMovedShards(segment, row)
+                      : Future.succeededFuture(segment));
+            }
+          }
+          return Future.all(confirmed).map(_ -> confirmed.stream().map(Future::result).toList());
+        });
+  }
+
+  private Future<SegmentAssessment> recheckMovedShards(
+      SegmentAssessment segment, SegmentRow current) {
+    var refreshed = DamageClassifier.refresh(segment, current);
+    var shards = new ArrayList<Future<ShardAssessment>>();
+    for (var shard : refreshed.shards()) {
+      boolean moved = !segment.shards().contains(shard);
+      shards.add(moved ? verifyShard(current, shard) : Future.succeededFuture(shard));
+    }
+    return Future.all(shards)
+        .map(_ -> new SegmentAssessment(current, shards.stream().map(Future::result).toList()));
+  }
+
+  private Future<ShardAssessment> verifyShard(SegmentRow row, ShardAssessment moved) {
+    var location = moved.location();
+    if (!location.durable()) {
+      var origin = origins.get(location.originId());
+      return Future.succeededFuture(
+          DamageClassifier.classify(
+              row.segment(), location, origin, OriginFindings.NONE, spec.depthOn(origin)));
+    }
+    var request =
+        new VerifyShard(
+            DamageClassifier.shardName(row.segment(), location),
+            location.incarnation(),
+            context.depth(location.originId()),
+            location.packed(),
+            true,
+            context.taskId());
+    return env.bus()
+        .request(OriginContract.VERIFY_SHARD.at(location.originId()), request)
+        .map(finding ->
+            DamageClassifier.classifyFinding(row.segment(), location, finding, request.depth()))
+        .otherwise(cause ->
+            new ShardAssessment(
+                location,
+                ShardStatus.UNREACHABLE,
+                false,
+                false,
+                KintsugiException.from(cause).text()));
+  }
+
+  /// Counts files only; pack tasks count the packed shards.
+  private static OriginCorruptionCounter countCorruption(List<SegmentAssessment> assessments) {
+    var corruptionCounter = new OriginCorruptionCounter();
+    for (var segment : assessments) {
+      for (var shard : segment.shards()) {
+        if (shard.location().packed() == null) {
+          corruptionCounter.add(shard.location().originId(), shard.status());
+        }
+      }
+    }
+    return corruptionCounter;
+  }
+
+  private Future<Void> recordCoverage(List<SegmentAssessment> assessments) {
+    var covered = DamageClassifier.coveredOrigins(assessments, originResults);
+    var requests =
+        covered.stream().collect(Collectors.groupingBy(context::coverageDepth)).entrySet().stream()
+            .map(
+                depth -> new RecordVerified(partition, depth.getValue(), depth.getKey(), watermark))
+            .toList();
+    return SequentialFutures.forEach(
+        requests, request -> env.bus().request(CatalogScanContract.RECORD_VERIFIED, request));
+  }
+
+  private Future<List<Issue>> findOrphans() {
+    var orphans = new HashMap<String, List<String>>();
+    Future<Void> done = Future.succeededFuture();
+    for (var entry : originResults.entrySet()) {
+      var names = DamageClassifier.findUnreferenced(entry.getKey(), rows, entry.getValue());
+      for (var batch : SequentialFutures.partition(names, NAMES_PER_REQUEST)) {
+        var request = new RecordOrphanCandidates(entry.getKey(), partition, batch);
+        done =
+            done.compose(
+                    _ -> env.bus().request(CatalogScanContract.RECORD_ORPHAN_CANDIDATES, request))
+                .map(response -> {
+                  orphans
+                      .computeIfAbsent(request.originId(), _ -> new ArrayList<>())
+                      .addAll(response.names());
+                  return null;
+                });
+      }
+    }
+    return done.map(_ -> ScanIssueFactory.forOrphans(orphans, env.clock().instant()));
+  }
+
+  private Outcome summarize(
+      List<SegmentAssessment> assessments, Set<String> inScope, List<Issue> orphans) {
+    var issues = new ArrayList<Issue>();
+    long objects = 0;
+    long bytes = 0;
+    var unreachable = new ArrayList<String>();
+    for (var segment : assessments) {
+      if (inScope.contains(segment.row().segment().writeId())) {
+        issues.addAll(ScanIssueFactory.forSegment(segment, env.clock().instant()));
+        objects += countsAsObject(segment.row()) ? 1 : 0;
+        bytes += isCountedInPartition(segment.row()) ? segment.row().segment().sizeBytes() : 0;
+        unreachable.addAll(segment.inconclusiveOrigins());
+      }
+    }
+    issues.addAll(orphans);
+    context.publishDiscovered(
+        assessments.stream()
+            .map(SegmentAssessment::row)
+            .filter(row -> countsAsObject(row) && inScope.contains(row.segment().writeId()))
+            .toList());
+    context.publish(issues);
+    long physicalBytes =
+        verifyClient.readBytes()
+            + readers.values().stream().mapToLong(PartitionFindingsReader::readBytes).sum();
+    var unreachableOrigins = unreachable.stream().distinct().sorted().toList();
+    return new Outcome(
+        new ScanCounters(
+            objects, bytes, physicalBytes, issues.size(), unreachable.size(), unreachableOrigins),
+        issues);
+  }
+}

@@ -1,0 +1,124 @@
+package io.kintsugi.maintenance.scan.task;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.kintsugi.contract.origin.DeviceCheck;
+import io.kintsugi.core.Pure;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// The position from which a scan resumes. Stored as JSON in the catalog.
+///
+/// @param started whether the units have been listed at least once
+/// @param priorityUnits units scanned first because they hold data of a priority bucket
+/// @param lastUnit the end of the contiguous run of finished units, or null
+/// @param inPriorityUnits whether `lastUnit` is a priority unit
+/// @param bytesTotal the logical size of the scope when the scan was created
+/// @param fraction progress from 0 to 1
+/// @param incarnations the origin incarnations when the scan started
+/// @param reason why the scan ended early, or null
+/// @param watermark the commit watermark when a smart scan started, otherwise null
+/// @param nextUnits the ids of the units that follow `lastUnit` in a smart scan; otherwise null
+/// @param devices the latest device checks; null until they are added for saving
+@Pure
+public record ScanCheckpoint(
+    boolean started,
+    List<String> priorityUnits,
+    @Nullable String lastUnit,
+    boolean inPriorityUnits,
+    ScanCounters counters,
+    long objectsTotal,
+    long bytesTotal,
+    double fraction,
+    long activeMillis,
+    Map<String, String> incarnations,
+    @Nullable String reason,
+    @Nullable Instant watermark,
+    @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<String> nextUnits,
+    @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable List<DeviceCheck> devices) {
+  public static final ScanCheckpoint INITIAL = initial(0, 0);
+
+  public ScanCheckpoint {
+    priorityUnits = List.copyOf(priorityUnits);
+    incarnations = Map.copyOf(incarnations);
+  }
+
+  public static ScanCheckpoint initial(long objectsTotal, long bytesTotal) {
+    return planned(objectsTotal, bytesTotal, null);
+  }
+
+  ScanCheckpoint withPriorityUnits(List<String> units) {
+    return new ScanCheckpoint(
+        started,
+        units,
+        lastUnit,
+        inPriorityUnits,
+        counters,
+        objectsTotal,
+        bytesTotal,
+        fraction,
+        activeMillis,
+        incarnations,
+        reason,
+        watermark,
+        nextUnits,
+        devices);
+  }
+
+  public ScanCheckpoint withDevices(List<DeviceCheck> checks) {
+    return new ScanCheckpoint(
+        started,
+        priorityUnits,
+        lastUnit,
+        inPriorityUnits,
+        counters,
+        objectsTotal,
+        bytesTotal,
+        fraction,
+        activeMillis,
+        incarnations,
+        reason,
+        watermark,
+        nextUnits,
+        checks.isEmpty() ? null : checks);
+  }
+
+  ScanCheckpoint withReason(String endReason) {
+    return new ScanCheckpoint(
+        started,
+        priorityUnits,
+        lastUnit,
+        inPriorityUnits,
+        counters,
+        objectsTotal,
+        bytesTotal,
+        fraction,
+        activeMillis,
+        incarnations,
+        endReason,
+        watermark,
+        nextUnits,
+        devices);
+  }
+
+  /// Returns a checkpoint for a scan that has not finished any unit yet.
+  public static ScanCheckpoint planned(
+      long objectsTotal, long bytesTotal, @Nullable Instant watermark) {
+    return new ScanCheckpoint(
+        false,
+        List.of(),
+        null,
+        false,
+        ScanCounters.NONE,
+        objectsTotal,
+        bytesTotal,
+        0,
+        0,
+        Map.of(),
+        null,
+        watermark,
+        null,
+        null);
+  }
+}

@@ -1,0 +1,71 @@
+package io.kintsugi.maintenance.scan.task;
+
+import io.kintsugi.contract.maintenance.ScanContract.Progress;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.core.Pure;
+
+/// Computes scan progress and estimates scan duration.
+@Pure
+public final class ScanEstimator {
+  /// Assumed throughput of one node, for estimates made before a scan starts.
+  private static final long QUICK_OBJECTS_PER_SECOND = 20_000;
+
+  private static final long NORMAL_OBJECTS_PER_SECOND = 1_000;
+  private static final long DEEP_BYTES_PER_SECOND = 200_000_000;
+
+  private static final double MAX_INCOMPLETE_PERCENT = 99.9;
+
+  private ScanEstimator() {}
+
+  /// Computes rates and remaining time.
+  ///
+  /// @param fraction progress from 0 to 1
+  public static Progress progress(
+      ScanCounters counters,
+      double fraction,
+      long objectsTotal,
+      long activeMillis,
+      boolean completed) {
+    double percent = completed ? 100 : Math.min(MAX_INCOMPLETE_PERCENT, 100 * fraction);
+    Long remaining = null;
+    if (completed) {
+      remaining = 0L;
+    } else if (fraction > 0) {
+      remaining = (long) (activeMillis * (1 - fraction) / fraction);
+    }
+    return new Progress(
+        counters.objects(),
+        Math.max(objectsTotal, counters.objects()),
+        counters.bytes(),
+        counters.physicalBytes(),
+        counters.issues(),
+        percent,
+        perSecond(counters.objects(), activeMillis),
+        perSecond(counters.bytes(), activeMillis),
+        activeMillis,
+        remaining,
+        counters.unreachable());
+  }
+
+  /// Estimates the duration of a scan.
+  ///
+  /// @param limitBytesPerSecond the bandwidth limit, or 0 for none
+  public static long durationMillis(
+      VerifyDepth depth, long objects, long bytes, long limitBytesPerSecond) {
+    return switch (depth) {
+      case QUICK -> objects * 1000 / QUICK_OBJECTS_PER_SECOND;
+      case NORMAL -> objects * 1000 / NORMAL_OBJECTS_PER_SECOND;
+      case DEEP -> {
+        long bytesPerSecond =
+            limitBytesPerSecond == 0
+                ? DEEP_BYTES_PER_SECOND
+                : Math.min(DEEP_BYTES_PER_SECOND, limitBytesPerSecond);
+        yield Math.round(bytes * 1000.0 / bytesPerSecond);
+      }
+    };
+  }
+
+  private static double perSecond(long count, long millis) {
+    return millis <= 0 ? 0 : count * 1000.0 / millis;
+  }
+}

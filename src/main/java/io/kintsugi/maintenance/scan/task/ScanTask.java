@@ -1,0 +1,40 @@
+package io.kintsugi.maintenance.scan.task;
+
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.vertx.core.Future;
+import java.util.List;
+
+/// Scans one [ScanUnit]. Tasks are idempotent, so an aborted task is simply run again.
+public interface ScanTask {
+  /// The result of a task.
+  ///
+  /// @param issues issues that were not already passed to the context during the run
+  record Outcome(ScanCounters counters, List<Issue> issues) {
+    public Outcome {
+      issues = List.copyOf(issues);
+    }
+  }
+
+  static ScanTask create(ScanTaskContext context, ScanStateMachine.Action.RunUnit action) {
+    return switch (ScanUnit.parse(action.unit())) {
+      case ScanUnit.Partition(var partition) ->
+          new PartitionScanTask(context, partition, action.objectsLeft());
+      case ScanUnit.OriginPartition unit -> new OriginPartitionScanTask(context, unit);
+      case ScanUnit.Range range -> new SegmentRangeScanTask(context, range);
+      case ScanUnit.Segments segments -> new SegmentRangeScanTask(context, segments);
+      case ScanUnit.PackInventory(var origin) -> new PackInventoryScanTask(context, origin);
+      case ScanUnit.Pack(var origin, var pack) ->
+          new PackScanTask(context, origin, pack, action.objectsLeft());
+    };
+  }
+
+  Future<Outcome> run();
+
+  /// Stops as soon as possible and discards the partial result.
+  void cancel();
+
+  /// Returns the logical bytes checked so far. Units that are quick to scan need not report them.
+  default long scannedBytes() {
+    return 0;
+  }
+}

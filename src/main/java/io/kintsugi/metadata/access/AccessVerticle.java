@@ -1,0 +1,292 @@
+package io.kintsugi.metadata.access;
+
+import io.kintsugi.common.encryption.SealedRecords;
+import io.kintsugi.common.job.ClockGuard;
+import io.kintsugi.common.job.IdlePacer;
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.common.journal.JournaledWriter;
+import io.kintsugi.common.sql.FeatureDatabase;
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
+import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IdentityContract;
+import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
+import io.kintsugi.contract.access.LoginContract;
+import io.kintsugi.contract.access.OidcSettings;
+import io.kintsugi.contract.access.ShareLinkContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.metadata.BackupContract;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.Secret;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.diagnostics.ProcessMeters;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.access.oidc.OidcClient;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// Migrates the `access` schema and registers the [AccessContract] handlers.
+public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Settings> {
+  /// The settings of access control.
+  ///
+  /// @param keyFile holds the cluster key, which encrypts S3 secrets
+  /// @param serving false in development mode, which issues no initial credentials
+  /// @param hasS3Key whether an S3 key is configured, so that no initial one is needed
+  /// @param adminToken a token of the built-in user, which is never stored
+  public record Settings(
+      PgConnectionConfig database,
+      Path keyFile,
+      boolean serving,
+      boolean hasS3Key,
+      @Nullable Secret adminToken,
+      @Nullable OidcSettings oidc) {}
+
+  private static final int POOL_SIZE = 3;
+  private static final Duration PURGE_INTERVAL = Duration.ofHours(1);
+
+  /// Covers a revocation on another node whose event was lost.
+  private static final Duration REVOCATION_CHECK_INTERVAL = Duration.ofSeconds(10);
+
+  /// An expired credential stays listed for a while, to explain why a client stopped working.
+  private static final Duration EXPIRED_CREDENTIAL_RETENTION = Duration.ofDays(30);
+
+  /// Counted from the session's expiry, which a node with a slow clock may not have reached.
+  private static final Duration ENDED_SESSION_RETENTION = Duration.ofDays(1);
+
+  private @Nullable FeatureDatabase database;
+
+  @Override
+  public Future<?> start() {
+    return readClusterKey(settings().keyFile())
+        .map(KeyRing::of)
+        .compose(keys ->
+            FeatureDatabase.open(vertx, settings().database(), "access", POOL_SIZE)
+                .compose(db -> registerHandlers(db, keys)));
+  }
+
+  @Override
+  public Future<?> stop() {
+    return database == null ? Future.succeededFuture() : database.close();
+  }
+
+  private Future<Void> registerHandlers(FeatureDatabase db, KeyRing keys) {
+    database = db;
+    var env = createEnvironment();
+    var bus = env.bus();
+    var users = new UserRepository(db);
+    var credentials = new CredentialRepository(db);
+    var identities = new IdentityRepository(db);
+    var audit = new AuditRepository(db);
+    var issuer = new CredentialIssuer(keys, env.clock());
+    var journal = new JournaledWriter(bus);
+    var fencedAccess = new FencedAccess(env::nanos, issuer::newToken);
+    var initial = new InitialCredentialIssuer(credentials, issuer, fencedAccess, journal);
+    boolean serving = settings().serving();
+    boolean needsS3Key = serving && !settings().hasS3Key();
+    var index = new CredentialIndex(env, credentials);
+    var resolver =
+        new CredentialResolver(
+            credentials, identities, index, issuer, fencedAccess, settings().adminToken());
+    var handler = new AccessRequestHandler(bus, users, identities, credentials, issuer, resolver);
+    var sessionCodec = new BrowserSessionCodec(keys, env.clock());
+    var passwords = new PasswordRepository(db, keys);
+    var sealed = new SealedRecords(keys);
+    var oidc =
+        settings().oidc() == null ? null : new OidcClient(vertx, env, settings().oidc(), sealed);
+    var logins =
+        new LoginResolver(
+            passwords, identities, fencedAccess, oidc == null ? null : oidc.settings().issuer());
+    var sessions = new BrowserSessionHandler(bus, db, sessionCodec, resolver, logins);
+    var failedLogins =
+        new FailedLoginMonitor(env, ProcessMeters.registry(vertx), audit::recordFailedLogins);
+    var rateLimiter = new TokenRateLimiter(env.clock(), env::nanos);
+    return followFence(bus, fencedAccess)
+        .compose(_ -> resolver.copyInitialToken())
+        .compose(_ -> index.refresh())
+        .compose(_ -> sessions.copyEnded())
+        .compose(_ -> {
+          bus.handle(AccessContract.FIND_TOKEN, resolver::findToken);
+          bus.handle(AccessContract.COUNT_TOKEN_REQUEST, rateLimiter::count);
+          bus.handle(
+              AccessContract.OPEN_BROWSER_SESSION,
+              request -> Future.succeededFuture(sessionCodec.issue(request)));
+          bus.handle(AccessContract.FIND_BROWSER_SESSION, sessions::find);
+          bus.handle(AccessContract.END_BROWSER_SESSION, sessions::end);
+          var shareLinks = new ShareLinkHandler(sealed, sessionCodec, resolver, logins);
+          bus.handle(ShareLinkContract.ISSUE_SHARE_LINK, shareLinks::issue);
+          bus.handle(ShareLinkContract.OPEN_SHARE_LINK, shareLinks::open);
+          bus.handle(AccessContract.FIND_S3_KEY, resolver::findS3Key);
+          bus.handle(LoginContract.FIND_EXTERNAL_PRINCIPAL, logins::findForS3);
+          handleLogins(
+              bus,
+              new PasswordHandler(vertx, env, passwords, users, logins, sessionCodec),
+              new ExternalLoginHandler(oidc, db, logins, sessionCodec),
+              new TemporaryKeyCodec(sealed, issuer));
+          bus.handle(AccessContract.CREATE_USER, journal.journaled(users::create));
+          bus.handle(AccessContract.LIST_USERS, _ -> users.list());
+          bus.handle(AccessContract.REMOVE_USER, journal.journaled(handler::removeUser));
+          bus.handle(
+              AccessContract.CREATE_CREDENTIAL,
+              request ->
+                  journal
+                      .write(() -> handler.createCredential(request))
+                      .eventually(index::refreshAllNodes));
+          bus.handle(
+              AccessContract.REFRESH_CREDENTIAL_INDEX,
+              _ -> index.refresh().map(new EmptyResponse()));
+          bus.handle(AccessContract.LIST_CREDENTIALS, credentials::list);
+          bus.handle(AccessContract.SET_GRANTS, journal.journaled(handler::setGrants));
+          bus.handle(
+              AccessContract.REMOVE_CREDENTIAL, journal.journaled(handler::removeCredential));
+          bus.handle(
+              AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()),
+              _ ->
+                  initial
+                      .issue(serving && !resolver.hasConfiguredToken(), needsS3Key)
+                      .eventually(resolver::copyInitialToken)
+                      .eventually(index::refreshAllNodes));
+          var importer = new IamImporter(vertx, db, issuer, env.clock());
+          bus.handle(
+              IamImportContract.IMPORT_IAM,
+              request ->
+                  journal.write(() -> importer.run(request)).eventually(index::refreshAllNodes));
+          var declared = new DeclaredUserWriter(db, issuer);
+          bus.handle(
+              IdentityContract.DECLARE_USERS.at(env.node()),
+              request -> declare(request, declared, journal, index, bus));
+          handleIdentities(bus, journal, handler, identities, credentials);
+          bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
+          bus.handle(AccessContract.RECORD_FAILED_LOGIN, failedLogins::record);
+          bus.handle(AccessContract.LIST_AUDIT_ENTRIES, audit::list);
+          bus.handle(
+              RetentionContract.EXPIRE_AUDIT,
+              request ->
+                  audit.expire(
+                      env.clock().instant().minusMillis(request.ageMillis()), request.dryRun()));
+          var refresh =
+              new PeriodicJob(
+                      env,
+                      TaskKind.CREDENTIAL_REFRESH,
+                      () -> Future.join(resolver.copyInitialToken(), sessions.copyEnded()))
+                  .every(REVOCATION_CHECK_INTERVAL)
+                  .whenIdle(IdlePacer.IDLE_INTERVAL)
+                  .start();
+          bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> refresh.runNow());
+          bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> index.refresh());
+          bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> index.refresh());
+          onReload(next -> {
+            resolver.setConfiguredToken(next.adminToken());
+            return Future.succeededFuture();
+          });
+          new PeriodicJob(
+                  env,
+                  TaskKind.CREDENTIAL_PURGE,
+                  () -> ClockGuard.run(env, () -> purge(credentials, sessions, env)))
+              .every(PURGE_INTERVAL)
+              .withBackoff()
+              .start();
+          return bus.registered();
+        });
+  }
+
+  /// A start that changes nothing does not wait for the journal.
+  private static Future<EmptyResponse> declare(
+      DeclareUsers request,
+      DeclaredUserWriter writer,
+      JournaledWriter journal,
+      CredentialIndex index,
+      MessageBus bus) {
+    return journal
+        .requireUnfenced()
+        .compose(_ -> writer.apply(request))
+        .compose(changes -> {
+          if (changes.isEmpty()) {
+            return index.refresh();
+          }
+          bus.publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
+          return index.refreshAllNodes().compose(_ -> journal.awaitJournal()).mapEmpty();
+        })
+        .map(new EmptyResponse());
+  }
+
+  private static void handleIdentities(
+      MessageBus bus,
+      JournaledWriter journal,
+      AccessRequestHandler handler,
+      IdentityRepository identities,
+      CredentialRepository credentials) {
+    bus.handle(IdentityContract.GET_ACCESS_POLICY, identities::getPolicy);
+    bus.handle(IdentityContract.LIST_ACCESS_POLICIES, _ -> identities.listPolicies());
+    bus.handle(IdentityContract.LIST_GROUPS, _ -> identities.listGroups());
+    bus.handle(IdentityContract.REMOVE_ACCESS_POLICY, journal.journaled(identities::removePolicy));
+    bus.handle(IdentityContract.CHANGE_USER, journal.journaled(handler::changeUser));
+    bus.handle(
+        IdentityContract.PUT_ACCESS_POLICY,
+        journal.journaled(handler.announced(identities::putPolicy)));
+    bus.handle(
+        IdentityContract.CREATE_GROUP,
+        journal.journaled(handler.announced(identities::createGroup)));
+    bus.handle(
+        IdentityContract.CHANGE_GROUP,
+        journal.journaled(handler.announced(identities::changeGroup)));
+    bus.handle(
+        IdentityContract.REMOVE_GROUP,
+        journal.journaled(handler.announced(identities::removeGroup)));
+    bus.handle(
+        IdentityContract.SET_KEY_DISABLED,
+        journal.journaled(handler.announced(credentials::setDisabled)));
+  }
+
+  /// Gateways drop their cached credentials at each change, since a fence restricts them and a
+  /// rebuild replaces them.
+  private static Future<?> followFence(MessageBus bus, FencedAccess fencedAccess) {
+    var known = Promise.<Void>promise();
+    bus.subscribe(
+        CatalogJournalContract.FENCE_CHANGED,
+        fence -> {
+          fencedAccess.onFenceChanged(fence.code());
+          known.tryComplete();
+          bus.publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
+        });
+    return bus.request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+        .onSuccess(state -> {
+          if (known.tryComplete()) {
+            fencedAccess.onFenceChanged(state.fence().code());
+          }
+        });
+  }
+
+  private static void handleLogins(
+      MessageBus bus,
+      PasswordHandler passwords,
+      ExternalLoginHandler external,
+      TemporaryKeyCodec temporaryKeys) {
+    bus.handle(LoginContract.SIGN_IN_WITH_PASSWORD, passwords::signIn);
+    bus.handle(LoginContract.CHANGE_PASSWORD, passwords::change);
+    bus.handle(LoginContract.SET_PASSWORD, passwords::set);
+    bus.handle(LoginContract.GET_PASSWORD_STATUS, passwords::status);
+    bus.handle(LoginContract.GET_LOGIN_METHODS, _ -> external.methods());
+    bus.handle(LoginContract.START_OIDC_LOGIN, external::start);
+    bus.handle(LoginContract.FINISH_OIDC_LOGIN, external::finish);
+    bus.handle(LoginContract.VERIFY_IDENTITY_TOKEN, external::verify);
+    bus.handle(LoginContract.ISSUE_TEMPORARY_KEY, temporaryKeys::issue);
+    bus.handle(LoginContract.OPEN_TEMPORARY_KEY, temporaryKeys::open);
+  }
+
+  private static Future<?> purge(
+      CredentialRepository credentials, BrowserSessionHandler sessions, RuntimeEnvironment env) {
+    var now = env.clock().instant();
+    return Future.join(
+        credentials.removeExpiredBefore(now.minus(EXPIRED_CREDENTIAL_RETENTION)),
+        sessions.removeExpiredBefore(now.minus(ENDED_SESSION_RETENTION)));
+  }
+}

@@ -1,0 +1,241 @@
+package io.kintsugi.metadata.access;
+
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
+import io.kintsugi.common.sql.FeatureDatabase;
+import io.kintsugi.contract.access.AccessContract.Credential;
+import io.kintsugi.contract.access.AccessContract.CredentialList;
+import io.kintsugi.contract.access.AccessContract.ListCredentials;
+import io.kintsugi.contract.access.AccessContract.RemoveCredential;
+import io.kintsugi.contract.access.AccessContract.SetGrants;
+import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.Tuple;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Stores tokens and S3 keys.
+final class CredentialRepository {
+  private static final String INSERT =
+      "INSERT INTO credential (id, kind, user_name, description, secret, permissions, grants,"
+          + " created, expires, policy, disabled) SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11";
+
+  /// What a client presents: the hash of a token, or an access key.
+  private static final String NAME = "CASE kind WHEN 'token' THEN secret ELSE id END";
+
+  private final FeatureDatabase db;
+
+  CredentialRepository(FeatureDatabase db) {
+    this.db = db;
+  }
+
+  /// Returns false if the user does not exist or the id is taken.
+  Future<Boolean> insert(StoredCredential stored) {
+    return db.query(
+            "WITH owner AS (SELECT FROM app_user WHERE name = $3 FOR KEY SHARE) "
+                + INSERT
+                + " FROM owner ON CONFLICT DO NOTHING",
+            toParameters(stored))
+        .map(rows -> rows.rowCount() == 1);
+  }
+
+  /// Fails with CONFLICT if the id is taken.
+  static Future<?> insert(IdentityTransaction tx, StoredCredential stored) {
+    return tx.insert(INSERT, toParameters(stored));
+  }
+
+  /// Replaces the user, the secret and the grants of a credential.
+  static Future<?> update(IdentityTransaction tx, StoredCredential stored) {
+    var credential = stored.credential();
+    return tx.query(
+        "UPDATE credential SET user_name = $2, secret = $3, grants = $4 WHERE id = $1",
+        credential.id(),
+        credential.user(),
+        stored.protectedSecret(),
+        toJson(credential.grants()));
+  }
+
+  /// Inserts those credentials whose kind this store has never had an initial one of, and returns
+  /// their ids. One transaction keeps concurrent callers from getting one kind each.
+  Future<Set<String>> insertInitial(List<StoredCredential> candidates) {
+    var sql =
+        "WITH claimed AS (INSERT INTO bootstrap VALUES ($2, $1) ON CONFLICT DO NOTHING RETURNING kind) "
+            + INSERT
+            + " FROM claimed RETURNING id";
+    return db.inTransaction(tx -> {
+      Set<String> ids = new HashSet<>();
+      return SequentialFutures.forEach(
+              candidates,
+              stored ->
+                  tx.preparedQuery(sql)
+                      .execute(Tuple.wrap(toParameters(stored)))
+                      .onSuccess(rows -> rows.forEach(row -> ids.add(row.getString(0)))))
+          .map(ids);
+    });
+  }
+
+  private static @Nullable Object[] toParameters(StoredCredential stored) {
+    var credential = stored.credential();
+    var expires = credential.expires();
+    return new @Nullable Object[] {
+      credential.id(),
+      credential.kind().label(),
+      credential.user(),
+      credential.description(),
+      stored.protectedSecret(),
+      UserRepository.toLabels(credential.permissions()),
+      toJson(credential.grants()),
+      credential.created().atOffset(ZoneOffset.UTC),
+      expires == null ? null : expires.atOffset(ZoneOffset.UTC),
+      credential.policy(),
+      credential.disabled()
+    };
+  }
+
+  Future<Optional<StoredCredential>> findToken(String sha256) {
+    return db.query("SELECT * FROM credential WHERE secret = $1 AND kind = 'token'", sha256)
+        .map(CredentialRepository::first);
+  }
+
+  Future<Optional<StoredCredential>> findInitialToken() {
+    return db.query(
+            "SELECT c.* FROM credential c JOIN bootstrap b ON b.credential_id = c.id AND b.kind = 'token'")
+        .map(CredentialRepository::first);
+  }
+
+  Future<Optional<StoredCredential>> find(CredentialKind kind, String id) {
+    if (!AccessSyntax.isCredentialId(id)) {
+      return Future.succeededFuture(Optional.empty());
+    }
+    return db.query("SELECT * FROM credential WHERE id = $1 AND kind = $2", id, kind.label())
+        .map(CredentialRepository::first);
+  }
+
+  Future<Set<String>> listNames() {
+    return db.query("SELECT " + NAME + " FROM credential")
+        .map(rows -> rows.stream().map(row -> row.getString(0)).collect(toUnmodifiableSet()));
+  }
+
+  /// Returns a value that changes whenever the result of [#listNames] does.
+  Future<String> checksumOfNames() {
+    return db.query(
+            "SELECT coalesce(sum(hashtextextended(" + NAME + ", 0)), 0)::text FROM credential")
+        .map(rows -> rows.iterator().next().getString(0));
+  }
+
+  Future<CredentialList> list(ListCredentials request) {
+    if (request.user() != null) {
+      AccessValidator.requireUserName("user", request.user());
+    }
+    return db.query(
+            "SELECT * FROM credential WHERE kind = $1 AND ($2::text IS NULL OR user_name = $2)"
+                + " ORDER BY user_name, created, id",
+            request.kind().label(),
+            request.user())
+        .map(rows ->
+            new CredentialList(rows.stream().map(CredentialRepository::toCredential).toList()));
+  }
+
+  Future<Credential> setGrants(SetGrants request) {
+    AccessValidator.requireGrants(request.grants());
+    return db.query(
+            "UPDATE credential SET grants = $3 WHERE id = $1 AND kind = $2 RETURNING *",
+            requireId(request.kind(), request.id()),
+            request.kind().label(),
+            toJson(request.grants()))
+        .map(rows -> first(rows).orElseThrow(() -> notFound(request.kind())).credential());
+  }
+
+  Future<Credential> setDisabled(SetKeyDisabled request) {
+    var kind = CredentialKind.S3_KEY;
+    return db.query(
+            "UPDATE credential SET disabled = $3 WHERE id = $1 AND kind = $2 RETURNING *",
+            requireId(kind, request.accessKey()),
+            kind.label(),
+            request.disabled())
+        .map(rows -> first(rows).orElseThrow(() -> notFound(kind)).credential());
+  }
+
+  Future<Credential> remove(RemoveCredential request) {
+    return db.query(
+            """
+            WITH removed AS (DELETE FROM credential WHERE id = $1 AND kind = $2 RETURNING *),
+                 revoked AS (INSERT INTO revoked_credential (id) SELECT id FROM removed
+                             ON CONFLICT DO NOTHING)
+            SELECT * FROM removed
+            """,
+            requireId(request.kind(), request.id()),
+            request.kind().label())
+        .map(rows -> first(rows).orElseThrow(() -> notFound(request.kind())).credential());
+  }
+
+  Future<?> removeExpiredBefore(Instant cutoff) {
+    return db.query("DELETE FROM credential WHERE expires < $1", cutoff.atOffset(ZoneOffset.UTC));
+  }
+
+  private static String requireId(CredentialKind kind, String id) {
+    if (!AccessSyntax.isCredentialId(id)) {
+      throw notFound(kind);
+    }
+    return id;
+  }
+
+  /// Omits the id, because the caller may have passed the secret by mistake.
+  private static KintsugiException notFound(CredentialKind kind) {
+    return KintsugiException.of(
+        FailureCode.NOT_FOUND,
+        kind == CredentialKind.TOKEN
+            ? "No token has this id. List the tokens to find their ids."
+            : "No S3 key has this access key");
+  }
+
+  private static Optional<StoredCredential> first(RowSet<Row> rows) {
+    return rows.stream().findFirst().map(CredentialRepository::toStored);
+  }
+
+  static StoredCredential toStored(Row row) {
+    return new StoredCredential(toCredential(row), row.getString("secret"));
+  }
+
+  private static Credential toCredential(Row row) {
+    var grants = new HashMap<String, GrantLevel>();
+    for (var grant : row.getJsonObject("grants")) {
+      grants.put(grant.getKey(), LabeledEnum.parse(GrantLevel.class, (String) grant.getValue()));
+    }
+    var expires = row.getOffsetDateTime("expires");
+    return new Credential(
+        row.getString("id"),
+        LabeledEnum.parse(CredentialKind.class, row.getString("kind")),
+        row.getString("user_name"),
+        row.getString("description"),
+        UserRepository.readPermissions(row),
+        grants,
+        row.getOffsetDateTime("created").toInstant(),
+        expires == null ? null : expires.toInstant(),
+        row.getString("policy"),
+        row.getBoolean("disabled"));
+  }
+
+  private static JsonObject toJson(Map<String, GrantLevel> grants) {
+    var json = new JsonObject();
+    grants.forEach((bucket, level) -> json.put(bucket, level.label()));
+    return json;
+  }
+}

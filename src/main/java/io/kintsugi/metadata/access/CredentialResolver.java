@@ -1,0 +1,154 @@
+package io.kintsugi.metadata.access;
+
+import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.contract.access.AccessContract.Credential;
+import io.kintsugi.contract.access.AccessContract.FindS3Key;
+import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.contract.access.AccessContract.S3Key;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Secret;
+import io.vertx.core.Future;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Resolves the credentials that gateways receive. The configured and the initial administrator
+/// token are accepted while the database is down, so that an operator can diagnose the outage.
+final class CredentialResolver {
+  private static final Logger LOG = LoggerFactory.getLogger(CredentialResolver.class);
+  private static final long INITIAL_TOKEN_LOOKUP_SECONDS = 1;
+
+  private final CredentialRepository repository;
+  private final IdentityRepository identities;
+  private final CredentialIndex index;
+  private final CredentialIssuer issuer;
+  private final FencedAccess fencedAccess;
+  private final KeyedSerialExecutor copies = new KeyedSerialExecutor();
+  private Optional<StoredCredential> initialToken = Optional.empty();
+  private @Nullable String configuredTokenHash;
+
+  CredentialResolver(
+      CredentialRepository repository,
+      IdentityRepository identities,
+      CredentialIndex index,
+      CredentialIssuer issuer,
+      FencedAccess fencedAccess,
+      @Nullable Secret configuredToken) {
+    this.repository = repository;
+    this.identities = identities;
+    this.index = index;
+    this.issuer = issuer;
+    this.fencedAccess = fencedAccess;
+    setConfiguredToken(configuredToken);
+  }
+
+  void setConfiguredToken(@Nullable Secret token) {
+    configuredTokenHash = token == null ? null : Digests.sha256Hex(token.reveal());
+  }
+
+  boolean hasConfiguredToken() {
+    return configuredTokenHash != null;
+  }
+
+  /// Updates the copy of the initial token that is used during an outage of the database.
+  Future<Void> copyInitialToken() {
+    return copies.submit(
+        () -> repository.findInitialToken().onSuccess(found -> initialToken = found).mapEmpty());
+  }
+
+  private Optional<StoredCredential> findInitial(FindToken token) {
+    return initialToken.filter(
+        stored -> Digests.constantTimeEquals(stored.protectedSecret(), token.sha256()));
+  }
+
+  boolean worksWithoutDatabase(FindToken token) {
+    return isConfigured(token)
+        || findInitial(token).isPresent()
+        || fencedAccess.findTemporaryToken(token.sha256()).isPresent();
+  }
+
+  private boolean isConfigured(FindToken token) {
+    return configuredTokenHash != null
+        && Digests.constantTimeEquals(configuredTokenHash, token.sha256());
+  }
+
+  Future<Principal> findToken(FindToken request) {
+    if (isConfigured(request)) {
+      return Future.succeededFuture(Principal.administrator("configured"));
+    }
+    var temporary = fencedAccess.findTemporaryToken(request.sha256());
+    if (temporary.isPresent()) {
+      return Future.succeededFuture(temporary.get());
+    }
+    var lookup = findIndexed(request.sha256(), repository::findToken);
+    var initial = findInitial(request);
+    if (initial.isPresent()) {
+      lookup = lookup.timeout(INITIAL_TOKEN_LOOKUP_SECONDS, TimeUnit.SECONDS).otherwise(initial);
+    }
+    return lookup
+        .compose(found -> toPrincipal(found.orElseThrow(CredentialResolver::unknown).credential()))
+        .map(fencedAccess::restrictStoredToken);
+  }
+
+  Future<S3Key> findS3Key(FindS3Key request) {
+    fencedAccess.requireS3KeysUsable();
+    return findIndexed(request.accessKey(), id -> repository.find(CredentialKind.S3_KEY, id))
+        .map(found -> found.orElseThrow(CredentialResolver::unknown))
+        .compose(stored ->
+            toPrincipal(stored.credential()).map(caller -> new S3Key(caller, decrypt(stored))));
+  }
+
+  /// Adds the current policies of the user. A disabled credential or user counts as unknown.
+  private Future<Principal> toPrincipal(Credential credential) {
+    return identities
+        .rightsOf(credential.user(), List.of())
+        .map(rights -> {
+          if (credential.disabled() || !rights.maySignIn()) {
+            throw unknown();
+          }
+          return rights.applyTo(credential.toPrincipal());
+        });
+  }
+
+  private Future<Optional<StoredCredential>> findIndexed(
+      String name, Function<String, Future<Optional<StoredCredential>>> query) {
+    return index
+        .mayContain(name)
+        .compose(indexed ->
+            indexed
+                ? query
+                    .apply(name)
+                    .onSuccess(found -> {
+                      if (found.isEmpty()) {
+                        index.onStaleEntry();
+                      }
+                    })
+                : Future.succeededFuture(Optional.empty()));
+  }
+
+  private String decrypt(StoredCredential stored) {
+    try {
+      return issuer.decryptS3Secret(stored);
+    } catch (IllegalArgumentException e) {
+      LOG.warn(
+          "Cannot decrypt an S3 secret; restore the cluster key or replace the S3 key"
+              + " accessKey={} cause=\"{}\"",
+          stored.credential().id(),
+          e.getMessage());
+      throw unknown();
+    }
+  }
+
+  private static KintsugiException unknown() {
+    return KintsugiException.of(
+        FailureCode.AUTH_ERROR, "The credential is not valid or has been revoked");
+  }
+}

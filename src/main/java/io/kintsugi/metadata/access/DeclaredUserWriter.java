@@ -1,0 +1,148 @@
+package io.kintsugi.metadata.access;
+
+import io.kintsugi.common.sql.FeatureDatabase;
+import io.kintsugi.contract.access.AccessContract.ChosenKey;
+import io.kintsugi.contract.access.AccessContract.CreateCredential;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.IdentityContract.ChangeUser;
+import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
+import io.kintsugi.contract.access.IdentityContract.DeclaredKey;
+import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
+import io.kintsugi.contract.access.IdentityContract.NameChanges;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Makes the users and keys of a node's configuration exist as it declares them.
+///
+/// What an administrator has added stays: other keys, groups and policies, and disabled states.
+/// `declared_user` remembers the declared policies, so that only these are detached when they leave
+/// the declaration.
+final class DeclaredUserWriter {
+  private static final Logger LOG = LoggerFactory.getLogger(DeclaredUserWriter.class);
+  private static final String DESCRIPTION = "Declared in the configuration";
+
+  private final FeatureDatabase db;
+  private final CredentialIssuer issuer;
+
+  DeclaredUserWriter(FeatureDatabase db, CredentialIssuer issuer) {
+    this.db = db;
+    this.issuer = issuer;
+  }
+
+  /// Returns what has changed, which is nothing if the same has been declared before.
+  Future<List<String>> apply(DeclareUsers request) {
+    var changes = new ArrayList<String>();
+    return IdentityTransaction.run(
+            db,
+            tx ->
+                SequentialFutures.forEach(
+                        request.users(),
+                        user ->
+                            applyUser(tx, user, changes)
+                                .compose(_ ->
+                                    SequentialFutures.forEach(
+                                        user.keys(),
+                                        key -> applyKey(tx, user.name(), key, changes))))
+                    .<List<String>>map(changes))
+        .onSuccess(_ -> changes.forEach(change -> LOG.info("Declared set-up applied {}", change)));
+  }
+
+  private static Future<?> applyUser(
+      IdentityTransaction tx, DeclaredUser user, List<String> changes) {
+    var name = user.name();
+    AccessValidator.requireUserName("name", name);
+    if (name.equals(Principal.ADMIN_USER) && user.policies().isEmpty()) {
+      return Future.succeededFuture();
+    }
+    return tx.query(
+            """
+            SELECT EXISTS (SELECT FROM app_user WHERE name = $1) AS found,
+                   EXISTS (SELECT FROM used_user_name WHERE name = $1) AS used,
+                   (SELECT policies FROM declared_user WHERE name = $1) AS declared,
+                   coalesce((SELECT policies FROM identity_user WHERE name = $1), '{}') AS attached
+            """,
+            name)
+        .compose(rows -> {
+          var row = rows.iterator().next();
+          boolean found = row.getBoolean("found");
+          boolean declaredBefore = row.getValue("declared") != null;
+          if (name.equals(UserRepository.ANONYMOUS_USER_ID)
+              || (!found && row.getBoolean("used") && !declaredBefore)) {
+            throw conflict(
+                "The name of user %s is reserved or has belonged to a removed user. Choose another."
+                    .formatted(name));
+          }
+          var previous =
+              declaredBefore ? IdentityRepository.names(row, "declared") : List.<String>of();
+          if (found
+              && declaredBefore
+              && previous.equals(user.policies())
+              && IdentityRepository.names(row, "attached").containsAll(previous)) {
+            return Future.succeededFuture();
+          }
+          changes.add("user=" + name + " policies=" + user.policies());
+          var dropped = previous.stream().filter(each -> !user.policies().contains(each)).toList();
+          var change =
+              new ChangeUser(
+                  name, null, new NameChanges(user.policies(), dropped), NameChanges.NONE);
+          return (found ? Future.succeededFuture() : tx.insertUser(name))
+              .compose(_ -> IdentityRepository.changeUser(tx, change))
+              .compose(_ ->
+                  tx.query(
+                      "INSERT INTO declared_user VALUES ($1, $2)"
+                          + " ON CONFLICT (name) DO UPDATE SET policies = $2",
+                      name,
+                      IdentityTransaction.toArray(user.policies())));
+        });
+  }
+
+  private Future<?> applyKey(
+      IdentityTransaction tx, String user, DeclaredKey key, List<String> changes) {
+    return tx.query("SELECT * FROM credential WHERE id = $1 FOR UPDATE", key.accessKey())
+        .compose(rows -> {
+          var stored = rows.stream().findFirst().map(CredentialRepository::toStored).orElse(null);
+          var current = stored == null ? null : stored.credential();
+          if (current != null
+              && (current.kind() != CredentialKind.S3_KEY
+                  || !(current.user().equals(user) || current.description().equals(DESCRIPTION)))) {
+            throw conflict(
+                "The access key %s of user %s belongs to user %s. Choose another, or remove that key."
+                    .formatted(key.accessKey(), user, current.user()));
+          }
+          if (stored != null
+              && stored.credential().user().equals(user)
+              && stored.credential().grants().equals(key.grants())
+              && issuer.hasSecret(stored, key.secretKey())) {
+            return Future.succeededFuture();
+          }
+          changes.add("accessKey=" + key.accessKey() + " user=" + user);
+          // The policy of an existing key stays, and its secret is bound to that.
+          var request =
+              new CreateCredential(
+                  CredentialKind.S3_KEY,
+                  user,
+                  DESCRIPTION,
+                  null,
+                  key.grants(),
+                  null,
+                  current == null ? null : current.policy(),
+                  new ChosenKey(key.accessKey(), key.secretKey()));
+          var declared = issuer.protect(issuer.generate(request, List.of()));
+          return (stored == null
+                  ? CredentialRepository.insert(tx, declared)
+                  : CredentialRepository.update(tx, declared))
+              .mapEmpty();
+        });
+  }
+
+  private static KintsugiException conflict(String message) {
+    return KintsugiException.of(FailureCode.CONFLICT, message);
+  }
+}

@@ -1,0 +1,113 @@
+package io.kintsugi.metadata.access;
+
+import io.kintsugi.common.sql.FeatureDatabase;
+import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.access.LoginContract.ExternalIdentity;
+import io.kintsugi.contract.access.LoginContract.FinishOidcLogin;
+import io.kintsugi.contract.access.LoginContract.IdentityToken;
+import io.kintsugi.contract.access.LoginContract.LoginMethods;
+import io.kintsugi.contract.access.LoginContract.OidcLogin;
+import io.kintsugi.contract.access.LoginContract.SignedIn;
+import io.kintsugi.contract.access.LoginContract.StartOidcLogin;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.metadata.access.oidc.OidcClient;
+import io.vertx.core.Future;
+import org.jspecify.annotations.Nullable;
+
+/// Admits the identities that the OpenID Connect provider vouches for, if they have a local group.
+final class ExternalLoginHandler {
+  /// The names of the groups must fit into a cookie.
+  private static final int MAX_GROUP_CHARS = 1_500;
+
+  private final @Nullable OidcClient client;
+  private final FeatureDatabase db;
+  private final LoginResolver logins;
+  private final BrowserSessionCodec sessions;
+
+  /// Keeps a client that repeats a valid token from taking every database connection.
+  private final KeyedSerialExecutor lookups = new KeyedSerialExecutor();
+
+  private record Admitted(ExternalIdentity identity, Principal principal) {}
+
+  /// The client is null if no provider is configured.
+  ExternalLoginHandler(
+      @Nullable OidcClient client,
+      FeatureDatabase db,
+      LoginResolver logins,
+      BrowserSessionCodec sessions) {
+    this.client = client;
+    this.db = db;
+    this.logins = logins;
+    this.sessions = sessions;
+  }
+
+  Future<LoginMethods> methods() {
+    return Future.succeededFuture(
+        new LoginMethods(client == null ? null : client.settings().name()));
+  }
+
+  Future<OidcLogin> start(StartOidcLogin request) {
+    return requireClient().start(request.redirectUri());
+  }
+
+  Future<SignedIn> finish(FinishOidcLogin request) {
+    return requireClient()
+        .finish(request)
+        .compose(this::admit)
+        .map(admitted ->
+            new SignedIn(
+                admitted.principal(),
+                sessions.issue(request.sessionId(), new LoginSubject(null, admitted.identity()))));
+  }
+
+  Future<ExternalIdentity> verify(IdentityToken token) {
+    return requireClient().identify(token.jwt()).compose(this::admit).map(Admitted::identity);
+  }
+
+  private Future<Admitted> admit(ExternalIdentity claimed) {
+    return lookups.submit(() ->
+        keepExistingGroups(claimed)
+            .compose(identity ->
+                logins
+                    .findExternal(identity)
+                    .map(found ->
+                        new Admitted(identity, found.orElseThrow(() -> noGroup(claimed))))));
+  }
+
+  private Future<ExternalIdentity> keepExistingGroups(ExternalIdentity claimed) {
+    var names = claimed.groups().stream().filter(AccessSyntax::isGroupOrPolicyName);
+    return db.query(
+            "SELECT name FROM identity_group WHERE name = ANY($1) ORDER BY name",
+            (Object) names.toArray(String[]::new))
+        .map(rows -> {
+          var groups = rows.stream().map(row -> row.getString(0)).toList();
+          if (String.join("\",\"", groups).length() > MAX_GROUP_CHARS) {
+            throw KintsugiException.of(
+                FailureCode.FORBIDDEN,
+                claimed.user() + " has too many groups. Map fewer of them in [oidc.groups].");
+          }
+          return new ExternalIdentity(claimed.issuer(), claimed.subject(), claimed.user(), groups);
+        });
+  }
+
+  private KintsugiException noGroup(ExternalIdentity identity) {
+    return KintsugiException.of(
+        FailureCode.FORBIDDEN,
+        "%s has no rights: the claim \"%s\" leads to no enabled group with a policy or permission."
+            .formatted(identity.user(), requireClient().settings().groupsClaim()));
+  }
+
+  private OidcClient requireClient() {
+    if (client == null) {
+      throw KintsugiException.of(
+          FailureCode.NOT_FOUND,
+          "No identity provider is configured. Add [oidc] to the node's configuration.",
+          FailureReason.PROVIDER);
+    }
+    return client;
+  }
+}

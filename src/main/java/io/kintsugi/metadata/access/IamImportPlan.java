@@ -1,0 +1,391 @@
+package io.kintsugi.metadata.access;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.authorization.MinioPolicyTranslator;
+import io.kintsugi.contract.access.AccessContract.ChosenKey;
+import io.kintsugi.contract.access.AccessContract.CreateCredential;
+import io.kintsugi.contract.access.AccessContract.IssuedCredential;
+import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.IamImportContract.IamImportReport;
+import io.kintsugi.contract.access.IamImportContract.IamItem;
+import io.kintsugi.contract.access.IamImportContract.IamItemKind;
+import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
+import io.kintsugi.contract.access.IdentityContract.Group;
+import io.kintsugi.contract.access.IdentityContract.UserIdentity;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
+import io.vertx.core.Future;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Decides what the import of a [MinioIamArchive] creates.
+///
+/// Nothing that exists is changed, and nothing that was removed returns. A policy may hold a Deny,
+/// so whatever depends on a skipped item is skipped too: a group on its policies, a user on
+/// policies and groups, and a service account on its user. A user of the same name counts as the
+/// same only if it also has the same key, since the import would otherwise take it over.
+final class IamImportPlan {
+  private static final String RENAMED_POLICY_PREFIX = "minio-";
+  private static final String DIFFERENT = "A different one of this name exists.";
+  private static final String REMOVED = "One of this name was removed here.";
+  private static final int MAX_DESCRIPTION_LENGTH = 200;
+  private static final Pattern USES_NAME =
+      Pattern.compile("aws:user(name|id)", Pattern.CASE_INSENSITIVE);
+
+  /// Ends the planning of one item.
+  private static final class Skipped extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    Skipped(String reason) {
+      super(reason, null, false, false);
+    }
+  }
+
+  private interface Step {
+    IamItemOutcome plan(String name, JsonNode source, List<String> notes);
+  }
+
+  private final Map<String, String> newPolicies = new LinkedHashMap<>();
+  private final Map<String, Group> newGroups = new LinkedHashMap<>();
+  private final Map<String, UserIdentity> newUsers = new LinkedHashMap<>();
+  private final Map<String, StoredCredential> newKeys = new LinkedHashMap<>();
+  private final List<IamItem> items = new ArrayList<>();
+
+  // The items that exist after the import as the archive describes them, by their name in it.
+  private final Map<String, String> policyNames = new HashMap<>();
+  private final Map<String, Group> groups = new HashMap<>();
+  private final Map<String, String> userNames = new HashMap<>();
+
+  private final Set<String> policiesThatUseName = new HashSet<>();
+  private final Map<String, List<String>> memberships = new HashMap<>();
+  private final MinioIamArchive archive;
+  private final IdentitySnapshot existing;
+  private final CredentialIssuer issuer;
+  private final @Nullable String rootUser;
+  private final Instant now;
+
+  /// Blocks for as long as the translation of all policies takes.
+  IamImportPlan(
+      MinioIamArchive archive,
+      IdentitySnapshot existing,
+      CredentialIssuer issuer,
+      @Nullable String rootUser,
+      Instant now) {
+    this.archive = archive;
+    this.existing = existing;
+    this.issuer = issuer;
+    this.rootUser = rootUser;
+    this.now = now;
+    BuiltInPolicies.DOCUMENTS.keySet().forEach(name -> policyNames.put(name, name));
+    archive.groups().forEach(this::addMemberships);
+    planAll(IamItemKind.POLICY, archive.policies(), this::planPolicy);
+    planAll(IamItemKind.GROUP, archive.groups(), this::planGroup);
+    planAll(IamItemKind.USER, archive.users(), this::planUser);
+    planAll(IamItemKind.KEY, archive.serviceAccounts(), this::planServiceAccount);
+    var external = new TreeSet<>(archive.externalMappings().keySet());
+    archive.userMappings().keySet().stream()
+        .filter(name -> !archive.users().containsKey(name))
+        .forEach(external::add);
+    archive.groupMappings().keySet().stream()
+        .filter(name -> !archive.groups().containsKey(name))
+        .forEach(external::add);
+    var note = List.of("The archive has no such user or group; it belongs to LDAP or OpenID.");
+    external.forEach(name -> report(IamItemKind.MAPPING, name, IamItemOutcome.SKIPPED, note));
+  }
+
+  IamImportReport report() {
+    return new IamImportReport(items);
+  }
+
+  Future<Void> apply(IdentityTransaction tx) {
+    var steps = new ArrayList<Supplier<Future<?>>>();
+    newPolicies.forEach((name, document) -> steps.add(() -> tx.putPolicy(name, document)));
+    newGroups.forEach((name, group) ->
+        steps.add(() -> tx.putGroup(name, group.disabled(), List.of(), group.policies())));
+    newUsers.forEach((name, identity) ->
+        steps.add(() -> tx.insertUser(name).compose(_ -> tx.putIdentity(name, identity))));
+    newKeys.values().forEach(key -> steps.add(() -> CredentialRepository.insert(tx, key)));
+    return SequentialFutures.forEach(steps, Supplier::get);
+  }
+
+  private void addMemberships(String group, JsonNode source) {
+    var members = source.path("members");
+    if (!members.isArray() && !members.isNull() && !members.isMissingNode()) {
+      throw MinioIamArchive.invalid("the members of a group are not a list");
+    }
+    members.forEach(
+        member -> memberships.computeIfAbsent(member.asText(), _ -> new ArrayList<>()).add(group));
+  }
+
+  private void planAll(IamItemKind kind, Map<String, JsonNode> sources, Step step) {
+    sources.forEach((name, source) -> {
+      var notes = new ArrayList<String>();
+      try {
+        report(kind, name, step.plan(name, source, notes), notes);
+      } catch (Skipped e) {
+        report(kind, name, IamItemOutcome.SKIPPED, List.of(String.valueOf(e.getMessage())));
+      }
+    });
+  }
+
+  private void report(IamItemKind kind, String name, IamItemOutcome outcome, List<String> notes) {
+    items.add(
+        new IamItem(
+            kind, printable(name), outcome, notes.stream().map(IamImportPlan::printable).toList()));
+  }
+
+  private static String printable(String text) {
+    return text.replaceAll("[\\p{Cc}\\p{Cs}\\p{Cf}]", "?");
+  }
+
+  private static void require(boolean condition, String reason) {
+    if (!condition) {
+      throw new Skipped(reason);
+    }
+  }
+
+  private IamItemOutcome planPolicy(String sourceName, JsonNode source, List<String> notes) {
+    var translation = MinioPolicyTranslator.translate(source);
+    var document = translation.document();
+    var builtIn = BuiltInPolicies.DOCUMENTS.get(sourceName);
+    notes.addAll(translation.notes());
+    if (document.equals(builtIn)) {
+      return IamItemOutcome.UNCHANGED;
+    }
+    policyNames.remove(sourceName);
+    var name = toName(builtIn == null ? sourceName : RENAMED_POLICY_PREFIX + sourceName);
+    noteRenaming(sourceName, name, notes);
+    var outcome = decide("policy", name, existing.policies().get(name), document, newPolicies);
+    policyNames.put(sourceName, name);
+    if (USES_NAME.matcher(document).find()) {
+      policiesThatUseName.add(name);
+    }
+    return outcome;
+  }
+
+  private IamItemOutcome planGroup(String sourceName, JsonNode source, List<String> notes) {
+    var name = toName(sourceName);
+    noteRenaming(sourceName, name, notes);
+    var policies = policiesOf(archive.groupMappings().get(sourceName));
+    var group = new Group(name, !isEnabled(source), List.of(), policies, List.of());
+    var outcome = decide("group", name, existing.groups().get(name), group, newGroups);
+    groups.put(sourceName, group);
+    return outcome;
+  }
+
+  private <T> IamItemOutcome decide(
+      String kind, String name, @Nullable T current, T wanted, Map<String, T> created) {
+    if (current != null) {
+      require(current.equals(wanted), DIFFERENT);
+      return IamItemOutcome.UNCHANGED;
+    }
+    require(!existing.wasRemoved(kind, name), REMOVED);
+    require(created.putIfAbsent(name, wanted) == null, "Another one in the archive has this name.");
+    return IamItemOutcome.CREATED;
+  }
+
+  private static String toName(String source) {
+    var name = source.replaceAll("[^A-Za-z0-9._@+=-]", "-");
+    require(AccessSyntax.isGroupOrPolicyName(name), "Its name is not valid here.");
+    return name;
+  }
+
+  private static void noteRenaming(String sourceName, String name, List<String> notes) {
+    if (!name.equals(sourceName)) {
+      notes.add("It is named " + name + " here.");
+    }
+  }
+
+  /// An unknown state counts as disabled.
+  private static boolean isEnabled(JsonNode source) {
+    var status = source.path("status").asText();
+    return status.equals("enabled") || status.equals("on");
+  }
+
+  private List<String> policiesOf(@Nullable JsonNode mapping) {
+    var names = new TreeSet<String>();
+    if (mapping != null) {
+      require(mapping.path("policy").isTextual(), "Its policies cannot be read.");
+      for (var part : mapping.path("policy").asText().split(",", -1)) {
+        if (!part.isBlank()) {
+          names.add(imported(policyNames, "policy", part.strip()));
+        }
+      }
+    }
+    require(names.size() <= IdentityTransaction.MAX_ATTACHED_POLICIES, "It has too many policies.");
+    return List.copyOf(names);
+  }
+
+  private static <T> T imported(Map<String, T> known, String kind, String name) {
+    var found = known.get(name);
+    if (found == null) {
+      var shown = name.substring(0, Math.min(name.length(), MAX_DESCRIPTION_LENGTH));
+      throw new Skipped("Its %s %s was not imported.".formatted(kind, shown));
+    }
+    return found;
+  }
+
+  private IamItemOutcome planUser(String accessKey, JsonNode source, List<String> notes) {
+    var name = accessKey.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9._@-]", "-");
+    require(
+        AccessSyntax.isUserName(name)
+            && !name.equals(Principal.ADMIN_USER)
+            && !name.equals(UserRepository.ANONYMOUS_USER_ID),
+        "Its name is not valid here, or is reserved.");
+    require(
+        name.equals(accessKey) || !archive.users().containsKey(name),
+        "Its name here would be that of another user in the archive.");
+    var policies = policiesOf(archive.userMappings().get(accessKey));
+    var effective = new HashSet<>(policies);
+    var groupNames = new TreeSet<String>();
+    boolean disabled = !isEnabled(source);
+    for (var sourceGroup : memberships.getOrDefault(accessKey, List.of())) {
+      var group = imported(groups, "group", sourceGroup);
+      groupNames.add(group.name());
+      effective.addAll(group.policies());
+      if (group.disabled() && !disabled) {
+        disabled = true;
+        notes.add("It is disabled, since MinIO denies everything to members of a disabled group.");
+      }
+    }
+    require(
+        groupNames.size() <= IdentityTransaction.MAX_GROUPS_PER_USER, "It has too many groups.");
+    require(
+        name.equals(accessKey) || effective.stream().noneMatch(policiesThatUseName::contains),
+        "It would be named "
+            + name
+            + ", which changes the meaning of aws:username in its policies.");
+    noteRenaming(accessKey, name, notes);
+    var identity = new UserIdentity(disabled, List.copyOf(groupNames), policies);
+    var key = newKey(accessKey, source, name, Map.of(), null, null, false);
+    var current = existing.users().get(name);
+    IamItemOutcome outcome;
+    if (current == null) {
+      require(!existing.credentials().containsKey(accessKey), "Its access key is in use.");
+      require(!existing.wasRemoved("key", accessKey), "Its access key was revoked here.");
+      outcome = decide("user", name, null, identity, newUsers);
+      newKeys.put(accessKey, issuer.protect(key));
+    } else {
+      require(current.identity().equals(identity) && exists(key), DIFFERENT);
+      outcome = IamItemOutcome.UNCHANGED;
+    }
+    userNames.put(accessKey, name);
+    return outcome;
+  }
+
+  private IamItemOutcome planServiceAccount(String accessKey, JsonNode source, List<String> notes) {
+    var parent = source.path("parent").asText();
+    boolean ofUser = archive.users().containsKey(parent);
+    require(
+        ofUser || parent.equals(rootUser),
+        "Its parent is not a user in the archive. If that is MinIO's root user, name it as"
+            + " such.");
+    var user = ofUser ? imported(userNames, "user", parent) : Principal.ADMIN_USER;
+    var policy = narrowingPolicy(source, notes);
+    require(
+        policy == null || user.equals(parent) || !USES_NAME.matcher(policy).find(),
+        "Its user is named " + user + ", which changes the meaning of aws:username in its policy.");
+    var expires = expiry(source.path("expiration"));
+    require(expires == null || expires.isAfter(now), "It has expired.");
+    var grants =
+        ofUser ? Map.<String, GrantLevel>of() : Map.of(Principal.ALL_BUCKETS, GrantLevel.OWNER);
+    var key = newKey(accessKey, source, user, grants, expires, policy, !isEnabled(source));
+    if (existing.credentials().containsKey(accessKey)) {
+      require(exists(key), DIFFERENT);
+      return IamItemOutcome.UNCHANGED;
+    }
+    return decide("key", accessKey, null, issuer.protect(key), newKeys);
+  }
+
+  /// An absent or entirely empty policy means that the account has the rights of its parent.
+  private static @Nullable String narrowingPolicy(JsonNode source, List<String> notes) {
+    var policy = source.path("sessionPolicy");
+    if (policy.isMissingNode() || policy.isNull()) {
+      require(
+          source.at("/claims/sa-policy").asText().equals("inherited-policy"),
+          "The archive lacks its policy.");
+      return null;
+    }
+    var statements = policy.path("Statement");
+    if (policy.isObject()
+        && policy.path("Version").asText().isEmpty()
+        && (statements.isNull() || statements.isMissingNode())) {
+      return null;
+    }
+    var translation = MinioPolicyTranslator.translate(policy);
+    notes.addAll(translation.notes());
+    return translation.document();
+  }
+
+  /// MinIO writes the start of 1970, or of the year 1, for an account that does not expire.
+  private static @Nullable Instant expiry(JsonNode value) {
+    if (value.isMissingNode() || value.isNull()) {
+      return null;
+    }
+    try {
+      var time = OffsetDateTime.parse(value.asText());
+      require(time.getYear() <= 9999, "Its expiry cannot be read.");
+      return time.toEpochSecond() == 0 || time.getYear() == 1 ? null : time.toInstant();
+    } catch (DateTimeException _) {
+      throw new Skipped("Its expiry cannot be read.");
+    }
+  }
+
+  private IssuedCredential newKey(
+      String accessKey,
+      JsonNode source,
+      String user,
+      Map<String, GrantLevel> grants,
+      @Nullable Instant expires,
+      @Nullable String policy,
+      boolean disabled) {
+    var description =
+        Stream.of(source.path("name").asText(""), source.path("description").asText(""))
+            .filter(text -> !text.isEmpty())
+            .collect(Collectors.joining(": "));
+    description = description.substring(0, Math.min(description.length(), MAX_DESCRIPTION_LENGTH));
+    var request =
+        new CreateCredential(
+            CredentialKind.S3_KEY,
+            user,
+            description.isEmpty() ? "Imported from MinIO" : printable(description),
+            null,
+            grants,
+            expires,
+            policy,
+            new ChosenKey(accessKey, source.path("secretKey").asText("")));
+    try {
+      var issued = issuer.generate(request, List.of());
+      return new IssuedCredential(issued.credential().withDisabled(disabled), issued.secret());
+    } catch (KintsugiException e) {
+      throw new Skipped("Its key is not valid here: " + e.text());
+    }
+  }
+
+  private boolean exists(IssuedCredential key) {
+    var wanted = key.credential();
+    var stored = existing.credentials().get(wanted.id());
+    return stored != null
+        && stored.credential().toPrincipal().equals(wanted.toPrincipal())
+        && stored.credential().disabled() == wanted.disabled()
+        && issuer.hasSecret(stored, key.secret());
+  }
+}

@@ -1,0 +1,328 @@
+package io.kintsugi.metadata.access;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.authorization.BucketPolicyParser;
+import io.kintsugi.common.sql.FeatureDatabase;
+import io.kintsugi.contract.access.IdentityContract.AccessPolicyList;
+import io.kintsugi.contract.access.IdentityContract.AccessPolicyRef;
+import io.kintsugi.contract.access.IdentityContract.ChangeGroup;
+import io.kintsugi.contract.access.IdentityContract.ChangeUser;
+import io.kintsugi.contract.access.IdentityContract.Group;
+import io.kintsugi.contract.access.IdentityContract.GroupList;
+import io.kintsugi.contract.access.IdentityContract.NameChanges;
+import io.kintsugi.contract.access.IdentityContract.NamedPolicy;
+import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
+import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
+import io.kintsugi.contract.access.IdentityContract.UserIdentity;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Stores groups and access policies, and resolves the rights that they give to a user.
+final class IdentityRepository {
+  /// One statement, so that it sees either all of a change or nothing.
+  private static final String SELECT_RIGHTS =
+      """
+      WITH account AS (SELECT * FROM app_user LEFT JOIN identity_user USING (name) WHERE name = $1),
+           named AS (SELECT unnest(groups) AS name FROM account),
+           joined AS (SELECT * FROM identity_group
+                       WHERE name = ANY (ARRAY(SELECT name FROM named) || $2::text[])),
+           active AS (SELECT * FROM joined WHERE NOT disabled),
+           attached AS (SELECT unnest(policies) AS name FROM account
+                        UNION SELECT unnest(policies) FROM active),
+           suspended AS (SELECT unnest(policies) AS name FROM joined
+                         EXCEPT SELECT name FROM attached)
+      SELECT EXISTS (SELECT FROM account) AS found,
+             EXISTS (SELECT FROM account WHERE disabled) AS disabled,
+             EXISTS (SELECT FROM named LEFT JOIN identity_group g USING (name)
+                      WHERE g.disabled IS NULL) AS lacks_group,
+             ARRAY(SELECT unnest(permissions) FROM account
+                   UNION SELECT unnest(permissions) FROM active) AS permissions,
+             ARRAY(SELECT name FROM attached ORDER BY name) AS names,
+             ARRAY(SELECT document FROM attached a LEFT JOIN identity_policy USING (name)
+                    ORDER BY a.name) AS documents,
+             ARRAY(SELECT name FROM suspended ORDER BY name) AS suspended_names,
+             ARRAY(SELECT document FROM suspended s LEFT JOIN identity_policy USING (name)
+                    ORDER BY s.name) AS suspended_documents
+      """;
+
+  private static final String SELECT_GROUPS =
+      """
+      SELECT *, ARRAY(SELECT u.name FROM identity_user u WHERE g.name = ANY (groups) ORDER BY 1)
+                AS members
+        FROM identity_group g WHERE $1::text IS NULL OR name = $1 ORDER BY name
+      """;
+
+  private static final String SELECT_POLICIES =
+      """
+      SELECT name, CASE WHEN name = $1 THEN document END AS document,
+             ARRAY(SELECT u.name FROM identity_user u WHERE p.name = ANY (policies) ORDER BY 1)
+               AS users,
+             ARRAY(SELECT g.name FROM identity_group g WHERE p.name = ANY (policies) ORDER BY 1)
+               AS groups
+        FROM (SELECT * FROM identity_policy UNION ALL SELECT unnest($2::text[]), NULL) p
+       WHERE $1::text IS NULL OR name = $1 ORDER BY name
+      """;
+
+  private final FeatureDatabase db;
+
+  IdentityRepository(FeatureDatabase db) {
+    this.db = db;
+  }
+
+  /// Returns the current rights of a user. Needs no database for the built-in one.
+  ///
+  /// A group or policy that the user's row names can be missing after a partial restore. It may
+  /// have held a Deny, so the user is then denied all data.
+  ///
+  /// @param furtherGroups count as the user's; those that do not exist are ignored
+  Future<UserRights> rightsOf(String user, List<String> furtherGroups) {
+    if (user.equals(Principal.ADMIN_USER)) {
+      return Future.succeededFuture(UserRights.ADMINISTRATOR);
+    }
+    return db.query(SELECT_RIGHTS, user, IdentityTransaction.toArray(furtherGroups))
+        .map(rows -> toRights(rows.iterator().next()));
+  }
+
+  private static UserRights toRights(Row row) {
+    var documents = readDocuments(row, "names", "documents");
+    if (row.getBoolean("lacks_group")) {
+      documents.add(BuiltInPolicies.DENY_ALL);
+    }
+    return new UserRights(
+        row.getBoolean("found"),
+        row.getBoolean("disabled"),
+        UserRepository.readPermissions(row).stream().sorted().toList(),
+        documents,
+        readDocuments(row, "suspended_names", "suspended_documents").stream()
+            .flatMap(document -> BucketPolicyParser.keepDenyStatements(document).stream())
+            .toList());
+  }
+
+  private static List<String> readDocuments(Row row, String namesColumn, String documentsColumn) {
+    var names = row.getArrayOfStrings(namesColumn);
+    var stored = row.getArrayOfStrings(documentsColumn);
+    var documents = new ArrayList<String>();
+    for (int i = 0; i < names.length; i++) {
+      documents.add(
+          stored[i] != null
+              ? stored[i]
+              : BuiltInPolicies.DOCUMENTS.getOrDefault(names[i], BuiltInPolicies.DENY_ALL));
+    }
+    return documents;
+  }
+
+  Future<NamedPolicy> putPolicy(PutAccessPolicy request) {
+    var name = requireCustomPolicy(request.name());
+    AccessValidator.requirePolicy("document", request.document());
+    return IdentityTransaction.run(
+        db, tx -> tx.putPolicy(name, request.document()).compose(_ -> getPolicy(tx, name)));
+  }
+
+  Future<NamedPolicy> getPolicy(AccessPolicyRef request) {
+    var name = AccessValidator.requireGroupOrPolicyName("name", request.name());
+    return db.query(SELECT_POLICIES, name, builtInNames())
+        .map(rows -> toPolicy(single(rows, "Policy", name)));
+  }
+
+  private static Future<NamedPolicy> getPolicy(IdentityTransaction tx, String name) {
+    return tx.query(SELECT_POLICIES, name, builtInNames())
+        .map(rows -> toPolicy(single(rows, "Policy", name)));
+  }
+
+  Future<AccessPolicyList> listPolicies() {
+    return db.query(SELECT_POLICIES, null, builtInNames())
+        .map(
+            rows -> new AccessPolicyList(rows.stream().map(IdentityRepository::toPolicy).toList()));
+  }
+
+  Future<NamedPolicy> removePolicy(AccessPolicyRef request) {
+    var name = requireCustomPolicy(request.name());
+    return IdentityTransaction.run(
+        db,
+        tx ->
+            getPolicy(tx, name)
+                .compose(policy -> {
+                  if (!policy.users().isEmpty() || !policy.groups().isEmpty()) {
+                    throw KintsugiException.of(
+                        FailureCode.CONFLICT,
+                        "Cannot remove policy %s: it is attached to %d users and %d groups. Detach it first."
+                            .formatted(name, policy.users().size(), policy.groups().size()));
+                  }
+                  return remove(tx, "policy", name).map(policy);
+                }));
+  }
+
+  private static Future<?> remove(IdentityTransaction tx, String kind, String name) {
+    return tx.query(
+        "WITH removed AS (DELETE FROM identity_"
+            + kind
+            + " WHERE name = $2) INSERT INTO removed_identity VALUES ($1, $2) ON CONFLICT DO NOTHING",
+        kind,
+        name);
+  }
+
+  private static String requireCustomPolicy(String name) {
+    if (BuiltInPolicies.DOCUMENTS.containsKey(name)) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot change the built-in policy " + name + ". Choose another name.",
+          FailureReason.NAME_RESERVED);
+    }
+    return AccessValidator.requireGroupOrPolicyName("name", name);
+  }
+
+  private static String[] builtInNames() {
+    return BuiltInPolicies.DOCUMENTS.keySet().toArray(String[]::new);
+  }
+
+  Future<Group> createGroup(ChangeGroup request) {
+    var name = AccessValidator.requireGroupOrPolicyName("name", request.name());
+    return IdentityTransaction.run(
+        db,
+        tx ->
+            tx.query(SELECT_GROUPS, name)
+                .compose(rows -> {
+                  if (rows.size() > 0) {
+                    throw KintsugiException.of(
+                        FailureCode.CONFLICT, "Group " + name + " already exists");
+                  }
+                  return change(
+                      tx, new Group(name, false, List.of(), List.of(), List.of()), request);
+                }));
+  }
+
+  Future<Group> changeGroup(ChangeGroup request) {
+    var name = AccessValidator.requireGroupOrPolicyName("name", request.name());
+    return IdentityTransaction.run(
+        db, tx -> getGroup(tx, name).compose(group -> change(tx, group, request)));
+  }
+
+  private static Future<Group> change(IdentityTransaction tx, Group group, ChangeGroup request) {
+    var name = List.of(group.name());
+    var members = request.members();
+    return tx.requirePolicies(request.policies().add())
+        .compose(_ ->
+            tx.putGroup(
+                group.name(),
+                requireNonNullElse(request.disabled(), group.disabled()),
+                requireNonNullElse(request.permissions(), group.permissions()),
+                request.policies().applyTo(group.policies())))
+        .compose(_ -> changeGroups(tx, members.add(), NameChanges.adding(name)))
+        .compose(_ -> changeGroups(tx, members.remove(), new NameChanges(List.of(), name)))
+        .compose(_ -> getGroup(tx, group.name()));
+  }
+
+  private static Future<?> changeGroups(
+      IdentityTransaction tx, List<String> users, NameChanges groups) {
+    return SequentialFutures.forEach(
+        users, user -> changeUser(tx, new ChangeUser(user, null, NameChanges.NONE, groups)));
+  }
+
+  private static Future<Group> getGroup(IdentityTransaction tx, String name) {
+    return tx.query(SELECT_GROUPS, name).map(rows -> toGroup(single(rows, "Group", name)));
+  }
+
+  Future<GroupList> listGroups() {
+    return db.query(SELECT_GROUPS, (Object) null)
+        .map(rows -> new GroupList(rows.stream().map(IdentityRepository::toGroup).toList()));
+  }
+
+  Future<Group> removeGroup(RemoveGroup request) {
+    var name = AccessValidator.requireGroupOrPolicyName("name", request.name());
+    return IdentityTransaction.run(
+        db,
+        tx ->
+            getGroup(tx, name)
+                .compose(group ->
+                    tx.query(
+                            "UPDATE identity_user SET groups = array_remove(groups, $1) WHERE $1 = ANY (groups)",
+                            name)
+                        .compose(_ -> remove(tx, "group", name))
+                        .map(group)));
+  }
+
+  Future<UserIdentity> changeUser(ChangeUser request) {
+    return IdentityTransaction.run(db, tx -> changeUser(tx, request));
+  }
+
+  /// Keys belong to the built-in user by default, and would all gain what is attached to it.
+  static Future<UserIdentity> changeUser(IdentityTransaction tx, ChangeUser request) {
+    var name = request.name();
+    AccessValidator.requireUserName("user", name);
+    if (name.equals(Principal.ADMIN_USER)) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "The built-in user admin cannot be disabled or have groups or policies, and its permissions are fixed. Use another user.");
+    }
+    return tx.requirePolicies(request.policies().add())
+        .compose(_ -> tx.requireGroups(request.groups().add()))
+        .compose(_ ->
+            tx.query(
+                "SELECT * FROM app_user LEFT JOIN identity_user USING (name) WHERE name = $1"
+                    + " FOR KEY SHARE OF app_user",
+                name))
+        .compose(rows -> {
+          var current = toIdentity(single(rows, "User", name));
+          var changed =
+              new UserIdentity(
+                  requireNonNullElse(request.disabled(), current.disabled()),
+                  request.groups().applyTo(current.groups()),
+                  request.policies().applyTo(current.policies()));
+          var permissions = request.permissions();
+          return tx.putIdentity(name, changed)
+              .compose(_ ->
+                  permissions == null
+                      ? Future.succeededFuture()
+                      : tx.setPermissions(name, permissions).mapEmpty())
+              .map(changed);
+        });
+  }
+
+  private static Row single(RowSet<Row> rows, String kind, String name) {
+    if (rows.size() == 0) {
+      throw IdentityTransaction.notFound(kind, name);
+    }
+    return rows.iterator().next();
+  }
+
+  /// Reads the columns of `identity_user`, which may be null or absent.
+  static UserIdentity toIdentity(Row row) {
+    return row.getColumnIndex("disabled") < 0 || row.getBoolean("disabled") == null
+        ? UserIdentity.NONE
+        : new UserIdentity(
+            row.getBoolean("disabled"), names(row, "groups"), names(row, "policies"));
+  }
+
+  static Group toGroup(Row row) {
+    return new Group(
+        row.getString("name"),
+        row.getBoolean("disabled"),
+        UserRepository.readPermissions(row),
+        names(row, "policies"),
+        names(row, "members"));
+  }
+
+  private static NamedPolicy toPolicy(Row row) {
+    var name = row.getString("name");
+    var builtIn = BuiltInPolicies.DOCUMENTS.get(name);
+    return new NamedPolicy(
+        name,
+        builtIn == null ? row.getString("document") : builtIn,
+        builtIn != null,
+        names(row, "users"),
+        names(row, "groups"));
+  }
+
+  static List<String> names(Row row, String column) {
+    return List.of(row.getArrayOfStrings(column));
+  }
+}

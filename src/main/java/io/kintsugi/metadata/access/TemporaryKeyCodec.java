@@ -1,0 +1,41 @@
+package io.kintsugi.metadata.access;
+
+import io.kintsugi.common.encryption.SealedRecords;
+import io.kintsugi.contract.access.LoginContract.IssuedTemporaryKey;
+import io.kintsugi.contract.access.LoginContract.TemporaryKey;
+import io.kintsugi.contract.access.LoginContract.TemporaryKeyRef;
+import io.kintsugi.contract.access.LoginContract.TemporaryKeyScope;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+
+/// Issues and opens temporary S3 keys. The session token is the key's secret and scope, encrypted
+/// with the cluster key and bound to the access key. It needs no storage, so it works on every node
+/// and after a restart, and no number of keys can fill the database or the journal.
+final class TemporaryKeyCodec {
+  private static final String PURPOSE = "temporary-key/";
+
+  private final SealedRecords sealed;
+  private final CredentialIssuer issuer;
+
+  TemporaryKeyCodec(SealedRecords sealed, CredentialIssuer issuer) {
+    this.sealed = sealed;
+    this.issuer = issuer;
+  }
+
+  Future<IssuedTemporaryKey> issue(TemporaryKeyScope scope) {
+    var accessKey = issuer.newTemporaryAccessKey();
+    var key = new TemporaryKey(issuer.newSecret(), scope);
+    return Future.succeededFuture(
+        new IssuedTemporaryKey(accessKey, key.secretKey(), sealed.seal(PURPOSE + accessKey, key)));
+  }
+
+  Future<TemporaryKey> open(TemporaryKeyRef key) {
+    return sealed
+        .open(PURPOSE + key.accessKey(), key.sessionToken(), TemporaryKey.class)
+        .map(Future::succeededFuture)
+        .orElseGet(() ->
+            Future.failedFuture(
+                KintsugiException.of(FailureCode.AUTH_ERROR, "The session token is not valid")));
+  }
+}

@@ -1,0 +1,40 @@
+package io.kintsugi.metadata.access;
+
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// What a user's account and groups give to each of the user's credentials.
+///
+/// @param exists false if no user has the name; the rest then comes from the given groups alone
+/// @param permissions those of the user and of the enabled groups
+/// @param policies the documents that are attached to the user and to the enabled groups
+/// @param denials the Deny statements of the disabled groups, so that disabling never adds a right
+record UserRights(
+    boolean exists,
+    boolean disabled,
+    List<Permission> permissions,
+    List<String> policies,
+    List<String> denials) {
+  static final UserRights ADMINISTRATOR =
+      new UserRights(true, false, List.of(Permission.ADMIN), List.of(), List.of());
+
+  boolean maySignIn() {
+    return exists && !disabled;
+  }
+
+  /// Attaches the policies, and removes the permissions that the user no longer has.
+  Principal applyTo(Principal principal) {
+    var held = principal.permissions();
+    var kept =
+        permissions.contains(Permission.ADMIN)
+            ? held
+            : permissions.stream()
+                .filter(each -> held.contains(each) || held.contains(Permission.ADMIN))
+                .toList();
+    return principal
+        .withPermissions(kept)
+        .withAttachedPolicies(Stream.concat(policies.stream(), denials.stream()).toList());
+  }
+}

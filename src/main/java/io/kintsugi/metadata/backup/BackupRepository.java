@@ -1,0 +1,141 @@
+package io.kintsugi.metadata.backup;
+
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
+import io.kintsugi.contract.metadata.BackupContract.TableRows;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
+import io.kintsugi.metadata.backup.PolicyBackup.ChangedPolicy;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Reads and writes the tables of all [BackupScope]s in a single transaction. All methods block.
+final class BackupRepository {
+  private static final int NETWORK_TIMEOUT_MILLIS = 60_000;
+
+  /// Lock waits are short, because queued table locks hold up the features' own writes.
+  private static final String SETTINGS =
+      "SET statement_timeout = '40s'; SET lock_timeout = '5s'; SET idle_in_transaction_session_timeout = '40s'";
+
+  private final PgConnectionConfig database;
+
+  /// A catalog without any change has a random id, which a rebuild replaces.
+  private record ClusterIdentity(String id, boolean provisional) {}
+
+  /// The result of restoring the tables.
+  ///
+  /// @param policies those that remain to be restored through the catalog
+  record RestoredTables(BackupSummary summary, List<ChangedPolicy> policies) {}
+
+  BackupRepository(PgConnectionConfig database) {
+    this.database = database;
+  }
+
+  BackupArchive read(Instant now) {
+    try (var connection = database.connect()) {
+      begin(connection, Connection.TRANSACTION_REPEATABLE_READ);
+      var schemas = new ArrayList<SchemaDump>();
+      for (var scope : BackupScope.ALL) {
+        var tables = new SchemaTables(connection, scope);
+        if (tables.exists()) {
+          schemas.add(tables.dump());
+        }
+      }
+      schemas.add(PolicyBackup.dump(connection));
+      return new BackupArchive(cluster(connection).id(), now, schemas);
+    } catch (SQLException e) {
+      throw translate("create the backup", e);
+    }
+  }
+
+  String clusterId() {
+    try (var connection = database.connect()) {
+      begin(connection, Connection.TRANSACTION_READ_COMMITTED);
+      return cluster(connection).id();
+    } catch (SQLException e) {
+      throw translate("create the backup", e);
+    }
+  }
+
+  /// Closing the connection without a commit discards a dry run or a failed restore.
+  RestoredTables write(BackupArchive archive, boolean dryRun) {
+    try (var connection = database.connect()) {
+      begin(connection, Connection.TRANSACTION_READ_COMMITTED);
+      var cluster = cluster(connection);
+      if (!cluster.provisional() && !cluster.id().equals(archive.clusterId())) {
+        throw KintsugiException.of(
+            FailureCode.CONFLICT,
+            "Cannot restore: the backup is from cluster %s, but this is cluster %s"
+                .formatted(archive.clusterId(), cluster.id()));
+      }
+      var written = new ArrayList<TableRows>();
+      var skipped = new ArrayList<String>();
+      var policies = new ArrayList<ChangedPolicy>();
+      for (var dump : archive.schemas()) {
+        if (dump.feature().equals(PolicyBackup.FEATURE) && dump.version() <= PolicyBackup.VERSION) {
+          policies.addAll(PolicyBackup.findChanged(connection, dump));
+          written.add(new TableRows(dump.feature() + ".policy", policies.size()));
+          continue;
+        }
+        var scope =
+            BackupScope.find(dump.feature())
+                .orElseThrow(
+                    () -> BackupArchive.newerVersion("it contains schema " + dump.feature()));
+        var tables = new SchemaTables(connection, scope);
+        if (tables.exists()) {
+          written.addAll(tables.restore(dump));
+        } else {
+          skipped.add(dump.feature());
+        }
+      }
+      if (!dryRun) {
+        connection.commit();
+      }
+      var names = policies.stream().map(ChangedPolicy::name).toList();
+      return new RestoredTables(
+          new BackupSummary(archive.createdAt(), written, skipped, names), policies);
+    } catch (SQLException e) {
+      throw translate("restore", e);
+    }
+  }
+
+  private static void begin(Connection connection, int isolation) throws SQLException {
+    connection.setNetworkTimeout(Runnable::run, NETWORK_TIMEOUT_MILLIS);
+    try (var statement = connection.createStatement()) {
+      statement.execute(SETTINGS);
+    }
+    connection.setTransactionIsolation(isolation);
+    connection.setAutoCommit(false);
+  }
+
+  private static ClusterIdentity cluster(Connection connection) throws SQLException {
+    try (var statement = connection.createStatement();
+        var row =
+            statement.executeQuery(
+                "SELECT cluster_id, NOT written FROM cluster, change_sequence")) {
+      if (!row.next()) {
+        throw KintsugiException.of(FailureCode.UNAVAILABLE, "The catalog has not started yet");
+      }
+      return new ClusterIdentity(row.getString(1), row.getBoolean(2));
+    }
+  }
+
+  /// Reports only the SQL state of a data error, because its message quotes the row.
+  private static KintsugiException translate(String action, SQLException failure) {
+    var state = String.valueOf(failure.getSQLState());
+    if (state.startsWith("22") || state.startsWith("23")) {
+      return KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot %s: a row does not fit the current schema (SQL state %s). Nothing was changed."
+              .formatted(action, state));
+    }
+    return KintsugiException.of(
+            FailureCode.UNAVAILABLE,
+            "Cannot %s: the database failed with SQL state %s. Try again.".formatted(action, state))
+        .withCause(failure);
+  }
+}

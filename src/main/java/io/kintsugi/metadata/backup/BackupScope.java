@@ -1,0 +1,88 @@
+package io.kintsugi.metadata.backup;
+
+import io.kintsugi.core.Pure;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/// Defines which tables of a feature a backup contains and how they are restored.
+///
+/// Tables and columns are discovered in the database, so a feature that owns a schema needs only an
+/// entry in [#ALL].
+///
+/// @param feature the name in backup files, which is also the schema except for the catalog
+/// @param defaultRule applies to the tables that `rules` does not name
+@Pure
+record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule> rules) {
+  static final String CATALOG = "catalog";
+
+  private static final String ORIGIN_NOT_REMOVED =
+      "origin_id NOT IN (SELECT origin_id FROM origin WHERE state = 'removed')";
+
+  static final List<BackupScope> ALL =
+      List.of(
+          // A restore must neither lock anybody out nor undo a revocation.
+          new BackupScope(
+              "access",
+              new Replace(),
+              Map.ofEntries(
+                  Map.entry("app_user", new AddMissing("true")),
+                  Map.entry(
+                      "credential",
+                      new AddMissing("id NOT IN (SELECT id FROM access.revoked_credential)")),
+                  Map.entry(
+                      "user_password",
+                      new AddMissing("id NOT IN (SELECT id FROM access.revoked_credential)")),
+                  Map.entry("revoked_credential", new AddMissing("true")),
+                  Map.entry("identity_user", unlessRemoved("user")),
+                  Map.entry("identity_group", unlessRemoved("group")),
+                  Map.entry("identity_policy", unlessRemoved("policy")),
+                  Map.entry("removed_identity", new AddMissing("true")),
+                  Map.entry("declared_user", new AddMissing("true")),
+                  Map.entry("bootstrap", new AddMissing("true")),
+                  Map.entry("audit_entry", new MergeLog("time, seq")),
+                  Map.entry("ended_session", new AddMissing("true")),
+                  Map.entry("used_user_name", new AddMissing("true")))),
+          // Restoring the outbox would send old notifications again.
+          new BackupScope("alert", new Replace(), Map.of("outbox", new Omit())),
+          // The journal covers the rest of the catalog, or scans rediscover it.
+          new BackupScope(
+              CATALOG,
+              new Omit(),
+              Map.of(
+                  "origin_secret", new AddMissing(ORIGIN_NOT_REMOVED),
+                  "health_override",
+                      new AddMissing(ORIGIN_NOT_REMOVED + " AND expires_at > now()"))));
+
+  sealed interface TableRule {}
+
+  /// The table is not backed up.
+  record Omit() implements TableRule {}
+
+  /// A restore replaces all rows.
+  record Replace() implements TableRule {}
+
+  /// A restore keeps existing rows, which may be newer, and adds those that meet an SQL condition.
+  record AddMissing(String condition) implements TableRule {}
+
+  /// For a log, which a restore must not erase. Only the newest rows are backed up. A restore adds
+  /// those that violate no unique constraint and renumbers the identity column chronologically.
+  ///
+  /// @param order comma-separated columns that sort the log from oldest to newest
+  record MergeLog(String order) implements TableRule {}
+
+  private static TableRule unlessRemoved(String kind) {
+    return new AddMissing(
+        "name NOT IN (SELECT name FROM access.removed_identity WHERE kind = '" + kind + "')");
+  }
+
+  TableRule ruleFor(String table) {
+    return table.equals("flyway_schema_history")
+        ? new Omit()
+        : rules.getOrDefault(table, defaultRule);
+  }
+
+  static Optional<BackupScope> find(String feature) {
+    return ALL.stream().filter(scope -> scope.feature.equals(feature)).findFirst();
+  }
+}

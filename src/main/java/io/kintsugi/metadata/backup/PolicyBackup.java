@@ -1,0 +1,152 @@
+package io.kintsugi.metadata.backup;
+
+import io.kintsugi.common.journal.StoredPolicyCodec;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogPolicyContract;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
+import io.kintsugi.metadata.backup.BackupArchive.TableDump;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Backs up the scan, heal, pool and retention policies and the bucket policies.
+///
+/// They are read from the database together with the other tables, but restored through the
+/// catalog, which locks and journals them like any other change. A bucket is identified by its name
+/// and time of creation, so that an old expiry rule or grant cannot reach a new bucket of that
+/// name.
+final class PolicyBackup {
+  static final String FEATURE = "policies";
+  static final int VERSION = 1;
+
+  private static final String RETENTION = "retention";
+  private static final String BUCKET_POLICY = "bucket-policy";
+
+  private static final String CURRENT =
+      """
+      WITH owner AS (SELECT name, created FROM bucket UNION ALL SELECT name, created FROM tree),
+      current AS (
+        SELECT split_part(p.name, '/', 1) AS kind, split_part(p.name, '/', 2) AS bucket,
+               (p.json::jsonb - 'version')::text AS content, p.version
+          FROM policy p WHERE split_part(p.name, '/', 1) IN ('scan', 'heal', 'pool', 'retention')
+        UNION ALL
+        SELECT 'bucket-policy', bucket, content, 0 FROM bucket_document WHERE kind = 'policy')
+      """;
+
+  /// Includes the policies that are not set, so that a restore removes later ones.
+  private static final String DUMP =
+      CURRENT
+          + """
+          SELECT count(content), coalesce(json_agg(p), '[]') FROM (
+            SELECT kind, bucket, created, content FROM current FULL JOIN (
+              SELECT 'retention' AS kind, '' AS bucket, null::timestamptz AS created
+              UNION ALL SELECT 'retention', name, created FROM bucket WHERE name NOT LIKE '.%'
+              UNION ALL SELECT 'bucket-policy', name, created FROM owner WHERE name NOT LIKE '.%'
+            ) possible USING (kind, bucket)) p
+          """;
+
+  private static final String CHANGED =
+      CURRENT
+          + """
+          SELECT s.kind, s.bucket, coalesce(s.content, unset.content), coalesce(c.version, 0)
+            FROM json_to_recordset(?::json)
+                 AS s(kind text, bucket text, created timestamptz, content text)
+            LEFT JOIN current c USING (kind, bucket)
+            LEFT JOIN (SELECT 'retention' AS kind, (?::jsonb - 'version')::text AS content) unset
+                 USING (kind)
+           WHERE coalesce(s.content, unset.content) IS DISTINCT FROM coalesce(c.content, unset.content)
+             AND (s.bucket = '' OR EXISTS (SELECT FROM owner o WHERE o.name = s.bucket
+                    AND o.created <= s.created + interval '1 millisecond'))
+           ORDER BY 1, 2
+          """;
+
+  /// A policy whose saved content differs from the current one.
+  ///
+  /// @param bucket empty for a global policy
+  /// @param content null for a bucket policy that is to be removed
+  /// @param currentVersion 0 if the policy does not exist now
+  record ChangedPolicy(String kind, String bucket, @Nullable String content, long currentVersion) {
+    String name() {
+      return bucket.isEmpty() ? kind : kind + "/" + bucket;
+    }
+  }
+
+  private PolicyBackup() {}
+
+  /// Blocks.
+  static SchemaDump dump(Connection connection) throws SQLException {
+    try (var statement = connection.createStatement();
+        var row = statement.executeQuery(DUMP)) {
+      row.next();
+      return new SchemaDump(
+          FEATURE, VERSION, List.of(new TableDump("policy", row.getLong(1), row.getString(2))));
+    }
+  }
+
+  /// Blocks.
+  static List<ChangedPolicy> findChanged(Connection connection, SchemaDump dump)
+      throws SQLException {
+    try (var statement = connection.prepareStatement(CHANGED)) {
+      statement.setString(1, dump.tables().getFirst().json());
+      statement.setString(2, StoredPolicyCodec.encode(RetentionPolicy.DEFAULT));
+      var changed = new ArrayList<ChangedPolicy>();
+      try (var rows = statement.executeQuery()) {
+        while (rows.next()) {
+          changed.add(
+              new ChangedPolicy(
+                  rows.getString(1), rows.getString(2), rows.getString(3), rows.getLong(4)));
+        }
+      }
+      return changed;
+    }
+  }
+
+  static Future<Void> restore(RuntimeEnvironment env, List<ChangedPolicy> policies) {
+    return SequentialFutures.forEach(policies, policy -> restore(env, policy));
+  }
+
+  private static Future<?> restore(RuntimeEnvironment env, ChangedPolicy policy) {
+    if (policy.kind().equals(BUCKET_POLICY)) {
+      return env.bus()
+          .request(
+              CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+              new SetBucketDocument(policy.bucket(), BucketDocumentKind.POLICY, policy.content()));
+    }
+    var json = new JsonObject(Objects.requireNonNull(policy.content()));
+    if (!policy.kind().equals("pool")) {
+      json.put("version", policy.currentVersion() + 1);
+    }
+    if (!policy.kind().equals(RETENTION)) {
+      return env.bus()
+          .request(
+              CatalogPolicyContract.SAVE_POLICY_ROW,
+              new SavePolicyRow(policy.kind(), json.encode(), policy.currentVersion()));
+    }
+    var saved = StoredPolicyCodec.decodeRetentionPolicy(json.encode());
+    return env.bus()
+        .request(
+            RetentionContract.CHANGE_RETENTION_POLICY,
+            new ChangeRetentionPolicy(
+                policy.bucket().isEmpty() ? null : policy.bucket(),
+                null,
+                saved.rules(),
+                saved.tasksMillis(),
+                saved.alertsMillis(),
+                saved.auditMillis(),
+                saved.metricsMillis(),
+                saved.document()));
+  }
+}

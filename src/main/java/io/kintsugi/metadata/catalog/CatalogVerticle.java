@@ -1,0 +1,313 @@
+package io.kintsugi.metadata.catalog;
+
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+import static java.util.Objects.requireNonNullElse;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.common.sql.PgPoolFactory;
+import io.kintsugi.common.sql.SchemaMigrator;
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.catalog.CatalogPolicyContract;
+import io.kintsugi.contract.node.DatabaseContract;
+import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.metadata.catalog.bucket.BucketRepository;
+import io.kintsugi.metadata.catalog.bucket.CatalogBucketHandlers;
+import io.kintsugi.metadata.catalog.changelog.CatalogFence;
+import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
+import io.kintsugi.metadata.catalog.changelog.VerdictFollower;
+import io.kintsugi.metadata.catalog.cluster.CatalogClusterHandlers;
+import io.kintsugi.metadata.catalog.counter.CounterUpdater;
+import io.kintsugi.metadata.catalog.db.CatalogDatabases;
+import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
+import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector;
+import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector.CommittedVersion;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.DatabaseStatusCache;
+import io.kintsugi.metadata.catalog.db.SynchronousReplication;
+import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.metadata.catalog.gc.CatalogGcHandlers;
+import io.kintsugi.metadata.catalog.heal.CatalogHealHandlers;
+import io.kintsugi.metadata.catalog.notification.CatalogNotificationHandlers;
+import io.kintsugi.metadata.catalog.notification.EventCollector;
+import io.kintsugi.metadata.catalog.object.CatalogObjectHandlers;
+import io.kintsugi.metadata.catalog.object.RetentionCap;
+import io.kintsugi.metadata.catalog.origin.CatalogOriginHandlers;
+import io.kintsugi.metadata.catalog.origin.OriginRepository;
+import io.kintsugi.metadata.catalog.recovery.CatalogRecoveryHandlers;
+import io.kintsugi.metadata.catalog.retention.CatalogRetentionHandlers;
+import io.kintsugi.metadata.catalog.scan.CatalogScanHandlers;
+import io.kintsugi.metadata.catalog.tree.CatalogTreeHandlers;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Pool;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Migrates the database schema, opens the connection pools and registers the handlers of each
+/// subpackage.
+public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Settings> {
+  /// The catalog's settings. Those from `originCount` to `maxLockRetentionMillis` are reloadable.
+  ///
+  /// @param embedded whether the database is the node's own, whose integrity it checks
+  /// @param damage what the check at startup has found; the catalog then stays fenced
+  /// @param journal whether the journal is deployed. If so, the catalog starts fenced, and changes
+  ///   that write no shards wait until they are journaled
+  /// @param originCount determines the default bucket layout
+  /// @param graceMillis how long deleted data is retained
+  public record Settings(
+      PgConnectionConfig database,
+      boolean embedded,
+      @Nullable String damage,
+      boolean journal,
+      int originCount,
+      PlacementStrategy poolStrategy,
+      long graceMillis,
+      long orphanGraceMillis,
+      long maxLockRetentionMillis,
+      @JsonUnwrapped Tuning tuning) {}
+
+  /// The settings that only `verticles.json` changes.
+  ///
+  /// @param poolSize connections in the general pool
+  /// @param leaseMillis the lease of write sessions
+  /// @param singletonLeaseMillis the lease of services that run on one node
+  /// @param idleTimeoutMillis how long commits and lookups wait for a silent database
+  /// @param counterPauseMillis the pause between background updates of the counters
+  public record Tuning(
+      int poolSize,
+      long leaseMillis,
+      long singletonLeaseMillis,
+      long idleTimeoutMillis,
+      long counterPauseMillis) {
+    public static final Tuning DEFAULT =
+        new Tuning(
+            /* poolSize= */ 8,
+            /* leaseMillis= */ 60_000,
+            /* singletonLeaseMillis= */ 10_000,
+            /* idleTimeoutMillis= */ 60_000,
+            /* counterPauseMillis= */ 1_000);
+  }
+
+  private static final Logger LOG = LoggerFactory.getLogger(CatalogVerticle.class);
+
+  /// Plans each execution separately, because a cached plan may date from when the tables were
+  /// empty. The low page cost reflects that rows are mostly in memory.
+  private static final Map<String, String> DEFAULT_SETTINGS =
+      Map.of("plan_cache_mode", "force_custom_plan", "random_page_cost", "1.1");
+
+  /// Caches plans for single-row lookups: the index is always the best plan, and planning would
+  /// cost more than the lookup.
+  private static final Map<String, String> LOOKUP_SETTINGS =
+      Map.of("plan_cache_mode", "force_generic_plan", "enable_seqscan", "off");
+
+  /// Caches plans for commits, whose statements have only one sensible plan. Planning took a
+  /// quarter of the server time per small object.
+  private static final Map<String, String> COMMIT_SETTINGS =
+      Map.of("plan_cache_mode", "force_generic_plan", "random_page_cost", "1.1");
+
+  /// Ends the transactions of a paused or disconnected node, whose locks would block all writers.
+  private static final Map<String, String> CLUSTER_SETTINGS =
+      Map.of("idle_in_transaction_session_timeout", "8s");
+
+  /// The third column tells whether change `$1` is something other than the commit of version `$2`.
+  private static final String CHECK_CONNECTION =
+      "SELECT seq, pg_is_in_recovery(), EXISTS (SELECT FROM change c WHERE c.seq = $1"
+          + " AND strpos(c.body::text, $2) = 0), "
+          + SynchronousReplication.IS_CONFIGURED
+          + " FROM change_sequence";
+
+  /// Commit batches run serially.
+  private static final int COMMIT_POOL_SIZE = 1;
+
+  private static final int LOOKUP_POOL_SIZE = 4;
+
+  /// Full-table aggregates can run for minutes, even after the caller times out, so they get their
+  /// own pool.
+  private static final int COUNT_POOL_SIZE = 4;
+
+  /// Renewals have their own connection, so that they never queue behind other work.
+  private static final int LEASE_POOL_SIZE = 1;
+
+  private static final Duration COUNT_IDLE_TIMEOUT = Duration.ofHours(6);
+
+  private final List<Pool> pools = new ArrayList<>();
+  private final CatalogRollbackDetector rollbackDetector = new CatalogRollbackDetector();
+  private @Nullable PgPoolFactory poolFactory;
+  private boolean clustered;
+
+  @Override
+  public Future<?> start() {
+    var database = settings().database();
+    return vertx
+        .executeBlocking(() -> {
+          SchemaMigrator.migrate(database);
+          return true;
+        })
+        .compose(_ -> registerHandlers(database));
+  }
+
+  @Override
+  public Future<?> stop() {
+    return Future.join(pools.stream().map(Pool::close).toList());
+  }
+
+  private Database openDatabase(
+      String name,
+      PgConnectionConfig connectionConfig,
+      int size,
+      Map<String, String> settings,
+      Duration idleTimeout,
+      RuntimeEnvironment env) {
+    return new Database(
+        openPool(name, connectionConfig, size, settings, idleTimeout), env, rollbackDetector);
+  }
+
+  private Pool openPool(
+      String name,
+      PgConnectionConfig connectionConfig,
+      int size,
+      Map<String, String> settings,
+      Duration idleTimeout) {
+    var allSettings = new HashMap<>(settings);
+    if (clustered) {
+      allSettings.putAll(CLUSTER_SETTINGS);
+    }
+    if (poolFactory == null) {
+      poolFactory = new PgPoolFactory(vertx, connectionConfig);
+    }
+    var pool = poolFactory.open(name, size, allSettings, idleTimeout, this::checkNewConnection);
+    pools.add(pool);
+    return pool;
+  }
+
+  /// Checks for a rollback or failover, since each new connection may reach a different server. A
+  /// connection to a standby is terminated so that the next one can reach the primary.
+  private void checkNewConnection(SqlConnection connection) {
+    var watermark = rollbackDetector.watermark();
+    var version = requireNonNullElse(rollbackDetector.newestVersion(), new CommittedVersion(0, ""));
+    Database.run(connection, CHECK_CONNECTION, version.seq(), version.versionId())
+        .compose(rows -> {
+          var row = rows.iterator().next();
+          if (row.getBoolean(1)) {
+            LOG.warn("Connected to a standby database; reconnecting");
+            return connection.query("SELECT pg_terminate_backend(pg_backend_pid())").execute();
+          }
+          rollbackDetector.checkDatabaseSeq(row.getLong(0), row.getBoolean(3), watermark);
+          if (row.getBoolean(2)) {
+            rollbackDetector.onChangeReplaced(version.seq(), watermark);
+          }
+          return Future.succeededFuture();
+        })
+        .onComplete(_ -> connection.close());
+  }
+
+  private Future<Void> registerHandlers(PgConnectionConfig connectionConfig) {
+    var env = createEnvironment();
+    clustered = env.bus().isClustered();
+    var tuning = settings().tuning();
+    var idleTimeout = Duration.ofMillis(tuning.idleTimeoutMillis());
+    var lease = Duration.ofMillis(tuning.singletonLeaseMillis());
+    var db =
+        openDatabase(
+            "catalog",
+            connectionConfig,
+            tuning.poolSize(),
+            DEFAULT_SETTINGS,
+            PgPoolFactory.DEFAULT_READ_TIMEOUT,
+            env);
+    var lookupDb =
+        openDatabase(
+            "catalog-lookup",
+            connectionConfig,
+            LOOKUP_POOL_SIZE,
+            LOOKUP_SETTINGS,
+            idleTimeout,
+            env);
+    var commitDb =
+        openDatabase(
+            "catalog-commit",
+            connectionConfig,
+            COMMIT_POOL_SIZE,
+            COMMIT_SETTINGS,
+            idleTimeout,
+            env);
+    var countDb =
+        openDatabase(
+            "catalog-count",
+            connectionConfig,
+            COUNT_POOL_SIZE,
+            DEFAULT_SETTINGS,
+            COUNT_IDLE_TIMEOUT,
+            env);
+    // Ignores rollbacks, because the journal needs its lease to recover from one.
+    var leaseDb =
+        new Database(
+            openPool("catalog-lease", connectionConfig, LEASE_POOL_SIZE, Map.of(), lease),
+            env,
+            new CatalogRollbackDetector());
+    boolean embedded = settings().embedded();
+    var databases =
+        new CatalogDatabases(db, lookupDb, commitDb, countDb, leaseDb, embedded && !clustered);
+    LOG.info("Catalog ready database={}", connectionConfig);
+    var journalEnabled = settings().journal();
+    var fence = new CatalogFence(db, env, rollbackDetector, journalEnabled);
+    var changeLog = new ChangeLogRepository(db, env, fence, rollbackDetector, journalEnabled);
+    env.bus().subscribe(DatabaseContract.DAMAGED, event -> fence.onDamage(event.damage()));
+    if (settings().damage() != null) {
+      fence.onDamage(settings().damage());
+    }
+    var status = new DatabaseStatusCache(context, env, embedded ? null : connectionConfig);
+    env.bus().handle(DatabaseContract.GET_STATUS, status::get);
+    var integrity =
+        new CatalogIntegrityMonitor(
+            context,
+            env,
+            embedded ? connectionConfig : null,
+            embedded || journalEnabled ? countDb : null);
+    integrity.start();
+    var dispatcher = new CatalogDispatcher(env, fence, changeLog);
+    var origins = new OriginRepository(db, env, fence);
+    var counters = new CounterUpdater(db);
+    var cap = new RetentionCap(() -> settings().maxLockRetentionMillis());
+    var buckets =
+        new BucketRepository(
+            db, env.bus(), () -> settings().originCount(), () -> settings().poolStrategy().label());
+    CatalogBucketHandlers.register(dispatcher, databases, counters, buckets, cap);
+    CatalogObjectHandlers.register(dispatcher, databases, integrity, cap, tuning.leaseMillis());
+    CatalogTreeHandlers.register(dispatcher, databases);
+    CatalogRetentionHandlers.register(dispatcher, databases);
+    ImportTaskRepository.register(dispatcher, db);
+    CatalogHealHandlers.register(dispatcher, databases, counters);
+    CatalogScanHandlers.register(dispatcher, databases);
+    CatalogGcHandlers.register(
+        dispatcher,
+        databases,
+        integrity,
+        () -> settings().graceMillis(),
+        () -> settings().orphanGraceMillis(),
+        journalEnabled);
+    var events = new EventCollector(db, env);
+    CatalogNotificationHandlers.register(dispatcher, databases, events);
+    CatalogRecoveryHandlers.register(dispatcher, databases, integrity, events);
+    CatalogClusterHandlers.register(dispatcher, databases, lease.toMillis());
+    CatalogOriginHandlers.register(dispatcher, databases, origins, counters);
+    counters.start(
+        env, Duration.ofMillis(tuning.counterPauseMillis()), () -> fence.state().isUnfenced());
+    var policies = new PolicyRepository(db);
+    dispatcher.handle(CatalogPolicyContract.LIST_POLICY_ROWS, IGNORE_FENCE, policies::list);
+    dispatcher.handle(CatalogPolicyContract.SAVE_POLICY_ROW, JOURNAL_SYNC, policies::save);
+    if (clustered) {
+      new VerdictFollower(env, fence, rollbackDetector).start();
+    }
+    return origins.initializeCluster().compose(_ -> env.bus().registered());
+  }
+}

@@ -1,0 +1,250 @@
+package io.kintsugi.metadata.catalog.bucket;
+
+import io.kintsugi.common.journal.StoredPolicyCodec;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.changelog.BucketChanges.BucketDocumentSet;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.RequestBatcher;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
+import io.kintsugi.metadata.catalog.object.RetentionCap;
+import io.kintsugi.metadata.catalog.object.VersioningMode;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Stores the configuration documents of buckets and trees.
+public final class BucketDocumentRepository {
+  private static final int MAX_CONTENT_BYTES = 256 * 1024;
+
+  /// Outlasts the documents that gateways have cached, with a margin for the commit.
+  private static final double NAME_HOLD_SECONDS =
+      CatalogAttributeContract.DOCUMENT_TTL.plusMillis(500).toMillis() / 1000.0;
+
+  /// Returns no row for an unknown name. A bucket's retention policy sorts after the global one.
+  private static final String FIND =
+      """
+      SELECT n.name, found.kind, found.content FROM unnest($1::text[]) n (name), LATERAL (
+        WITH owner AS (
+          SELECT true AS regular FROM bucket WHERE name = n.name
+          UNION ALL SELECT false FROM tree WHERE name = n.name)
+        SELECT d.kind, d.content FROM owner LEFT JOIN bucket_document d ON d.bucket = n.name
+        UNION ALL (
+          SELECT 'lifecycle', p.json FROM owner, policy p
+           WHERE owner.regular AND CASE WHEN p.name IN ('retention', 'retention/' || n.name)
+                 THEN jsonb_array_length(p.json::jsonb -> 'rules') > 0 END
+             AND p.name IN ('retention', 'retention/' || n.name)
+           ORDER BY p.name DESC LIMIT 1)) found
+      """;
+
+  private static final String INSERT =
+      "INSERT INTO bucket_document (bucket, kind, content) VALUES ($1, $2, $3) ON CONFLICT (bucket, kind)";
+  private static final String UPSERT = INSERT + " DO UPDATE SET content = excluded.content";
+  private static final String INSERT_IF_ABSENT = INSERT + " DO NOTHING";
+  private static final String LOCK_DOCUMENT =
+      "SELECT content FROM bucket_document WHERE bucket = $1 AND kind = $2 FOR UPDATE";
+
+  private static final String DELETE_ALL =
+      """
+      WITH deleted AS (DELETE FROM bucket_document WHERE bucket = $1 RETURNING kind),
+           released AS (DELETE FROM bucket_name_hold WHERE ctid IN (
+             SELECT ctid FROM bucket_name_hold WHERE expires < now() FOR UPDATE SKIP LOCKED))
+      INSERT INTO bucket_name_hold (bucket, expires)
+      SELECT $1, clock_timestamp() + make_interval(secs => $2)
+       WHERE EXISTS (SELECT FROM deleted) AND (SELECT count(*) FROM node) > 1
+      """;
+
+  private static final String AWAIT_NAME =
+      "SELECT pg_sleep(least($2::float8, extract(epoch FROM expires - clock_timestamp())::float8))"
+          + " FROM bucket_name_hold WHERE bucket = $1 ORDER BY expires DESC LIMIT 1";
+
+  private final Database db;
+  private final RequestBatcher<String, List<Row>> lookups =
+      new RequestBatcher<>((_, names) -> findAll(names));
+  private final RetentionCap retentionCap;
+
+  public BucketDocumentRepository(Database db, RetentionCap retentionCap) {
+    this.retentionCap = retentionCap;
+    this.db = db;
+  }
+
+  /// Concurrent lookups share one statement. Anonymous clients choose the names, and could
+  /// otherwise occupy every connection with buckets that do not exist.
+  public Future<StoredBucketDocuments> get(GetBucketDocuments request) {
+    return lookups
+        .submit("", BucketRepository.requireStorableName(request.bucket()))
+        .map(rows -> {
+          if (rows.isEmpty()) {
+            throw CatalogErrors.bucketNotFound(request.bucket());
+          }
+          var documents = new HashMap<BucketDocumentKind, String>();
+          for (var row : rows) {
+            if (row.getString(1) != null) {
+              documents.put(BucketDocumentKind.ofStoredName(row.getString(1)), row.getString(2));
+            }
+          }
+          return new StoredBucketDocuments(documents);
+        });
+  }
+
+  private Future<List<List<Row>>> findAll(List<String> names) {
+    return db.query(FIND, (Object) names.stream().distinct().toArray(String[]::new))
+        .map(rows -> {
+          var byName = rows.stream().collect(Collectors.groupingBy(row -> row.getString(0)));
+          return names.stream().map(name -> byName.getOrDefault(name, List.of())).toList();
+        });
+  }
+
+  public Future<EmptyResponse> set(SetBucketDocument request) {
+    var name = BucketRepository.requireStorableName(request.bucket());
+    var content = request.content();
+    requireValid(request.kind(), content);
+    if (request.kind() == BucketDocumentKind.OBJECT_LOCK && content != null) {
+      retentionCap.requireDefault(StoredPolicyCodec.decodeObjectLock(content));
+    }
+    var change = new BucketDocumentSet(request.bucket(), request.kind().storedName(), content);
+    return db.inTransaction(tx ->
+            lockOwner(tx, name, request.kind())
+                .compose(_ -> applyIfUnchanged(tx, change, request.expectedContent()))
+                .compose(rows ->
+                    rows.rowCount() == 0
+                        ? Future.<Void>succeededFuture()
+                        : ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_DOCUMENT_SET, change)))
+        .map(_ -> new EmptyResponse());
+  }
+
+  /// An absent row cannot be locked, so a new document is inserted only if nobody else was faster.
+  private static Future<RowSet<Row>> applyIfUnchanged(
+      SqlConnection tx, BucketDocumentSet change, @Nullable String expected) {
+    if (expected == null) {
+      return apply(tx, change);
+    }
+    var bucket = change.bucket();
+    if (expected.isEmpty() && change.content() != null) {
+      return Database.run(tx, INSERT_IF_ABSENT, bucket, change.kind(), change.content())
+          .map(rows -> requireUnchanged(rows.rowCount() > 0, change, rows));
+    }
+    return Database.run(tx, LOCK_DOCUMENT, bucket, change.kind())
+        .compose(rows -> {
+          var present = rows.size() == 0 ? "" : rows.iterator().next().getString(0);
+          requireUnchanged(present.equals(expected), change, rows);
+          return rows.size() == 0 ? Future.succeededFuture(rows) : apply(tx, change);
+        });
+  }
+
+  private static RowSet<Row> requireUnchanged(
+      boolean unchanged, BucketDocumentSet change, RowSet<Row> rows) {
+    if (!unchanged) {
+      throw KintsugiException.of(
+          FailureCode.PRECONDITION_FAILED,
+          "Cannot change the %s of %s: it was modified concurrently"
+              .formatted(change.kind(), change.bucket()));
+    }
+    return rows;
+  }
+
+  /// Keeps the bucket or tree from being deleted, so that no document outlives it, and from
+  /// changing its versioning mode.
+  private static Future<?> lockOwner(SqlConnection tx, String name, BucketDocumentKind kind) {
+    var buckets = ObjectRowMapper.lockBucket(tx, name);
+    var trees = Database.run(tx, "SELECT FROM tree WHERE name = $1 FOR KEY SHARE", name);
+    return Future.all(buckets, trees)
+        .compose(_ -> {
+          var bucket = buckets.result().get(name);
+          if (bucket == null && trees.result().size() == 0) {
+            throw CatalogErrors.bucketNotFound(name);
+          }
+          if (kind == BucketDocumentKind.OBJECT_LOCK
+              && (bucket == null || bucket.versioning() != VersioningMode.ENABLED)) {
+            throw CatalogErrors.conflict(
+                FailureReason.BUCKET_STATE,
+                "Cannot enable Object Lock on bucket " + name + ": enable versioning first");
+          }
+          return Future.succeededFuture();
+        });
+  }
+
+  /// Fails if the bucket has Object Lock. The caller holds the bucket's exclusive lock.
+  static Future<?> requireSuspendable(SqlConnection tx, String bucket) {
+    return Database.run(
+            tx,
+            "SELECT FROM bucket_document WHERE bucket = $1 AND kind = $2",
+            bucket,
+            BucketDocumentKind.OBJECT_LOCK.storedName())
+        .map(rows -> {
+          if (rows.size() > 0) {
+            throw CatalogErrors.conflict(
+                FailureReason.BUCKET_STATE,
+                "Cannot suspend the versioning of bucket " + bucket + ": it has Object Lock");
+          }
+          return rows;
+        });
+  }
+
+  public static Future<RowSet<Row>> apply(SqlConnection tx, BucketDocumentSet change) {
+    var kind = change.kind();
+    return change.content() == null
+        ? Database.run(
+            tx,
+            "DELETE FROM bucket_document WHERE bucket = $1 AND kind = $2",
+            change.bucket(),
+            kind)
+        : Database.run(tx, UPSERT, change.bucket(), kind, change.content());
+  }
+
+  public static Future<?> insertAll(
+      SqlConnection tx, String bucket, Map<String, String> documents) {
+    return Future.all(
+        documents.entrySet().stream()
+            .map(
+                entry -> apply(tx, new BucketDocumentSet(bucket, entry.getKey(), entry.getValue())))
+            .toList());
+  }
+
+  /// Deletes the documents of a deleted bucket or tree. In a cluster, the name stays reserved until
+  /// every node has dropped them from its cache, even if the event does not reach it.
+  public static Future<?> deleteAll(SqlConnection tx, String bucket) {
+    return Database.run(tx, DELETE_ALL, bucket, NAME_HOLD_SECONDS);
+  }
+
+  /// Delays the creation of a bucket or tree while its name is reserved by [#deleteAll].
+  public static Future<?> awaitNameReleased(SqlConnection tx, String bucket) {
+    return Database.run(tx, AWAIT_NAME, bucket, NAME_HOLD_SECONDS);
+  }
+
+  static void requireValid(BucketDocumentKind kind, @Nullable String content) {
+    if (kind == BucketDocumentKind.LIFECYCLE) {
+      throw CatalogErrors.invalid("Lifecycle rules are changed through the retention policy");
+    }
+    if (kind == BucketDocumentKind.OBJECT_LOCK) {
+      if (content == null) {
+        throw CatalogErrors.invalid("Object Lock cannot be disabled");
+      }
+      // Every commit parses this document, so a malformed one would fail entire batches.
+      StoredPolicyCodec.decodeObjectLock(content);
+    }
+    SqlIds.requireText("document", content);
+    if (content != null && content.getBytes(StandardCharsets.UTF_8).length > MAX_CONTENT_BYTES) {
+      throw CatalogErrors.invalid(
+          "A bucket document is limited to " + MAX_CONTENT_BYTES + " bytes");
+    }
+  }
+}

@@ -1,0 +1,377 @@
+package io.kintsugi.metadata.catalog.bucket;
+
+import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.changelog.BucketChanges.BucketDeleted;
+import io.kintsugi.core.changelog.BucketChanges.BucketSaved;
+import io.kintsugi.core.changelog.BucketChanges.StoredQuota;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.StoredLayout;
+import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.object.MultipartUploadRepository;
+import io.kintsugi.metadata.catalog.object.VersioningMode;
+import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.IntSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Creates, reads, updates and deletes buckets.
+public final class BucketRepository {
+  private static final String COLUMNS =
+      "name, k, m, class, strategy, created, version, versioning, settings::text, "
+          + BucketUsageCounters.COLUMNS;
+
+  private final Database db;
+  private final MessageBus bus;
+  private final IntSupplier originCount;
+  private final Supplier<String> poolStrategy;
+
+  /// @param poolStrategy the placement strategy of new buckets, unless the pool policy overrides it
+  public BucketRepository(
+      Database db, MessageBus bus, IntSupplier originCount, Supplier<String> poolStrategy) {
+    this.db = db;
+    this.bus = bus;
+    this.originCount = originCount;
+    this.poolStrategy = poolStrategy;
+  }
+
+  public Future<Bucket> create(CreateBucket request) {
+    BucketValidator.requireName(request.name());
+    SqlIds.requireText("region", request.region());
+    var bucketClass = request.bucketClass() == null ? "standard" : request.bucketClass();
+    BucketValidator.requireClass(bucketClass);
+    request.documents().forEach(BucketDocumentRepository::requireValid);
+    return requestedOrClusterLayout(request)
+        .compose(given -> create(request, given.orElse(null), bucketClass));
+  }
+
+  /// Returns empty if the origins are independent local origins of a single node.
+  private Future<Optional<ErasureLayout>> requestedOrClusterLayout(CreateBucket request) {
+    if (request.layout() != null) {
+      return Future.succeededFuture(Optional.of(request.layout()));
+    }
+    return listOrigins()
+        .map(origins ->
+            PoolTopology.of(origins).hasGroups()
+                    || origins.stream().anyMatch(OriginState::remote)
+                    || origins.stream().map(OriginState::domain).distinct().count() < origins.size()
+                ? Optional.of(PoolTopology.defaultLayout(origins))
+                : Optional.empty());
+  }
+
+  private Future<List<OriginState>> listOrigins() {
+    return bus.request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .map(OriginContract.Origins::origins);
+  }
+
+  private Future<Bucket> create(
+      CreateBucket request, @Nullable ErasureLayout given, String bucketClass) {
+    var documents =
+        request.documents().entrySet().stream()
+            .collect(Collectors.toMap(entry -> entry.getKey().storedName(), Map.Entry::getValue));
+    return db.inTransaction(tx ->
+        requireNoTree(tx, request.name())
+            .compose(_ -> chooseLayout(tx, given))
+            .compose(layout -> insert(tx, request, layout, bucketClass))
+            .map(rows -> requireInserted(rows, request.name()))
+            .compose(row ->
+                BucketDocumentRepository.awaitNameReleased(tx, request.name())
+                    .compose(_ -> BucketDocumentRepository.insertAll(tx, request.name(), documents))
+                    .compose(_ -> logChange(tx, row, ChangeKind.BUCKET_CREATED, documents)))
+            .map(BucketRepository::toBucket));
+  }
+
+  /// The default follows the current size of the pool. A configured origin counts even if it has
+  /// never been reached and therefore has no row.
+  private Future<ErasureLayout> chooseLayout(SqlConnection tx, @Nullable ErasureLayout requested) {
+    if (requested != null) {
+      return Future.succeededFuture(requested);
+    }
+    return Database.run(
+            tx,
+            "SELECT greatest(count(*), $1::int) - count(*) FILTER (WHERE state = 'removed') FROM"
+                + " origin",
+            originCount.getAsInt())
+        .map(rows -> PoolTopology.defaultLayout(rows.iterator().next().getInteger(0)));
+  }
+
+  private Future<RowSet<Row>> insert(
+      SqlConnection tx, CreateBucket request, ErasureLayout layout, String bucketClass) {
+    return Database.run(
+        tx,
+        "INSERT INTO bucket (name, k, m, class, strategy, versioning, settings)"
+            + " VALUES ($1, $2, $3, $4, coalesce((SELECT json::jsonb ->> 'strategy'"
+            + " FROM policy WHERE name = 'pool'), $5), $6, $7::text::jsonb)"
+            + " ON CONFLICT (name) DO NOTHING RETURNING "
+            + COLUMNS,
+        request.name(),
+        layout.k(),
+        layout.m(),
+        bucketClass,
+        poolStrategy.get(),
+        request.documents().containsKey(BucketDocumentKind.OBJECT_LOCK) ? "Enabled" : null,
+        ChangeSequencer.toSortedJson(BucketSettings.of(request).values()));
+  }
+
+  public Future<Bucket> get(GetBucket request) {
+    return db.query(
+            "SELECT " + COLUMNS + " FROM bucket WHERE name = $1",
+            requireStorableName(request.name()))
+        .map(rows -> toBucket(requireRow(rows, request.name())));
+  }
+
+  public Future<CatalogContract.BucketList> list(ListBuckets request) {
+    return db.query("SELECT " + COLUMNS + " FROM bucket ORDER BY name")
+        .map(rows -> new CatalogContract.BucketList(SqlRows.map(rows, BucketRepository::toBucket)));
+  }
+
+  public Future<Bucket> update(UpdateBucket request) {
+    BucketValidator.requireValidUpdate(request);
+    return request.layout() == null
+        ? update(request, PoolTopology.FLAT)
+        : listOrigins().compose(origins -> update(request, PoolTopology.of(origins)));
+  }
+
+  private Future<Bucket> update(UpdateBucket request, PoolTopology topology) {
+    var layout = request.layout();
+    var quota = request.quota();
+    // A versioning change waits for running commits, so that no version is overwritten under the
+    // old mode after the response.
+    var lock = request.versioning() == null ? "FOR NO KEY UPDATE" : "FOR UPDATE";
+    return db.inTransaction(tx -> {
+      AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
+      return Database.run(
+              tx, "SELECT " + COLUMNS + " FROM bucket WHERE name = $1 " + lock, request.name())
+          .compose(rows ->
+              rows.size() == 0 && quota != null
+                  ? rejectQuotaOnTree(tx, request.name()).map(rows)
+                  : Future.succeededFuture(rows))
+          .compose(rows ->
+              VersioningMode.fromStatus(request.versioning()) == VersioningMode.SUSPENDED
+                  ? BucketDocumentRepository.requireSuspendable(tx, request.name()).map(rows)
+                  : Future.succeededFuture(rows))
+          .compose(rows -> {
+            var row = requireRow(rows, request.name());
+            var bucket = toBucket(row);
+            var settings = toSettings(row).updatedBy(request);
+            requireVersion(bucket.version(), request);
+            BucketValidator.requireProtectionKept(bucket, request, topology);
+            return Database.run(
+                tx,
+                "UPDATE bucket SET k = coalesce($2, k), m = coalesce($3, m),"
+                    + " class = coalesce($4, class), strategy = coalesce($5, strategy),"
+                    + " settings = $6::text::jsonb,"
+                    + " versioning = coalesce($7, versioning), version = version + 1,"
+                    + " quota_bytes = nullif(coalesce($8, quota_bytes), $10),"
+                    + " quota_objects = nullif(coalesce($9, quota_objects), $10)"
+                    + " WHERE name = $1 RETURNING "
+                    + COLUMNS,
+                request.name(),
+                layout == null ? null : layout.k(),
+                layout == null ? null : layout.m(),
+                request.bucketClass(),
+                Objects.toString(request.strategy(), null),
+                ChangeSequencer.toSortedJson(settings.values()),
+                request.versioning(),
+                quota == null ? null : quota.maxBytes(),
+                quota == null ? null : quota.maxObjects(),
+                QuotaChange.NO_LIMIT);
+          })
+          .compose(rows ->
+              logChange(tx, requireRow(rows, request.name()), ChangeKind.BUCKET_UPDATED, Map.of()))
+          .map(BucketRepository::toBucket);
+    });
+  }
+
+  private static Future<?> rejectQuotaOnTree(SqlConnection tx, String name) {
+    return Database.run(tx, "SELECT FROM tree WHERE name = $1", name)
+        .map(rows -> {
+          if (rows.size() > 0) {
+            throw CatalogErrors.invalid(
+                "Cannot set a quota on "
+                    + name
+                    + ": it is a tree, whose files can change outside Kintsugi. Use the quotas of"
+                    + " its origins' file systems.");
+          }
+          return rows;
+        });
+  }
+
+  /// Deletes an empty bucket. The row lock waits for running commits, so the emptiness check cannot
+  /// race with them.
+  public Future<EmptyResponse> delete(DeleteBucket request) {
+    return db.inTransaction(tx -> {
+      AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
+      return Database.run(
+              tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", request.name())
+          .compose(rows -> {
+            if (rows.size() == 0) {
+              throw CatalogErrors.bucketNotFound(request.name());
+            }
+            return deleteIfEmpty(tx, rows.iterator().next().getInteger(0), request);
+          });
+    });
+  }
+
+  /// Open multipart uploads do not prevent deletion; they are aborted.
+  private static Future<EmptyResponse> deleteIfEmpty(
+      SqlConnection tx, int bucketId, DeleteBucket request) {
+    return Database.run(
+            tx,
+            "DELETE FROM bucket b WHERE b.bucket_id = $1"
+                + " AND NOT EXISTS (SELECT FROM object o WHERE o.bucket_id = b.bucket_id)",
+            bucketId)
+        .compose(rows -> {
+          if (rows.rowCount() == 0) {
+            throw CatalogErrors.conflict(
+                FailureReason.BUCKET_NOT_EMPTY,
+                "Cannot delete bucket " + request.name() + ": it is not empty");
+          }
+          var sequencer = new ChangeSequencer();
+          return MultipartUploadRepository.abortAll(tx, sequencer, bucketId, request.name())
+              .compose(_ -> BucketDocumentRepository.deleteAll(tx, request.name()))
+              .compose(_ -> {
+                sequencer.addChange(ChangeKind.BUCKET_DELETED, new BucketDeleted(request.name()));
+                return sequencer.append(tx);
+              })
+              .compose(_ -> RetentionPolicyRepository.delete(tx, request.name()))
+              .compose(_ -> BucketUsageCounters.delete(tx, bucketId))
+              .map(_ -> new EmptyResponse());
+        });
+  }
+
+  static Bucket toBucket(Row row) {
+    var layout = new ErasureLayout(row.getInteger("k"), row.getInteger("m"));
+    var settings = toSettings(row);
+    return new Bucket(
+        row.getString("name"),
+        layout,
+        row.getString("class"),
+        LabeledEnum.parse(PlacementStrategy.class, row.getString("strategy")),
+        settings.onShortage(),
+        BucketValidator.layoutWarning(layout),
+        row.getOffsetDateTime("created").toInstant(),
+        row.getLong("version"),
+        row.getString("versioning"),
+        BucketUsageCounters.toQuota(row),
+        BucketUsageCounters.toUsage(row),
+        settings.remoteWrites(),
+        settings.layoutMode());
+  }
+
+  private static BucketSettings toSettings(Row row) {
+    return BucketSettings.parse(row.getString("settings"));
+  }
+
+  private static Future<Row> logChange(
+      SqlConnection tx, Row row, ChangeKind kind, Map<String, String> documents) {
+    var bucket = toBucket(row);
+    var quota = bucket.quota();
+    return ChangeSequencer.appendOne(
+            tx,
+            kind,
+            new BucketSaved(
+                bucket.name(),
+                new StoredLayout(bucket.layout().k(), bucket.layout().m()),
+                bucket.bucketClass(),
+                bucket.strategy().label(),
+                bucket.created(),
+                bucket.version(),
+                bucket.versioning(),
+                quota.hasLimit() ? new StoredQuota(quota.maxBytes(), quota.maxObjects()) : null,
+                documents,
+                toSettings(row).values()))
+        .map(_ -> row);
+  }
+
+  private static Row requireInserted(RowSet<Row> rows, String name) {
+    if (rows.size() == 0) {
+      throw CatalogErrors.conflict(FailureReason.BUCKET, "Bucket " + name + " already exists");
+    }
+    return rows.iterator().next();
+  }
+
+  private static Row requireRow(RowSet<Row> rows, String name) {
+    if (rows.size() == 0) {
+      throw CatalogErrors.bucketNotFound(name);
+    }
+    return rows.iterator().next();
+  }
+
+  private static void requireVersion(long version, UpdateBucket request) {
+    @Nullable Long expectedVersion = request.ifVersion();
+    if (expectedVersion != null && expectedVersion != version) {
+      throw KintsugiException.of(
+          FailureCode.PRECONDITION_FAILED,
+          "Cannot update bucket "
+              + request.name()
+              + ": expected version "
+              + expectedVersion
+              + " but found "
+              + version,
+          "version",
+          String.valueOf(version));
+    }
+  }
+
+  /// A name that PostgreSQL cannot store cannot belong to any bucket.
+  static String requireStorableName(String name) {
+    if (!SqlIds.isStorable(name)) {
+      throw CatalogErrors.bucketNotFound("(invalid name)");
+    }
+    return name;
+  }
+
+  /// Serializes the creation of trees and buckets with the same name.
+  public static Future<?> lockName(SqlConnection tx, String name) {
+    return Database.run(tx, "SELECT pg_advisory_xact_lock(hashtextextended($1, 7))", name);
+  }
+
+  /// Locks the name and fails with CONFLICT if a tree has it. Must run first when creating a
+  /// bucket.
+  private static Future<?> requireNoTree(SqlConnection tx, String name) {
+    return lockName(tx, name)
+        .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", name))
+        .map(rows -> {
+          if (rows.size() > 0) {
+            throw CatalogErrors.conflict(
+                FailureReason.BUCKET, "Bucket " + name + " already exists");
+          }
+          return rows;
+        });
+  }
+}

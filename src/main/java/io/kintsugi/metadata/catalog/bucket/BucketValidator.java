@@ -1,0 +1,115 @@
+package io.kintsugi.metadata.catalog.bucket;
+
+import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.Pure;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.object.VersioningMode;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Validates bucket names and settings.
+@Pure
+public final class BucketValidator {
+  private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
+
+  /// Bucket names must be usable in host names.
+  private static final Pattern INVALID_IN_HOSTNAME = Pattern.compile("\\.\\.|\\.-|-\\.");
+
+  private static final Pattern IPV4 = Pattern.compile("[0-9]+(\\.[0-9]+){3}");
+
+  /// Internal buckets. Clients cannot create other names that start with a dot.
+  private static final Set<String> SYSTEM_BUCKETS = Set.of(".blocks", ".trees");
+
+  private static final Set<String> CLASSES = Set.of("critical", "important", "standard");
+  private static final Set<String> SHORTAGE_POLICIES = Set.of("degrade", "refuse");
+
+  private BucketValidator() {}
+
+  static @Nullable String layoutWarning(ErasureLayout layout) {
+    return layout.m() == 0 ? "Layout " + layout + " has no redundancy" : null;
+  }
+
+  public static void requireName(String name) {
+    boolean valid =
+        SYSTEM_BUCKETS.contains(name)
+            || (NAME.matcher(name).matches()
+                && !INVALID_IN_HOSTNAME.matcher(name).find()
+                && !IPV4.matcher(name).matches());
+    if (!valid) {
+      throw CatalogErrors.invalid(
+          "Invalid bucket name: use 3 to 63 characters from a-z, 0-9, '.' and '-'. Each"
+              + " dot-separated label must start and end with a letter or digit, and the name must"
+              + " not be an IP address.");
+    }
+  }
+
+  static void requireClass(String bucketClass) {
+    requireOneOf("class", bucketClass, CLASSES);
+  }
+
+  static void requireValidUpdate(UpdateBucket update) {
+    VersioningMode.requireValidStatus(update.versioning());
+    if (update.bucketClass() != null) {
+      requireClass(update.bucketClass());
+    }
+
+    if (update.onShortage() != null) {
+      requireOneOf("on_shortage", update.onShortage(), SHORTAGE_POLICIES);
+    }
+    if (update.remoteWrites() != null && isNegative(update.remoteWrites().maxBacklogBytes())) {
+      throw CatalogErrors.invalid("The limit on the backlog must not be negative");
+    }
+    var quota = update.quota();
+    if (quota != null && (isNegative(quota.maxBytes()) || isNegative(quota.maxObjects()))) {
+      throw CatalogErrors.invalid("A quota must not be negative");
+    }
+  }
+
+  /// A bucket without data has nothing to lose, so changing it is like creating it.
+  static void requireProtectionKept(Bucket bucket, UpdateBucket update, PoolTopology topology) {
+    if (Boolean.TRUE.equals(update.confirmLowerProtection())
+        || bucket.usage().equals(BucketUsage.ZERO)) {
+      return;
+    }
+    var layout = Objects.requireNonNullElse(update.layout(), bucket.layout());
+    String change = null;
+    if (topology.lowersProtection(bucket.layout(), layout)) {
+      change =
+          "layout %s survives fewer losses of %s than %s"
+              .formatted(
+                  layout,
+                  layout.m() < bucket.layout().m() ? "disks" : "nodes or zones",
+                  bucket.layout());
+    } else if (bucket.strategy() == PlacementStrategy.REPLICATED
+        && update.strategy() != null
+        && update.strategy() != PlacementStrategy.REPLICATED) {
+      change = "layout %s would replace the copies on every origin".formatted(layout);
+    }
+    if (change != null) {
+      throw CatalogErrors.conflict(
+          FailureReason.LOWERS_PROTECTION,
+          ("Cannot lower the protection of bucket %s without confirmation: %s, and existing objects"
+                  + " are re-encoded. Repeat with --confirm-lower-protection (REST:"
+                  + " confirm_lower_protection).")
+              .formatted(bucket.name(), change));
+    }
+  }
+
+  private static boolean isNegative(@Nullable Long limit) {
+    return limit != null && limit < 0;
+  }
+
+  private static void requireOneOf(String field, String value, Set<String> allowed) {
+    if (!allowed.contains(value)) {
+      throw CatalogErrors.invalid(field + " must be one of " + allowed.stream().sorted().toList());
+    }
+  }
+}

@@ -1,0 +1,68 @@
+package io.kintsugi.metadata.catalog.bucket;
+
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.metadata.catalog.counter.CounterUpdater;
+import io.kintsugi.metadata.catalog.db.CatalogDatabases;
+import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.metadata.catalog.object.RetentionCap;
+
+/// Registers the methods for buckets, their documents and the durability report.
+public final class CatalogBucketHandlers {
+  private CatalogBucketHandlers() {}
+
+  public static void register(
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      CounterUpdater counters,
+      BucketRepository buckets,
+      RetentionCap cap) {
+    registerBuckets(dispatcher, databases, buckets);
+    registerDocuments(dispatcher, databases, cap);
+    dispatcher.handle(
+        CatalogContract.GET_DURABILITY,
+        CHECK_FENCE,
+        new DurabilityReportQuery(databases.general(), counters, dispatcher.env())::get);
+    dispatcher.handle(
+        CatalogHealContract.GET_UPLOAD_BACKLOG, CHECK_FENCE, new UploadBacklogQuery(counters)::get);
+  }
+
+  private static void registerBuckets(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, BucketRepository buckets) {
+    dispatcher.handle(CatalogContract.GET_BUCKET, CHECK_FENCE, buckets::get);
+    dispatcher.handle(CatalogContract.LIST_BUCKETS, CHECK_FENCE, buckets::list);
+    dispatcher.handle(CatalogContract.CREATE_BUCKET, JOURNAL_SYNC, buckets::create);
+    dispatcher.handle(
+        CatalogContract.UPDATE_BUCKET,
+        JOURNAL_SYNC,
+        request ->
+            buckets
+                .update(request)
+                .onSuccess(bucket -> {
+                  if (request.layout() != null || request.strategy() != null) {
+                    dispatcher.env().bus().publish(CatalogContract.LAYOUT_CHANGED, bucket);
+                  }
+                }));
+    dispatcher.handle(
+        CatalogContract.DELETE_BUCKET,
+        JOURNAL_SYNC,
+        request -> dispatcher.invalidateDocuments(request.name(), buckets.delete(request)));
+  }
+
+  private static void registerDocuments(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
+    dispatcher.handle(
+        CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
+        CHECK_FENCE,
+        new BucketDocumentRepository(databases.lookups(), retentionCap)::get);
+    var documents = new BucketDocumentRepository(databases.general(), retentionCap);
+    dispatcher.handle(
+        CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+        JOURNAL_SYNC,
+        request -> dispatcher.invalidateDocuments(request.bucket(), documents.set(request)));
+  }
+}

@@ -1,0 +1,319 @@
+package io.kintsugi.metadata.catalog.bucket;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.common.placement.OriginRank;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.metadata.catalog.counter.CounterUpdater;
+import io.kintsugi.metadata.catalog.counter.SegmentPlacement;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Computes one durability report from the counts of versions by placement.
+///
+/// It reads them in pages of one snapshot, so its memory does not grow with their number.
+final class DurabilityCalculation {
+  private static final int PLACEMENTS_PER_PAGE = 5_000;
+
+  private static final String BUCKETS =
+      """
+      SELECT bucket_id, name, k, m,
+             EXISTS (SELECT FROM bucket_document d WHERE d.bucket = b.name AND d.kind = $1),
+             (SELECT nullif(min(verified), '-infinity') FROM counted_owner c
+               WHERE c.bucket_id = b.bucket_id)
+        FROM bucket b
+      """;
+
+  /// A page ends after `$2` placements, but never within a group of versions.
+  private static final String GROUPS =
+      """
+      SELECT group_id, bucket_id, placement_ids, versions, size_bytes
+        FROM (SELECT *, sum(cardinality(placement_ids)) OVER (ORDER BY group_id ROWS UNBOUNDED PRECEDING)
+                          - cardinality(placement_ids) AS before
+                FROM version_count WHERE group_id > $1 ORDER BY group_id LIMIT $2) page
+       WHERE before < $2 ORDER BY group_id
+      """;
+
+  private static final String PLACEMENTS =
+      "SELECT placement_id, placement FROM placement_count WHERE placement_id = ANY($1::uuid[])";
+
+  /// How many losses of each kind some data tolerates, and the unreachable origins that hold it.
+  ///
+  /// @param deferred the shards that are yet to be uploaded
+  /// @param uploadable those of them whose origin accepts shards
+  private record Redundancy(
+      int domains,
+      int nodes,
+      int zones,
+      List<String> unreachableOrigins,
+      int deferred,
+      int uploadable) {}
+
+  /// Stands for the data of a version without segments.
+  private static final Redundancy UNREADABLE = new Redundancy(-1, -1, -1, List.of(), 0, 0);
+
+  private final List<OriginState> readable;
+  private final List<String> readableIds;
+  private final List<String> writableIds;
+  private final Instant startedAt;
+  private final @Nullable LossTolerance byDomain;
+  private final @Nullable LossTolerance byNode;
+  private final @Nullable LossTolerance byZone;
+  private final Map<Integer, BucketTotals> totalsByBucket = new HashMap<>();
+  private final @Nullable String[] incarnations;
+  private final Set<String> unreachableIds = new HashSet<>();
+  private final Promise<DurabilityReport> report = Promise.promise();
+  private UUID lastGroupId = new UUID(0, 0);
+  private boolean replaced;
+
+  /// @param pool all origins, including those that are down
+  DurabilityCalculation(List<OriginState> pool, List<OriginState> readable, Instant startedAt) {
+    this.readable = readable;
+    this.startedAt = startedAt;
+    readableIds = readable.stream().map(OriginState::id).toList();
+    writableIds = readable.stream().filter(OriginRank::acceptsShards).map(OriginState::id).toList();
+    incarnations = new String[readable.size()];
+    var domains = readable.stream().map(OriginState::domain).toList();
+    byDomain = Set.copyOf(domains).size() == domains.size() ? null : new LossTolerance(domains);
+    byNode = groupBy(pool, OriginState::node);
+    byZone = groupBy(pool, OriginState::zone);
+  }
+
+  /// Returns null unless the pool's disks are in several nodes or zones. A shared or unlabelled
+  /// origin counts as one of its own.
+  private @Nullable LossTolerance groupBy(
+      List<OriginState> pool, Function<OriginState, @Nullable String> labelOf) {
+    Function<OriginState, Optional<String>> groupOf =
+        origin ->
+            origin.attachedNode() == null
+                ? Optional.empty()
+                : Optional.ofNullable(labelOf.apply(origin));
+    if (pool.stream().map(groupOf).flatMap(Optional::stream).distinct().count() < 2) {
+      return null;
+    }
+    return new LossTolerance(
+        readable.stream().map(origin -> groupOf.apply(origin).orElse(ownGroup(origin))).toList());
+  }
+
+  private static String ownGroup(OriginState origin) {
+    return origin.attachedNode() == null ? "domain " + origin.domain() : "node " + origin.node();
+  }
+
+  Future<DurabilityReport> start(CounterUpdater counters) {
+    counters
+        .read(this::calculate)
+        .onSuccess(result -> {
+          if (!replaced) {
+            report.tryComplete(result);
+          }
+        })
+        .onFailure(report::tryFail);
+    return report.future();
+  }
+
+  /// Starts afresh, because the transaction may be a retry.
+  private Future<DurabilityReport> calculate(SqlConnection tx) {
+    totalsByBucket.clear();
+    lastGroupId = new UUID(0, 0);
+    var buckets = Database.run(tx, BUCKETS, BucketDocumentKind.ENCRYPTION.storedName());
+    var origins =
+        Database.run(
+            tx,
+            "SELECT origin_id, incarnation, state = 'ready' FROM origin WHERE state <> 'removed'");
+    return Future.all(buckets, origins)
+        .compose(_ -> {
+          buckets
+              .result()
+              .forEach(row -> totalsByBucket.put(row.getInteger(0), new BucketTotals(row)));
+          origins.result().forEach(this::addOrigin);
+          return SequentialFutures.repeat(() -> addNextPage(tx));
+        })
+        .map(_ -> toReport());
+  }
+
+  /// Stops reading and responds with another report instead.
+  void replaceWith(Future<DurabilityReport> newer) {
+    replaced = true;
+    newer.onSuccess(report::tryComplete).onFailure(report::tryFail);
+  }
+
+  private void addOrigin(Row row) {
+    int position = readableIds.indexOf(row.getString(0));
+    if (position < 0) {
+      unreachableIds.add(row.getString(0));
+    } else if (row.getBoolean(2)) {
+      incarnations[position] = row.getString(1);
+    }
+  }
+
+  /// Returns whether there may be another page.
+  private Future<Boolean> addNextPage(SqlConnection tx) {
+    return Database.run(tx, GROUPS, lastGroupId, (long) PLACEMENTS_PER_PAGE)
+        .compose(groups -> {
+          if (groups.size() == 0 || replaced) {
+            return Future.succeededFuture(false);
+          }
+          var ids = new HashSet<UUID>();
+          groups.forEach(group -> ids.addAll(List.of(group.getArrayOfUUIDs("placement_ids"))));
+          return Database.run(tx, PLACEMENTS, (Object) ids.toArray(UUID[]::new))
+              .map(placements -> {
+                addGroups(groups, placements);
+                return true;
+              });
+        });
+  }
+
+  private void addGroups(RowSet<Row> groups, RowSet<Row> placements) {
+    var byPlacement = new HashMap<UUID, Redundancy>();
+    for (var row : placements) {
+      byPlacement.put(row.getUUID(0), evaluate(SegmentPlacement.parse(row.getString(1))));
+    }
+    for (var group : groups) {
+      lastGroupId = group.getUUID("group_id");
+      var totals = totalsByBucket.get(group.getInteger("bucket_id"));
+      if (totals != null) {
+        var segments =
+            Stream.of(group.getArrayOfUUIDs("placement_ids"))
+                .map(id -> byPlacement.getOrDefault(id, UNREADABLE))
+                .toList();
+        totals.add(group, segments.isEmpty() ? List.of(UNREADABLE) : segments);
+      }
+    }
+  }
+
+  private Redundancy evaluate(SegmentPlacement placement) {
+    var usable = IntStream.builder();
+    var unreachable = new ArrayList<String>();
+    for (int shard = 0; shard < placement.shards().size(); shard++) {
+      for (var copy : placement.shards().get(shard)) {
+        if (copy.damaged()) {
+          continue;
+        }
+        int origin = readableIds.indexOf(copy.originId());
+        if (origin >= 0 && copy.incarnation().equals(incarnations[origin])) {
+          usable.add(origin * LossTolerance.MAX_SHARDS + shard);
+        } else if (unreachableIds.contains(copy.originId())) {
+          unreachable.add(copy.originId());
+        }
+      }
+    }
+    var copies = usable.build().toArray();
+    int k = placement.dataShards();
+    int spare = LossTolerance.spareShards(k, copies);
+    return new Redundancy(
+        byDomain == null ? spare : byDomain.toleratedLosses(k, copies),
+        byNode == null ? spare : byNode.toleratedLosses(k, copies),
+        byZone == null ? spare : byZone.toleratedLosses(k, copies),
+        unreachable,
+        placement.deferredOriginIds().size(),
+        (int) placement.deferredOriginIds().stream().filter(writableIds::contains).count());
+  }
+
+  private DurabilityReport toReport() {
+    var buckets =
+        totalsByBucket.values().stream()
+            .map(BucketTotals::toDurability)
+            .sorted(Comparator.comparing(BucketDurability::bucket))
+            .toList();
+    return new DurabilityReport(
+        buckets,
+        buckets.stream().mapToLong(BucketDurability::objects).sum(),
+        buckets.stream().mapToLong(BucketDurability::bytes).sum(),
+        startedAt);
+  }
+
+  private final class BucketTotals {
+    final String name;
+    final ErasureLayout layout;
+    final boolean encryptsByDefault;
+    final @Nullable Instant oldestVerified;
+    final Map<Integer, Long> objectsByRedundancy = new HashMap<>();
+    final Set<String> unreachableOrigins = new TreeSet<>();
+    long objects;
+    long bytes;
+    AwaitingUpload awaitingUpload = AwaitingUpload.NONE;
+    int nodeLosses = Integer.MAX_VALUE;
+    int zoneLosses = Integer.MAX_VALUE;
+
+    BucketTotals(Row bucket) {
+      name = requireNonNull(bucket.getString(1));
+      layout = new ErasureLayout(bucket.getInteger(2), bucket.getInteger(3));
+      encryptsByDefault = bucket.getBoolean(4);
+      var verified = bucket.getOffsetDateTime(5);
+      oldestVerified = verified == null ? null : verified.toInstant();
+    }
+
+    /// Adds a group of versions, each of which has segments with all of these redundancies.
+    void add(Row group, List<Redundancy> segments) {
+      int domainLosses = Integer.MAX_VALUE;
+      for (var segment : segments) {
+        domainLosses = Math.min(domainLosses, segment.domains());
+        nodeLosses = Math.min(nodeLosses, segment.nodes());
+        zoneLosses = Math.min(zoneLosses, segment.zones());
+        unreachableOrigins.addAll(segment.unreachableOrigins());
+      }
+      long versions = group.getLong("versions");
+      objects += versions;
+      bytes += group.getLong("size_bytes");
+      objectsByRedundancy.merge(Math.max(-1, domainLosses), versions, Long::sum);
+      if (segments.stream().anyMatch(segment -> segment.deferred() > 0)) {
+        boolean onlyDeferred =
+            domainLosses >= 0
+                && domainLosses < layout.m()
+                && segments.stream().allMatch(s -> s.domains() + s.uploadable() >= layout.m());
+        awaitingUpload =
+            new AwaitingUpload(
+                awaitingUpload.objects() + versions,
+                awaitingUpload.bytes() + group.getLong("size_bytes"),
+                awaitingUpload.otherwiseIntact() + (onlyDeferred ? versions : 0));
+      }
+    }
+
+    BucketDurability toDurability() {
+      var histogram = new HashMap<String, Long>();
+      objectsByRedundancy.forEach((spare, count) -> histogram.put(spare.toString(), count));
+      return new BucketDurability(
+          name,
+          layout,
+          objects,
+          bytes,
+          objectsByRedundancy.keySet().stream().min(Integer::compare).orElse(layout.m()),
+          histogram,
+          oldestVerified,
+          List.copyOf(unreachableOrigins),
+          byNode == null ? null : reported(nodeLosses),
+          byZone == null ? null : reported(zoneLosses),
+          encryptsByDefault,
+          awaitingUpload);
+    }
+
+    private static @Nullable Integer reported(int losses) {
+      return losses == Integer.MAX_VALUE ? null : (Integer) Math.max(-1, losses);
+    }
+  }
+}

@@ -1,0 +1,167 @@
+package io.kintsugi.metadata.catalog.changelog;
+
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
+
+import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.ZoneOffset;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/// Collects the changes of one transaction and appends them to the change log, together with the
+/// version rows that carry their sequence numbers and the resulting bucket usage.
+///
+/// Appending locks the global sequence counter until COMMIT, which makes sequence order equal
+/// commit order. It must therefore be the transaction's last statement.
+public final class ChangeSequencer {
+  private static final String SQL =
+      """
+      WITH allocated AS (
+        UPDATE change_sequence SET seq = seq + $1, written = written OR $2 RETURNING seq - $1
+          AS base
+      ), logged AS (
+        INSERT INTO change (seq, kind, body)
+        SELECT base + i, kind, body::json
+          FROM allocated, unnest($3::text[], $4::text[]) WITH ORDINALITY AS u(kind, body, i)
+      ), inserted AS (
+        INSERT INTO version (version_id, bucket_id, key, size_bytes, etag, content_type, headers,
+                             metadata, created, segments, part_sizes, marker, null_version, seq,
+                             attributes)
+        SELECT u.version_id, u.bucket_id, u.key, u.size_bytes, u.etag, u.content_type,
+               u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
+               u.part_sizes::bigint[], u.marker, u.null_version, base + u.i, u.attributes::jsonb
+          FROM allocated, unnest($5::uuid[], $6::int[], $7::text[], $8::bigint[], $9::text[],
+                            $10::text[], $11::text[], $12::text[], $13::timestamptz[],
+                            $14::int[], $15::text[], $16::bool[], $17::bool[], $18::int[],
+                            $19::text[])
+               AS u(version_id, bucket_id, key, size_bytes, etag, content_type, headers,
+                    metadata, created, segments, part_sizes, marker, null_version, i, attributes)
+      )
+      SELECT base FROM allocated
+      """;
+
+  private static final String SQL_WITH_DELETIONS =
+      SQL.replace(
+          ")\nSELECT base",
+          """
+          ), deleted AS (
+            UPDATE version v SET deleted_seq = base + u.i, noncurrent = false
+              FROM allocated, unnest($20::uuid[], $21::int[]) AS u(version_id, i)
+             WHERE v.version_id = u.version_id
+          )
+          SELECT base\
+          """);
+
+  private final UnnestParameters changes = new UnnestParameters(TEXT, TEXT);
+  private final UnnestParameters newVersions =
+      new UnnestParameters(
+          ID, INT, TEXT, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, INT, TEXT);
+  private final UnnestParameters deletedVersions = new UnnestParameters(ID, INT);
+  private final BucketUsageCounters usage = new BucketUsageCounters();
+  private boolean dataWritten;
+
+  /// A version or delete marker to insert.
+  public record NewVersion(
+      UUID versionId,
+      int bucketId,
+      String key,
+      ObjectInfo info,
+      int segments,
+      List<Long> partSizes,
+      boolean marker,
+      boolean nullVersion) {}
+
+  /// Adds a change and returns its 1-based position. Versions added or deleted next get its
+  /// sequence number.
+  public int addChange(ChangeKind kind, Record body) {
+    changes.add(kind.storedName(), JsonCodec.encodeToString(kind.bodyType().cast(body)));
+    return changes.size();
+  }
+
+  public void addVersion(NewVersion newVersion) {
+    dataWritten |= !newVersion.marker();
+    var info = newVersion.info();
+    if (!newVersion.marker()) {
+      usage.add(newVersion.bucketId(), BucketUsage.ofVersion(info.sizeBytes()));
+    }
+    newVersions.add(
+        newVersion.versionId(),
+        newVersion.bucketId(),
+        newVersion.key(),
+        info.sizeBytes(),
+        info.etag(),
+        info.contentType(),
+        toSortedJson(info.headers()),
+        toSortedJson(info.metadata()),
+        info.created().atOffset(ZoneOffset.UTC),
+        newVersion.segments(),
+        newVersion.partSizes().stream()
+            .map(String::valueOf)
+            .collect(Collectors.joining(",", "{", "}")),
+        newVersion.marker(),
+        newVersion.nullVersion(),
+        changes.size(),
+        toSortedJson(info.attributes()));
+  }
+
+  public void deleteVersion(UUID versionId) {
+    deletedVersions.add(versionId, changes.size());
+    usage.subtractVersion(versionId);
+  }
+
+  /// Counts a part that the transaction has inserted, or with a negative size, deleted.
+  public void countPart(int bucketId, long sizeBytes) {
+    usage.add(bucketId, BucketUsage.ofPart(sizeBytes));
+  }
+
+  /// Marks the catalog as containing data, for changes that add segments but no version.
+  public void markDataWritten() {
+    dataWritten = true;
+  }
+
+  public boolean isEmpty() {
+    return changes.isEmpty();
+  }
+
+  /// Writes the changes and returns the sequence number that precedes the first one. Fails with
+  /// QUOTA_EXCEEDED if they make a bucket grow beyond its quota.
+  public Future<Long> append(SqlConnection connection) {
+    var values = newVersions.values(changes.values(changes.size(), dataWritten));
+    var rows =
+        deletedVersions.isEmpty()
+            ? Database.run(connection, SQL, values)
+            : Database.run(connection, SQL_WITH_DELETIONS, deletedVersions.values(values));
+    var counted = usage.apply(connection);
+    return rows.compose(result -> counted.map(result.iterator().next().getLong(0)));
+  }
+
+  public static String toSortedJson(Map<String, String> entries) {
+    var json = new JsonObject();
+    entries.entrySet().stream()
+        .sorted(Comparator.comparing(Map.Entry::getKey))
+        .forEach(entry -> json.put(entry.getKey(), entry.getValue()));
+    return json.encode();
+  }
+
+  /// Appends the only change of a transaction.
+  public static Future<Void> appendOne(SqlConnection tx, ChangeKind kind, Record body) {
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(kind, body);
+    return sequencer.append(tx).mapEmpty();
+  }
+}

@@ -1,0 +1,193 @@
+package io.kintsugi.metadata.catalog.cluster;
+
+import io.kintsugi.contract.catalog.CatalogClockContract.CheckClock;
+import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
+import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Notices steps of PostgreSQL's clock by remembering the latest time that it has shown.
+///
+/// After a step back, stored times lie in the future and would postpone work for as long as the
+/// step. Deadlines are shortened at once, which at worst repeats work. The times of events are
+/// rewritten only when the clock has stayed behind for an hour: it may just not have been set yet,
+/// and setting it would then end every grace period.
+///
+/// A long step forward looks the same as a long downtime. Both suspend expiry for a day, in which a
+/// wrong clock can be corrected.
+final class ClockRepository {
+  private static final Logger LOG = LoggerFactory.getLogger(ClockRepository.class);
+  private static final Duration SETTLING_TIME = Duration.ofHours(1);
+  private static final Duration MAX_NODE_LEAD = Duration.ofHours(1);
+  private static final Duration MAX_SKEW = Duration.ofMinutes(1);
+  private static final int BATCH_SIZE = 20_000;
+
+  /// The gap is long, so that a machine that runs only once a month still expires data.
+  private static final String DOUBTFUL_UNTIL =
+      "CASE WHEN now() > latest + interval '60 days' THEN now() + interval '1 day'"
+          + " ELSE doubtful_until END";
+
+  /// Segments reveal the times that a rebuild has restored. An advance that a crash undoes is
+  /// repeated, and any later durable commit makes it durable too.
+  private static final String ADVANCE =
+      """
+      UPDATE clock_mark SET doubtful_until = %s,
+             latest = greatest(latest, now(), (SELECT max(created) FROM segment WHERE live))
+      RETURNING latest, latest > clock_timestamp() + interval '1 minute', %s
+      """
+          .formatted(DOUBTFUL_UNTIL, Database.asyncCommitIf("true"));
+
+  private static final String RESET =
+      "UPDATE clock_mark SET latest = now(), doubtful_until = '-infinity'";
+
+  /// Each deadline is cut to about the longest that its owner sets, so that a live owner renews it
+  /// in time.
+  private static final List<String> SHORTEN_DEADLINES =
+      List.of(
+          shorten("lease", "lease_until", "15 seconds", "isfinite(lease_until)"),
+          shorten("origin_owner", "expires_at", "15 seconds", "true"),
+          shorten("bucket_name_hold", "expires", "15 seconds", "true"),
+          shorten("write_session", "lease_until", "1 minute", "closed IS NULL"),
+          shorten("heal_task", "lease_until", "1 minute", "state = 'open'"),
+          shorten("tree_verification", "lease_until", "1 minute", "true"),
+          shorten("tree_write_intent", "due", "2 minutes", "true"),
+          update("heal_task", "due = now()", "state = 'open' AND due > now() + interval '65 min'"),
+          // The counters may have taken these deadlines for past ones.
+          """
+          DO $$ BEGIN
+            IF EXISTS (SELECT FROM heal_task_count
+                        WHERE greatest(waits_until, claimed_until) > now() + interval '65 min') THEN
+              PERFORM recount_work();
+            END IF;
+          END $$
+          """);
+
+  /// Grace periods start again. A verification in the future is forgotten, because it would vouch
+  /// for data that is written later. The times of objects and buckets belong to the user and stay.
+  private static final List<String> REWRITE_EVENTS =
+      List.of(
+          forget("coverage"),
+          forget("pack_coverage"),
+          update("segment", "verified = NULL", "verified > clock_timestamp()"),
+          restart("segment", "created"),
+          restart("segment", "deleted_at"),
+          restart("garbage_shard", "since"),
+          restart("orphan_candidate", "first_seen"),
+          restart("orphan_candidate", "marked_at"),
+          restart("origin_fault", "at"),
+          restart("heal_damage", "since"),
+          restart("heal_task", "created"),
+          restart("heal_task", "completed"),
+          restart("heal_request", "created"),
+          restart("heal_request", "ended"),
+          restart("scan", "created"),
+          restart("scan", "ended"),
+          restart("tree_file", "verified"));
+
+  private final Database db;
+  private final RuntimeEnvironment env;
+
+  /// The monotonic time at which the clock was first found behind, or null if it is not.
+  private @Nullable Instant behindSince;
+
+  ClockRepository(Database db, RuntimeEnvironment env) {
+    this.db = db;
+    this.env = env;
+  }
+
+  private static String shorten(String table, String column, String limit, String condition) {
+    var latest = "clock_timestamp() + interval '" + limit + "'";
+    return update(table, column + " = " + latest, condition + " AND " + column + " > " + latest);
+  }
+
+  private static String restart(String table, String column) {
+    return update(table, column + " = now()", column + " > clock_timestamp()");
+  }
+
+  private static String forget(String table) {
+    return "DELETE FROM " + table + batch(table, "at > clock_timestamp()");
+  }
+
+  private static String update(String table, String assignment, String condition) {
+    return "UPDATE " + table + " SET " + assignment + batch(table, condition);
+  }
+
+  private static String batch(String table, String condition) {
+    return " WHERE ctid = ANY(ARRAY(SELECT ctid FROM %s WHERE %s LIMIT %d FOR NO KEY UPDATE SKIP LOCKED))"
+        .formatted(table, condition, BATCH_SIZE);
+  }
+
+  /// Corrects one batch of each kind of time. The mark stays ahead until none is left, so the work
+  /// continues with the next call, also after a crash.
+  Future<EmptyResponse> correct(CorrectTimes request) {
+    return runAll(ClockLags.TRACK)
+        .compose(_ -> db.query(ADVANCE))
+        .compose(rows -> {
+          var row = rows.iterator().next();
+          if (!row.getBoolean(1)) {
+            behindSince = null;
+            return Future.succeededFuture();
+          }
+          var now = env.monotonicNow();
+          if (behindSince == null) {
+            behindSince = now;
+            LOG.warn(
+                "The clock went back; correcting stored times latest={}", row.getOffsetDateTime(0));
+          }
+          boolean settled = !now.isBefore(behindSince.plus(SETTLING_TIME));
+          return runAll(SHORTEN_DEADLINES)
+              .compose(_ -> settled ? rewriteEvents() : Future.succeededFuture());
+        })
+        .map(new EmptyResponse());
+  }
+
+  private Future<Void> rewriteEvents() {
+    return runAll(REWRITE_EVENTS)
+        .compose(changed -> changed ? Future.succeededFuture() : db.query(RESET).mapEmpty());
+  }
+
+  /// Returns whether any row was changed.
+  private Future<Boolean> runAll(List<String> statements) {
+    var changed = new AtomicBoolean();
+    return SequentialFutures.forEach(
+            statements,
+            sql -> db.query(sql).map(rows -> changed.compareAndSet(false, rows.rowCount() > 0)))
+        .map(_ -> changed.get());
+  }
+
+  Future<ClockVerdict> check(CheckClock request) {
+    return db.query(
+            "SELECT now(), greatest(now(), "
+                + DOUBTFUL_UNTIL
+                + "), latest > now() + interval '1 minute' FROM clock_mark")
+        .map(rows -> {
+          var row = rows.iterator().next();
+          var databaseTime = row.getOffsetDateTime(0).toInstant();
+          var doubt = findDoubt(databaseTime, row.getOffsetDateTime(1).toInstant());
+          var skew = Duration.between(databaseTime, env.clock().instant()).abs();
+          boolean wentBack = row.getBoolean(2);
+          return new ClockVerdict(doubt, doubt != null || wentBack || skew.compareTo(MAX_SKEW) > 0);
+        });
+  }
+
+  private @Nullable String findDoubt(Instant databaseTime, Instant doubtfulUntil) {
+    if (doubtfulUntil.isAfter(databaseTime)) {
+      return "The clock jumped forward or the store was off for months; nothing expires before "
+          + doubtfulUntil.truncatedTo(ChronoUnit.SECONDS);
+    }
+    return env.clock().instant().isAfter(databaseTime.plus(MAX_NODE_LEAD))
+        ? "The node's clock is ahead of the database's; nothing expires until they agree"
+        : null;
+  }
+}

@@ -1,0 +1,196 @@
+package io.kintsugi.metadata.catalog.cluster;
+
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.LeaseStatus;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.HashSet;
+import java.util.Set;
+
+/// Stores named, exclusive leases with fencing epochs. Expiry uses PostgreSQL's clock.
+///
+/// The epoch is part of a unique key. The key-share lock of [#requireEpoch] therefore delays a
+/// takeover, which changes the epoch, but not a renewal.
+///
+/// A node that owns its database has nobody to hand over to, and a restart frees its leases. Its
+/// renewals therefore do not wait for the disk, and last longer while it is idle. A change of the
+/// holder or the epoch is always durable.
+public final class LeaseRepository {
+  private static final long IDLE_LEASE_MILLIS = 120_000;
+
+  /// An expired lease that nobody else has taken keeps its epoch.
+  private static final String RENEW =
+      "UPDATE lease SET lease_until = clock_timestamp() + $3 * interval '1 ms'"
+          + " WHERE name = $1 AND holder = $2 RETURNING epoch, "
+          + Database.asyncCommitIf("$4");
+
+  /// Skips a locked row, so that a slow transaction under one lease cannot delay other renewals.
+  private static final String TAKE =
+      """
+      WITH taken AS (
+        UPDATE lease SET holder = $2, epoch = epoch + 1,
+               lease_until = clock_timestamp() + $3 * interval '1 ms'
+         WHERE name = (SELECT name FROM lease WHERE name = $1 AND lease_until < clock_timestamp()
+                          FOR UPDATE SKIP LOCKED)
+        RETURNING holder, epoch
+      ), created AS (
+        INSERT INTO lease (name, holder, epoch, lease_until)
+        SELECT $1, $2, 1, clock_timestamp() + $3 * interval '1 ms'
+         WHERE NOT EXISTS (SELECT FROM lease WHERE name = $1)
+        ON CONFLICT DO NOTHING
+        RETURNING holder, epoch
+      )
+      SELECT holder, epoch FROM taken
+      UNION ALL SELECT holder, epoch FROM created
+      UNION ALL SELECT holder, epoch FROM lease WHERE name = $1 AND lease_until > clock_timestamp()
+      """;
+
+  private static final String TAKE_PERMANENTLY =
+      "INSERT INTO lease (name, holder, epoch, lease_until) VALUES ($1, $2, 1, 'infinity')"
+          + " ON CONFLICT (name) DO UPDATE SET holder = lease.holder RETURNING holder, epoch";
+
+  private static final String RELEASE =
+      "UPDATE lease SET lease_until = '-infinity', holder = '' WHERE name = $1 AND holder = $2";
+
+  private static final String CHECK =
+      "SELECT FROM lease WHERE name = $1 AND epoch = $2"
+          + " AND lease_until > clock_timestamp() FOR KEY SHARE";
+
+  private final Database db;
+  private final MessageBus bus;
+  private final long leaseMillis;
+  private final boolean ownsDatabase;
+  private final Set<AcquireLease> attempts = new HashSet<>();
+
+  public LeaseRepository(Database db, MessageBus bus, long leaseMillis, boolean ownsDatabase) {
+    this.ownsDatabase = ownsDatabase;
+    this.bus = bus;
+    this.db = db;
+    this.leaseMillis = leaseMillis;
+  }
+
+  public Future<LeaseStatus> acquire(AcquireLease request) {
+    SqlIds.requireText("name", request.name());
+    SqlIds.requireText("holder", request.holder());
+    if (request.holder().isEmpty()) {
+      throw CatalogErrors.invalid("holder must not be empty");
+    }
+    // Retries would pile up during an outage, until each waits longer than its caller does.
+    if (!attempts.add(request)) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "An earlier request for the " + request.name() + " lease still waits for the database",
+          FailureReason.LEASE);
+    }
+    return requireConnectedNode()
+        .compose(_ -> renewOrTake(request))
+        .andThen(_ -> attempts.remove(request));
+  }
+
+  /// A node that reaches the database but fewer than half of the live nodes gets no lease. It would
+  /// otherwise keep services that most nodes cannot call. Exclusion does not depend on this check.
+  private Future<?> requireConnectedNode() {
+    if (!bus.isClustered()) {
+      return Future.succeededFuture();
+    }
+    return db.query("SELECT count(*) FROM node WHERE " + NodeRepository.IS_LIVE)
+        .map(rows -> {
+          long live = rows.iterator().next().getLong(0);
+          int connected = bus.reachablePeers().size() + 1;
+          if (2L * connected < live) {
+            throw KintsugiException.of(
+                FailureCode.UNAVAILABLE,
+                "This node reaches only %d of %d live nodes".formatted(connected, live),
+                FailureReason.LEASE);
+          }
+          return rows;
+        });
+  }
+
+  private Future<LeaseStatus> renewOrTake(AcquireLease request) {
+    boolean extended = ownsDatabase && Boolean.TRUE.equals(request.idle());
+    long millis = extended ? Math.max(leaseMillis, IDLE_LEASE_MILLIS) : leaseMillis;
+    return db.query(RENEW, request.name(), request.holder(), (double) millis, ownsDatabase)
+        .compose(rows ->
+            rows.size() == 0
+                ? take(request)
+                : Future.succeededFuture(
+                    new LeaseStatus(
+                        true, rows.iterator().next().getLong(0), millis, request.holder())));
+  }
+
+  private Future<LeaseStatus> take(AcquireLease request) {
+    return db.query(TAKE, request.name(), request.holder(), (double) leaseMillis)
+        .map(rows -> {
+          if (rows.size() == 0) {
+            return new LeaseStatus(false, 0, leaseMillis, null);
+          }
+          var row = rows.iterator().next();
+          var holder = row.getString(0);
+          return new LeaseStatus(
+              holder.equals(request.holder()), row.getLong(1), leaseMillis, holder);
+        });
+  }
+
+  public Future<LeaseStatus> acquirePermanently(AcquireLease request) {
+    SqlIds.requireText("name", request.name());
+    SqlIds.requireText("holder", request.holder());
+    return db.query(TAKE_PERMANENTLY, request.name(), request.holder())
+        .map(rows -> {
+          var row = rows.iterator().next();
+          var holder = row.getString(0);
+          return new LeaseStatus(
+              holder.equals(request.holder()), row.getLong(1), Long.MAX_VALUE, holder);
+        });
+  }
+
+  public Future<EmptyResponse> release(ReleaseLease request) {
+    return db.query(RELEASE, request.name(), request.holder()).map(new EmptyResponse());
+  }
+
+  /// Checks the epoch and blocks a takeover until the transaction ends. Must be the first statement
+  /// of a transaction that depends on the lease.
+  public static Future<Void> requireEpoch(SqlConnection tx, String name, long epoch) {
+    return Database.run(tx, CHECK, name, epoch)
+        .compose(rows ->
+            rows.size() == 0
+                ? Future.failedFuture(
+                    CatalogErrors.conflict(
+                        FailureReason.LEASE,
+                        "The " + name + " lease has expired or was taken over by another node"))
+                : Future.succeededFuture());
+  }
+
+  /// Like [#requireEpoch], but accepts an expired lease that no other holder has taken.
+  public static Future<EmptyResponse> requireNoTakeover(SqlConnection tx, String name, long epoch) {
+    return Database.run(
+            tx, "SELECT FROM lease WHERE name = $1 AND epoch = $2 FOR KEY SHARE", name, epoch)
+        .map(rows -> requireFound(rows.size(), name));
+  }
+
+  public static Future<EmptyResponse> checkEpoch(Database db, CheckLeaseEpoch request) {
+    return db.query(
+            "SELECT FROM lease WHERE name = $1 AND epoch = $2", request.name(), request.epoch())
+        .map(rows -> requireFound(rows.size(), request.name()));
+  }
+
+  private static EmptyResponse requireFound(int rows, String name) {
+    if (rows == 0) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "The " + name + " lease was taken over by another node",
+          FailureReason.LEASE);
+    }
+    return new EmptyResponse();
+  }
+}

@@ -1,0 +1,143 @@
+package io.kintsugi.metadata.catalog.counter;
+
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.healqueue.UploadTasks;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.List;
+import java.util.UUID;
+
+/// Counts some owners of segments again and applies the difference to the counters.
+///
+/// `counted_owner` remembers what each version or part has added to `placement_count` and
+/// `version_count`. The statement subtracts that and adds what the tables hold now, so counting an
+/// owner twice does no harm and it need not know what has changed. Garbage is counted under the id
+/// of its segment.
+final class RecountStatement {
+  /// Yields the segments of `o.owner_id`, in two parts so that each can use an index.
+  static final String OWNED_SEGMENTS =
+      """
+      SELECT * FROM segment WHERE write_id = o.owner_id AND owner_id = o.owner_id
+      UNION ALL
+      SELECT * FROM segment WHERE owner_id = o.owner_id AND owner_id <> write_id\
+      """;
+
+  /// Joins only by index lookups, because the planner cannot estimate the intermediate results.
+  /// [SegmentPlacement] describes the text of a placement.
+  private static final String SQL =
+      """
+      WITH owner AS MATERIALIZED (
+        SELECT DISTINCT owner_id FROM (SELECT DISTINCT unnest($1::uuid[])) changed(id), LATERAL (
+          SELECT id UNION ALL SELECT owner_id FROM segment WHERE write_id = id) o(owner_id)
+      ), placed AS (
+        SELECT o.owner_id, s.live, coalesce(l.length, 0) AS shard_bytes,
+               concat_ws(' ', CASE WHEN s.live THEN s.k::text ELSE 'dead' END, l.shards,
+                 (SELECT string_agg(origin_id || '/' || origin_incarnation, ' '
+                                    ORDER BY origin_id COLLATE "C")
+                    FROM location l WHERE s.live AND l.write_id = s.write_id AND %s)) AS placement
+          FROM owner o, LATERAL (%s) s, LATERAL (
+            SELECT string_agg(copies, ' ' ORDER BY copies) AS shards, max(length) AS length FROM (
+              SELECT max(length) AS length, string_agg(origin_id || '/' || origin_incarnation ||
+                       CASE WHEN (shard_index, attempt_id) IN (
+                         SELECT d.shard_index, d.attempt_id FROM heal_damage d WHERE d.task_id = (
+                           SELECT task_id FROM heal_task WHERE write_id = s.write_id AND state = 'open'))
+                       THEN '/damaged' ELSE '' END, ',') COLLATE "C" AS copies
+                FROM location WHERE write_id = s.write_id AND state = 'durable'
+               GROUP BY shard_index) shard) l
+         WHERE s.live OR l.shards IS NOT NULL
+        UNION ALL
+        SELECT o.owner_id, false, length, 'dead ' || origin_id || '/' || origin_incarnation
+          FROM owner o, LATERAL (
+            SELECT * FROM garbage_shard l WHERE write_id = o.owner_id AND NOT %1$s
+             ORDER BY shard_index) g
+      ), held AS MATERIALIZED (
+        SELECT owner_id, md5(placement)::uuid AS placement_id, placement, live,
+               count(*)::int AS segments, sum(shard_bytes)::bigint AS shard_bytes
+          FROM placed GROUP BY owner_id, placement, live
+      ), current AS MATERIALIZED (
+        SELECT h.*, v.bucket_id, coalesce(v.size_bytes, 0) AS size_bytes,
+               md5(int4send(v.bucket_id) || array_send(live_ids))::uuid AS group_id
+          FROM (SELECT owner_id,
+                       coalesce(array_agg(placement_id) FILTER (WHERE live), '{}') AS live_ids,
+                       array_remove(array_agg(placement_id), NULL) AS placement_ids,
+                       array_remove(array_agg(segments), NULL) AS segments,
+                       array_remove(array_agg(shard_bytes), NULL) AS shard_bytes
+                  FROM (SELECT owner_id, placement_id, live, segments, shard_bytes FROM held
+                        UNION ALL SELECT owner_id, NULL, false, NULL, NULL FROM owner
+                        ORDER BY owner_id, placement_id) sorted
+                 GROUP BY owner_id) h
+          LEFT JOIN LATERAL (
+            SELECT bucket_id, size_bytes FROM version
+             WHERE version_id = h.owner_id AND deleted_seq IS NULL AND NOT marker OFFSET 0) v ON true
+      ), previous AS MATERIALIZED (
+        SELECT c.* FROM owner o,
+          LATERAL (SELECT * FROM counted_owner WHERE owner_id = o.owner_id OFFSET 0) c
+      ), removed_owners AS (
+        DELETE FROM counted_owner WHERE owner_id = ANY (ARRAY(
+          SELECT owner_id FROM current WHERE bucket_id IS NULL AND placement_ids = '{}'))
+      ), saved_owners AS (
+        INSERT INTO counted_owner (owner_id, size_bytes, group_id, bucket_id,
+                                   placement_ids, segments, shard_bytes)
+        SELECT owner_id, size_bytes, group_id, bucket_id,
+               placement_ids, segments, shard_bytes
+          FROM current WHERE bucket_id IS NOT NULL OR placement_ids <> '{}'
+        ON CONFLICT (owner_id) DO UPDATE SET verified = DEFAULT, size_bytes = excluded.size_bytes,
+          group_id = excluded.group_id, bucket_id = excluded.bucket_id,
+          placement_ids = excluded.placement_ids, segments = excluded.segments,
+          shard_bytes = excluded.shard_bytes
+      ), placement_total AS MATERIALIZED (
+        SELECT d.placement_id, coalesce(c.placement, d.placement) AS placement,
+               d.segments + coalesce(c.segments, 0) AS segments,
+               d.shard_bytes + coalesce(c.shard_bytes, 0) AS shard_bytes
+          FROM (SELECT placement_id, max(placement) AS placement, sum(segments) AS segments,
+                       sum(shard_bytes) AS shard_bytes
+                  FROM (SELECT placement_id, placement, segments, shard_bytes FROM held
+                        UNION ALL
+                        SELECT unnest(placement_ids), NULL, -unnest(segments), -unnest(shard_bytes)
+                          FROM previous) change
+                 GROUP BY placement_id) d
+          LEFT JOIN LATERAL (
+            SELECT * FROM placement_count WHERE placement_id = d.placement_id OFFSET 0) c ON true
+      ), removed_placements AS (
+        DELETE FROM placement_count WHERE placement_id = ANY (ARRAY(
+          SELECT placement_id FROM placement_total WHERE segments = 0))
+      ), saved_placements AS (
+        INSERT INTO placement_count (placement_id, placement, segments, shard_bytes)
+        SELECT * FROM placement_total WHERE segments <> 0
+        ON CONFLICT (placement_id) DO UPDATE
+          SET segments = excluded.segments, shard_bytes = excluded.shard_bytes
+      ), version_total AS MATERIALIZED (
+        SELECT d.group_id, d.bucket_id, coalesce(c.placement_ids, d.live_ids) AS placement_ids,
+               d.versions + coalesce(c.versions, 0) AS versions,
+               d.size_bytes + coalesce(c.size_bytes, 0) AS size_bytes
+          FROM (SELECT group_id, bucket_id, max(live_ids) AS live_ids, sum(n) AS versions,
+                       sum(n * size_bytes) AS size_bytes
+                  FROM (SELECT 1 AS n, group_id, bucket_id, live_ids, size_bytes FROM current
+                        UNION ALL
+                        SELECT -1, group_id, bucket_id, NULL, size_bytes
+                          FROM previous) change
+                 WHERE group_id IS NOT NULL GROUP BY group_id, bucket_id) d
+          LEFT JOIN LATERAL (
+            SELECT * FROM version_count WHERE group_id = d.group_id OFFSET 0) c ON true
+      ), removed_groups AS (
+        DELETE FROM version_count WHERE group_id = ANY (ARRAY(
+          SELECT group_id FROM version_total WHERE versions = 0))
+      )
+      INSERT INTO version_count (group_id, bucket_id, placement_ids, versions, size_bytes)
+      SELECT * FROM version_total WHERE versions <> 0
+      ON CONFLICT (group_id) DO UPDATE SET versions = excluded.versions,
+        size_bytes = excluded.size_bytes
+      """
+          .formatted(UploadTasks.IS_DEFERRED, OWNED_SEGMENTS);
+
+  private RecountStatement() {}
+
+  /// The transaction must hold the lock on `counter_state`.
+  ///
+  /// @param ids of versions, parts or segments; they may repeat and need not exist
+  static Future<?> run(SqlConnection tx, List<UUID> ids) {
+    return ids.isEmpty()
+        ? Future.succeededFuture()
+        : Database.run(tx, SQL, (Object) ids.toArray(UUID[]::new));
+  }
+}

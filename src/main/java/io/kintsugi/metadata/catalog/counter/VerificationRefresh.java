@@ -1,0 +1,67 @@
+package io.kintsugi.metadata.catalog.counter;
+
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Raises the lowest verification times in `counted_owner` to their true values.
+///
+/// A scan verifies thousands of versions by writing one row of `coverage`, so the stored times are
+/// only lower bounds. Reports need just the minimum of each bucket, which is exact as soon as the
+/// lowest stored time is. The others are left alone until they become the lowest.
+final class VerificationRefresh {
+  /// Updates the `$2` lowest times in each of the buckets `$1`, and returns the buckets in which
+  /// all of them have overtaken the next one. A partition scan covers shard files, but not packed
+  /// shards.
+  private static final String SQL =
+      """
+      WITH lowest AS MATERIALIZED (
+        SELECT b.bucket_id, o.owner_id, o.verified AS stored, (
+                 SELECT coalesce(min(greatest(s.verified, l.covered, '-infinity')), '-infinity')
+                   FROM (%s) s LEFT JOIN LATERAL (
+                     SELECT CASE WHEN l.container IS NULL THEN (
+                              SELECT at FROM coverage c
+                               WHERE c.partition_id = s.partition_id AND c.origin_id = l.origin_id
+                                 AND c.depth = 'deep' AND c.at >= s.created
+                            ) ELSE (
+                              SELECT at FROM pack_coverage p
+                               WHERE p.origin_id = l.origin_id AND p.pack = l.container
+                                 AND p.depth = 'deep' AND p.at >= s.created) END AS covered
+                       FROM location l WHERE l.write_id = s.write_id OFFSET 0) l ON true
+                  WHERE s.live) AS actual
+          FROM bucket b, LATERAL (
+            SELECT owner_id, verified FROM counted_owner WHERE bucket_id = b.bucket_id
+             ORDER BY verified LIMIT $2) o
+         WHERE $1::int[] IS NULL OR b.bucket_id = ANY($1)
+      ), raised AS (
+        UPDATE counted_owner c SET verified = l.actual FROM lowest l
+         WHERE c.owner_id = l.owner_id AND l.actual <> l.stored
+      )
+      SELECT bucket_id FROM lowest GROUP BY bucket_id
+      HAVING count(*) = $2 AND min(actual) > max(stored)
+      """
+          .formatted(RecountStatement.OWNED_SEGMENTS);
+
+  private static final int VERSIONS_PER_STEP = 2_000;
+
+  private VerificationRefresh() {}
+
+  /// Returns the buckets whose minimum may still be too low. The transaction must hold the lock on
+  /// `counter_state`.
+  ///
+  /// @param bucketIds the result of the previous step, or null to try one version of every bucket
+  static Future<List<Integer>> step(SqlConnection tx, @Nullable List<Integer> bucketIds) {
+    long versionsPerBucket =
+        bucketIds == null ? 1 : Math.ceilDiv(VERSIONS_PER_STEP, bucketIds.size());
+    Database.preferIndexOrder(tx);
+    return Database.run(
+            tx,
+            SQL,
+            bucketIds == null ? null : bucketIds.toArray(Integer[]::new),
+            versionsPerBucket)
+        .map(rows -> SqlRows.map(rows, row -> row.getInteger(0)));
+  }
+}

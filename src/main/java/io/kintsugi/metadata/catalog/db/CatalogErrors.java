@@ -1,0 +1,41 @@
+package io.kintsugi.metadata.catalog.db;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Pure;
+import java.util.Collection;
+
+/// Creates the failures that catalog requests end with, and checks common request limits.
+@Pure
+public final class CatalogErrors {
+  private CatalogErrors() {}
+
+  public static void requirePageSize(int size, int min, int max) {
+    if (size < min || size > max) {
+      throw invalid("max must be " + min + " to " + max);
+    }
+  }
+
+  public static void requireAtMost(int max, Collection<?> items, String itemName) {
+    if (items.size() > max) {
+      throw invalid("A request can contain at most " + max + " " + itemName);
+    }
+  }
+
+  public static KintsugiException invalid(String message) {
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, message);
+  }
+
+  public static KintsugiException notFound(FailureReason reason, String message) {
+    return KintsugiException.of(FailureCode.NOT_FOUND, message, reason);
+  }
+
+  public static KintsugiException bucketNotFound(String name) {
+    return notFound(FailureReason.BUCKET, "Bucket " + name + " does not exist");
+  }
+
+  public static KintsugiException conflict(FailureReason reason, String message) {
+    return KintsugiException.of(FailureCode.CONFLICT, message, reason);
+  }
+}

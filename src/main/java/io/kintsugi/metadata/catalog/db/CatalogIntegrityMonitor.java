@@ -1,0 +1,206 @@
+package io.kintsugi.metadata.catalog.db;
+
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.common.sql.DatabaseIntegrityCheck;
+import io.kintsugi.common.sql.DatabaseIntegrityCheck.Depth;
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.node.DatabaseContract;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseDamaged;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Context;
+import io.vertx.core.Future;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/// Runs the [DatabaseIntegrityCheck] and the [MissingRowQuery] in the background, and before the
+/// steps that would make the loss of rows permanent: journal snapshots and the removal of orphans.
+public final class CatalogIntegrityMonitor {
+  private static final Duration MIN_PAUSE = Duration.ofMinutes(1);
+  private static final Duration IDLE_PAUSE = Duration.ofHours(1);
+
+  private static final Duration MIN_KEY_CHECK_PAUSE = Duration.ofSeconds(10);
+
+  /// The pause as a multiple of the last check's duration.
+  private static final int PAUSE_FACTOR = 100;
+
+  private static final Duration COMPLETE_INTERVAL = Duration.ofDays(1);
+
+  /// A check that takes longer is not repeated for every page of orphans.
+  private static final Duration CHEAP_CHECK = Duration.ofSeconds(5);
+
+  private static final Duration COSTLY_CHECK_VALIDITY = Duration.ofHours(1);
+
+  /// The pause after a costly comparison of the tables, as a multiple of its duration.
+  private static final int COMPARISON_PAUSE_FACTOR = 10;
+
+  private final Context context;
+  private final RuntimeEnvironment env;
+  private final @Nullable PgConnectionConfig embedded;
+  private final @Nullable Database compared;
+  private final KeyedSerialExecutor checks = new KeyedSerialExecutor();
+  private Duration lastDuration = Duration.ZERO;
+  private long lastPassedNanos;
+  private long nextCompleteNanos;
+  private long nextKeyCheckNanos;
+  private boolean checkingKeys;
+  private Duration comparisonDuration = Duration.ZERO;
+  private long nextComparisonNanos;
+  private long comparedHorizon;
+
+  /// @param embedded null for an external database, whose files are its operator's to check
+  /// @param compared the database whose tables are compared, or null for none
+  public CatalogIntegrityMonitor(
+      Context context,
+      RuntimeEnvironment env,
+      @Nullable PgConnectionConfig embedded,
+      @Nullable Database compared) {
+    this.compared = compared;
+    this.context = context;
+    this.env = env;
+    this.embedded = embedded;
+    nextCompleteNanos = env.nanos() + Duration.ofHours(1).toNanos();
+    nextKeyCheckNanos = env.nanos();
+  }
+
+  public void start() {
+    new PeriodicJob(env, TaskKind.DATABASE_CHECK, this::checkInBackground)
+        .firstAfter(MIN_PAUSE)
+        .pausing(() -> MIN_PAUSE.plus(lastDuration.multipliedBy(PAUSE_FACTOR)))
+        .whenIdle(IDLE_PAUSE)
+        .stalledAfter(COMPLETE_INTERVAL)
+        .start();
+  }
+
+  private Future<?> checkInBackground() {
+    boolean complete = env.nanos() - nextCompleteNanos >= 0;
+    if (complete) {
+      nextCompleteNanos = env.nanos() + COMPLETE_INTERVAL.toNanos();
+    }
+    return checks.submit(() ->
+        complete
+            ? check(Depth.COMPLETE, true).compose(_ -> compareTables())
+            : check(Depth.PAGES, true));
+  }
+
+  /// Starts a check of the keys if a lookup has found nothing, unless there was one recently.
+  /// PostgreSQL reports no error for an index entry that points into a page of zeros.
+  public void onLookupFailed(Throwable cause) {
+    long startNanos = env.nanos();
+    if (checkingKeys
+        || startNanos - nextKeyCheckNanos < 0
+        || KintsugiException.from(cause).code() != FailureCode.NOT_FOUND) {
+      return;
+    }
+    checkingKeys = true;
+    check(Depth.KEYS, false)
+        .onComplete(_ -> {
+          long endNanos = env.nanos();
+          checkingKeys = false;
+          nextKeyCheckNanos =
+              endNanos + MIN_KEY_CHECK_PAUSE.toNanos() + (endNanos - startNanos) * PAUSE_FACTOR;
+        });
+  }
+
+  /// Fails with UNAVAILABLE unless a check that starts now finds the database intact.
+  public Future<Void> requireIntact() {
+    return checks.submit(() -> check(Depth.COMPLETE, false).compose(_ -> compareTables()));
+  }
+
+  /// Like [#requireIntact], but reads only the pages, and accepts a recent check of a large
+  /// database.
+  public Future<Void> requireRecentlyIntact() {
+    return checks.submit(() ->
+        lastDuration.compareTo(CHEAP_CHECK) > 0
+                && env.nanos() - lastPassedNanos < COSTLY_CHECK_VALIDITY.toNanos()
+            ? Future.<Void>succeededFuture()
+            : check(Depth.PAGES, false));
+  }
+
+  /// Returns a transaction id below which no transaction can have missed a lost row, or fails with
+  /// UNAVAILABLE. For a large database, this is the result of an earlier comparison, and the next
+  /// one is started if it is due.
+  public Future<Long> findIntactHorizon() {
+    if (compared == null) {
+      return Future.succeededFuture(Long.MAX_VALUE);
+    }
+    if (comparisonDuration.compareTo(CHEAP_CHECK) <= 0) {
+      return checks.submit(this::compareTables).map(_ -> comparedHorizon);
+    }
+    if (env.nanos() - nextComparisonNanos >= 0) {
+      postponeComparison();
+      checks.submit(this::compareTables);
+    }
+    return Future.succeededFuture(comparedHorizon);
+  }
+
+  private void postponeComparison() {
+    nextComparisonNanos = env.nanos() + comparisonDuration.toNanos() * COMPARISON_PAUSE_FACTOR;
+  }
+
+  private Future<Void> compareTables() {
+    var db = compared;
+    if (db == null) {
+      return Future.succeededFuture();
+    }
+    long startNanos = env.nanos();
+    return MissingRowQuery.run(db)
+        .compose(result -> {
+          if (result.missingRows() > 0) {
+            return db.reportDamage("the catalog has lost rows of buckets, objects or shards");
+          }
+          comparedHorizon = result.horizon();
+          comparisonDuration = Duration.ofNanos(env.nanos() - startNanos);
+          postponeComparison();
+          return Future.<Void>succeededFuture();
+        });
+  }
+
+  private Future<Void> check(Depth depth, boolean throttled) {
+    var address = embedded;
+    if (address == null) {
+      return Future.succeededFuture();
+    }
+    long startNanos = env.nanos();
+    var result = new CompletableFuture<Void>();
+    // Not a worker thread, because a check can take hours.
+    Thread.ofVirtual()
+        .name("database-check")
+        .start(() -> {
+          try {
+            var damage = DatabaseIntegrityCheck.findDamage(address, depth, throttled);
+            if (damage == null) {
+              result.complete(null);
+            } else {
+              env.bus().publish(DatabaseContract.DAMAGED, new DatabaseDamaged(damage));
+              result.completeExceptionally(
+                  KintsugiException.of(
+                      FailureCode.UNAVAILABLE,
+                      "The database is damaged: " + damage,
+                      FailureReason.CATALOG));
+            }
+          } catch (SQLException | RuntimeException e) {
+            result.completeExceptionally(
+                KintsugiException.of(
+                        FailureCode.UNAVAILABLE,
+                        "Cannot check the database for damage: " + e.getMessage())
+                    .withCause(e));
+          }
+        });
+    return Future.fromCompletionStage(result, context)
+        .onSuccess(_ -> {
+          if (depth != Depth.KEYS) {
+            lastPassedNanos = env.nanos();
+          }
+          if (depth == Depth.PAGES) {
+            lastDuration = Duration.ofNanos(lastPassedNanos - startNanos);
+          }
+        });
+  }
+}

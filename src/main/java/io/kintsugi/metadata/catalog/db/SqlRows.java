@@ -1,0 +1,35 @@
+package io.kintsugi.metadata.catalog.db;
+
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.Function;
+
+/// Converts query results to lists.
+public final class SqlRows {
+  private SqlRows() {}
+
+  /// Returns the mapped rows as a mutable list.
+  public static <T> List<T> map(RowSet<Row> rows, Function<Row, T> mapper) {
+    var values = new ArrayList<T>(rows.size());
+    for (var row : rows) {
+      values.add(mapper.apply(row));
+    }
+    return values;
+  }
+
+  /// Returns the first column of each row.
+  public static List<String> strings(RowSet<Row> rows) {
+    return map(rows, row -> row.getString(0));
+  }
+
+  public static List<Long> longs(RowSet<Row> rows) {
+    return map(rows, row -> row.getLong(0));
+  }
+
+  public static List<UUID> uuids(RowSet<Row> rows) {
+    return map(rows, row -> row.getUUID(0));
+  }
+}

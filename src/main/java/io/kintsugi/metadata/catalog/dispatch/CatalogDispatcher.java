@@ -1,0 +1,49 @@
+package io.kintsugi.metadata.catalog.dispatch;
+
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.metadata.catalog.changelog.CatalogFence;
+import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
+import io.vertx.core.Future;
+import java.util.function.Function;
+
+/// Registers catalog RPC handlers and wraps them with the fence check and journaling that their
+/// [FenceMode] requires.
+public record CatalogDispatcher(
+    RuntimeEnvironment env, CatalogFence fence, ChangeLogRepository changeLog) {
+  public <Q extends Record, A extends Record> void handle(
+      RpcMethod<Q, A> method, FenceMode mode, Function<Q, Future<A>> handler) {
+    env.bus()
+        .handle(
+            method,
+            request -> {
+              if (mode != FenceMode.IGNORE_FENCE) {
+                fence.requireUnfenced();
+              }
+              var response = handler.apply(request);
+              if (mode != FenceMode.IGNORE_FENCE && mode != FenceMode.CHECK_FENCE) {
+                // A request that fails may still have committed.
+                response.onComplete(_ -> changeLog.announceEvents());
+              }
+              return switch (mode) {
+                case IGNORE_FENCE, CHECK_FENCE -> response;
+                case JOURNAL_ASYNC -> response.map(changeLog::notifyJournal);
+                case JOURNAL_SYNC -> response.compose(changeLog::awaitJournal);
+                case JOURNAL_SYNC_ONE_NODE ->
+                    response.compose(
+                        result -> changeLog.awaitJournal(result, new SyncJournal(true)));
+              };
+            });
+  }
+
+  /// Invalidates cached documents after a change, even a failed one, whose outcome may be unknown.
+  public <A> Future<A> invalidateDocuments(String bucket, Future<A> change) {
+    var changed = new CatalogAttributeContract.BucketDocumentsChanged(bucket);
+    return change.eventually(() -> {
+      env.bus().publish(CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED, changed);
+      return env.bus().request(CatalogAttributeContract.INVALIDATE_BUCKET_DOCUMENTS, changed);
+    });
+  }
+}

@@ -1,0 +1,85 @@
+package io.kintsugi.metadata.catalog.gc;
+
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.UUID;
+
+/// Purges the rows of deleted segments, versions and uploads once none of their shards remain on
+/// any origin.
+final class TombstonePurger {
+  private static final int MAX_PAGE_SIZE = 1000;
+
+  private static final String DROP_SEGMENTS =
+      """
+      DELETE FROM segment s WHERE s.write_id = ANY($1::uuid[]) AND s.retired
+         AND NOT EXISTS (SELECT FROM garbage_shard r WHERE r.write_id = s.write_id)
+      RETURNING s.owner_id
+      """;
+
+  private static final String DROP_VERSIONS =
+      """
+      DELETE FROM version v WHERE v.version_id = ANY($1::uuid[]) AND v.deleted_seq IS NOT NULL
+         AND NOT EXISTS (SELECT FROM segment s WHERE s.write_id = v.version_id)
+         AND NOT EXISTS (SELECT FROM segment s WHERE s.owner_id = v.version_id
+                            AND s.owner_id <> s.write_id)
+      RETURNING v.version_id
+      """;
+
+  /// After this, a repeated completion of the upload fails with NOT_FOUND.
+  private static final String DROP_COMPLETED_UPLOADS =
+      "DELETE FROM upload WHERE version_id = ANY($1::uuid[]) AND state = 'completed'";
+
+  /// Delete markers have no shards, so no origin has to confirm their deletion.
+  private static final String DROP_MARKERS =
+      """
+      DELETE FROM version WHERE version_id IN (
+        SELECT version_id FROM version
+         WHERE marker AND deleted_seq IS NOT NULL AND created <= now() - $1 * interval '1 ms'
+         ORDER BY created LIMIT $2 FOR UPDATE SKIP LOCKED)
+      """;
+
+  private static final String DROP_ABORTED_UPLOADS =
+      """
+      DELETE FROM upload WHERE upload_id IN (
+        SELECT upload_id FROM upload
+         WHERE state = 'aborted' AND created <= now() - $1 * interval '1 ms'
+         ORDER BY created LIMIT $2 FOR UPDATE SKIP LOCKED)
+      """;
+
+  private TombstonePurger() {}
+
+  /// Purges those of the segments that have no garbage shards left. The caller must have locked
+  /// them.
+  static Future<Void> purgeSegments(SqlConnection tx, Object writeIds) {
+    return Database.run(tx, DROP_SEGMENTS, writeIds)
+        .compose(owners ->
+            owners.size() == 0
+                ? Future.succeededFuture()
+                : Database.run(tx, DROP_VERSIONS, (Object) ids(owners)))
+        .compose(versions ->
+            versions == null || versions.size() == 0
+                ? Future.succeededFuture()
+                : Database.run(tx, DROP_COMPLETED_UPLOADS, (Object) ids(versions)))
+        .mapEmpty();
+  }
+
+  /// Purges a batch of removed delete markers and aborted uploads older than the grace period.
+  /// Returns whether more may remain.
+  static Future<Boolean> purgeMarkersAndUploads(SqlConnection tx, long graceMillis) {
+    var markers = Database.run(tx, DROP_MARKERS, (double) graceMillis, MAX_PAGE_SIZE);
+    var uploads = Database.run(tx, DROP_ABORTED_UPLOADS, (double) graceMillis, MAX_PAGE_SIZE);
+    return Future.all(markers, uploads)
+        .map(_ ->
+            markers.result().rowCount() == MAX_PAGE_SIZE
+                || uploads.result().rowCount() == MAX_PAGE_SIZE);
+  }
+
+  static UUID[] ids(RowSet<Row> rows) {
+    var ids = SqlRows.uuids(rows);
+    return ids.stream().distinct().toArray(UUID[]::new);
+  }
+}

@@ -1,0 +1,241 @@
+package io.kintsugi.metadata.catalog.notification;
+
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.notification.CatalogNotificationContract;
+import io.kintsugi.contract.notification.CatalogNotificationContract.BacklogPage;
+import io.kintsugi.contract.notification.CatalogNotificationContract.DeleteTarget;
+import io.kintsugi.contract.notification.CatalogNotificationContract.ListTargets;
+import io.kintsugi.contract.notification.CatalogNotificationContract.QueuedEvent;
+import io.kintsugi.contract.notification.CatalogNotificationContract.ReadBacklog;
+import io.kintsugi.contract.notification.CatalogNotificationContract.RecordDelivery;
+import io.kintsugi.contract.notification.CatalogNotificationContract.SaveTarget;
+import io.kintsugi.contract.notification.CatalogNotificationContract.StoredTarget;
+import io.kintsugi.contract.notification.CatalogNotificationContract.TargetList;
+import io.kintsugi.contract.notification.CatalogNotificationContract.TargetStatus;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.db.SynchronousReplication;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Stores notification targets, and hands out their backlogs.
+final class NotificationTargetRepository {
+  private static final int MAX_TARGETS = 50;
+
+  /// A page ends with the batch that reaches this number of events. After a crash, one page per
+  /// target is delivered again.
+  private static final int PAGE_EVENTS = 100;
+
+  private static final String LIST =
+      """
+      SELECT t.*, coalesce(s.pending, 0) AS pending, coalesce(s.delivered, 0) AS delivered,
+             coalesce(s.dropped, 0) AS dropped, s.delivered_at, s.dropped_at, s.drop_reason, s.error,
+             (SELECT count(DISTINCT bucket) FROM notification_rule WHERE target = t.name) AS buckets,
+             (SELECT queued_at FROM notification_outbox WHERE target = t.name
+               ORDER BY last_seq LIMIT 1) AS pending_since
+        FROM notification_target t LEFT JOIN notification_status s ON s.target = t.name
+       ORDER BY t.name
+      """;
+
+  private static final String UPSERT =
+      """
+      INSERT INTO notification_target (name, endpoint, has_token, secrets, enabled, max_backlog)
+      VALUES ($1, $2, $3, $4, $5, $6)
+      ON CONFLICT (name) DO UPDATE
+         SET endpoint = $2, has_token = $3, secrets = $4, enabled = $5, max_backlog = $6
+      """;
+
+  private static final String DUE =
+      "SELECT name FROM notification_target t JOIN notification_status s ON s.target = t.name"
+          + " WHERE enabled AND pending > 0";
+
+  /// Waits for the standby, so that a failover cannot undo a change that a receiver has seen.
+  private static final String READ_BACKLOG =
+      """
+      SELECT t.*, o.last_seq, o.events, %s
+        FROM notification_target t, (
+          SELECT last_seq, events, sum(size) OVER (ORDER BY last_seq) - size AS before FROM (
+            SELECT last_seq, size, events FROM notification_outbox
+             WHERE target = $1 ORDER BY last_seq LIMIT %2$d) oldest) o
+       WHERE t.name = $1 AND t.enabled AND o.before < %2$d ORDER BY o.last_seq
+      """
+          .formatted(SynchronousReplication.AWAIT_STANDBY, PAGE_EVENTS);
+
+  private static final String FINISH_PAGE =
+      """
+      WITH removed AS (
+        DELETE FROM notification_outbox WHERE target = $1 AND last_seq <= $2 RETURNING size
+      ), page AS (
+        SELECT sum(size) AS events, least(sum(size), $3::int) AS rejected FROM removed
+      )
+      UPDATE notification_status SET
+             pending = pending - events, delivered = delivered + events - rejected,
+             dropped = dropped + rejected, error = NULL,
+             delivered_at = CASE WHEN events > rejected THEN now() ELSE delivered_at END,
+             dropped_at = CASE WHEN rejected > 0 THEN now() ELSE dropped_at END,
+             drop_reason = CASE WHEN rejected > 0 THEN $4 ELSE drop_reason END
+        FROM page WHERE target = $1 AND events > 0
+      RETURNING
+      """
+          + Database.asyncCommitIf("true");
+
+  /// A target that stays down causes no further writes.
+  private static final String RECORD_ERROR =
+      "UPDATE notification_status SET error = $2 WHERE target = $1 AND error IS DISTINCT FROM $2";
+
+  private final Database db;
+
+  NotificationTargetRepository(Database db) {
+    this.db = db;
+  }
+
+  Future<TargetList> list(ListTargets request) {
+    return db.query(LIST)
+        .map(rows -> new TargetList(SqlRows.map(rows, NotificationTargetRepository::toStatus)));
+  }
+
+  private static StoredTarget toTarget(Row row) {
+    return new StoredTarget(
+        row.getString("name"),
+        row.getString("endpoint"),
+        row.getBoolean("has_token"),
+        row.getString("secrets"),
+        row.getBoolean("enabled"),
+        row.getInteger("max_backlog"));
+  }
+
+  private static TargetStatus toStatus(Row row) {
+    return new TargetStatus(
+        toTarget(row),
+        row.getLong("buckets"),
+        row.getLong("pending"),
+        row.getLong("delivered"),
+        row.getLong("dropped"),
+        toInstant(row, "pending_since"),
+        toInstant(row, "delivered_at"),
+        toInstant(row, "dropped_at"),
+        row.getString("drop_reason"),
+        row.getString("error"));
+  }
+
+  private static @Nullable Instant toInstant(Row row, String column) {
+    var time = row.getOffsetDateTime(column);
+    return time == null ? null : time.toInstant();
+  }
+
+  Future<EmptyResponse> save(SaveTarget request) {
+    var target = request.target();
+    return db.inTransaction(tx ->
+            EventCollector.lock(tx)
+                .compose(_ -> Database.run(tx, "SELECT name, secrets FROM notification_target"))
+                .compose(rows -> {
+                  var secrets = new HashMap<String, String>();
+                  rows.forEach(row -> secrets.put(row.getString(0), row.getString(1)));
+                  requireSavable(request, secrets);
+                  return Database.run(
+                      tx,
+                      UPSERT,
+                      target.name(),
+                      target.endpoint(),
+                      target.hasToken(),
+                      target.secrets(),
+                      target.enabled(),
+                      target.maxBacklog());
+                }))
+        .map(new EmptyResponse());
+  }
+
+  /// Each encryption has a new nonce, so the secrets identify a version of the target.
+  private static void requireSavable(SaveTarget request, Map<String, String> secretsByName) {
+    var name = request.target().name();
+    var stored = secretsByName.get(name);
+    if (!Objects.equals(stored, request.replacedSecrets())
+        && !request.target().secrets().equals(stored)) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          request.replacedSecrets() == null
+              ? "A notification target named '" + name + "' already exists"
+              : "Another request has changed the notification target '" + name + "'. Try again.");
+    }
+    if (stored == null && secretsByName.size() >= MAX_TARGETS) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "There are " + MAX_TARGETS + " notification targets. Remove one first.");
+    }
+  }
+
+  Future<EmptyResponse> delete(DeleteTarget request) {
+    var name = request.name();
+    SqlIds.requireText("name", name);
+    return db.inTransaction(tx ->
+            EventCollector.lock(tx)
+                .compose(_ ->
+                    Database.run(
+                        tx,
+                        "SELECT DISTINCT bucket FROM notification_rule WHERE target = $1"
+                            + " ORDER BY 1 LIMIT 10",
+                        name))
+                .compose(users -> {
+                  if (users.size() > 0 && !request.force()) {
+                    throw KintsugiException.of(
+                        FailureCode.CONFLICT,
+                        "Cannot remove the notification target '%s': rules of %s name it. Remove them first, or force the removal."
+                            .formatted(name, String.join(", ", SqlRows.strings(users))));
+                  }
+                  return Database.run(tx, "DELETE FROM notification_target WHERE name = $1", name);
+                })
+                .compose(deleted -> {
+                  if (deleted.rowCount() == 0) {
+                    throw CatalogNotificationContract.targetNotFound(name);
+                  }
+                  return EventCollector.adjustCursor(tx);
+                }))
+        .map(new EmptyResponse());
+  }
+
+  Future<List<String>> listDue() {
+    return db.query(DUE).map(SqlRows::strings);
+  }
+
+  Future<BacklogPage> readBacklog(ReadBacklog request) {
+    return db.query(READ_BACKLOG, request.target())
+        .map(rows -> {
+          var events = new ArrayList<QueuedEvent>();
+          StoredTarget target = null;
+          long lastSeq = 0;
+          for (var row : rows) {
+            target = toTarget(row);
+            lastSeq = row.getLong("last_seq");
+            events.addAll(
+                JsonCodec.decode(row.getString("events"), EventCollector.EventBatch.class)
+                    .events());
+          }
+          return new BacklogPage(target, events, lastSeq, events.size() >= PAGE_EVENTS);
+        });
+  }
+
+  /// If a power failure undoes the commit, the page is delivered again.
+  Future<EmptyResponse> recordDelivery(RecordDelivery request) {
+    var recorded =
+        request.lastSeq() == null
+            ? db.query(RECORD_ERROR, request.target(), request.error())
+            : db.query(
+                FINISH_PAGE,
+                request.target(),
+                request.lastSeq(),
+                request.rejected(),
+                request.error());
+    return recorded.map(new EmptyResponse());
+  }
+}

@@ -1,0 +1,110 @@
+package io.kintsugi.metadata.catalog.object;
+
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.metadata.catalog.db.CatalogDatabases;
+import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
+import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+
+/// Registers the methods for write sessions, objects and multipart uploads.
+public final class CatalogObjectHandlers {
+
+  private CatalogObjectHandlers() {}
+
+  public static void register(
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      CatalogIntegrityMonitor integrity,
+      RetentionCap cap,
+      long leaseMillis) {
+    registerWrites(dispatcher, databases, cap, leaseMillis);
+    registerObjects(dispatcher, databases, integrity, cap);
+    registerUploads(dispatcher, databases, cap);
+    var imported = new ImportedVersionRepository(databases.general(), dispatcher.env());
+    dispatcher.handle(CatalogImportContract.LIST_KEYS, CHECK_FENCE, imported::listKeys);
+    dispatcher.handle(CatalogImportContract.GET_KEY_HISTORIES, CHECK_FENCE, imported::getHistories);
+    dispatcher.handle(
+        CatalogImportContract.IMPORT_DELETE_MARKER, JOURNAL_SYNC, imported::addMarker);
+  }
+
+  private static void registerWrites(
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      RetentionCap cap,
+      long leaseMillis) {
+    var env = dispatcher.env();
+    // Commits share a queue with session renewal and closing, which their overlapping shared row
+    // locks would otherwise starve.
+    var commitQueue = new KeyedSerialExecutor();
+    var sessions =
+        new WriteSessionRepository(
+            databases.commits(), commitQueue, env, leaseMillis, databases.owned());
+    dispatcher.handle(CatalogContract.OPEN_SESSION, CHECK_FENCE, sessions::open);
+    dispatcher.handle(CatalogContract.RENEW_SESSION, CHECK_FENCE, sessions::renew);
+    dispatcher.handle(CatalogContract.CLOSE_SESSION, CHECK_FENCE, sessions::close);
+    dispatcher.handle(
+        CatalogContract.CHECK_QUOTA, CHECK_FENCE, new QuotaCheckQuery(databases.lookups())::check);
+    var commits = new CommitBatcher(databases.commits(), commitQueue, env, cap);
+    dispatcher.handle(
+        CatalogContract.COMMIT_OBJECT,
+        JOURNAL_ASYNC,
+        request -> commits.commit(request).recover(dispatcher.changeLog()::failAfterJournal));
+  }
+
+  private static void registerObjects(
+      CatalogDispatcher dispatcher,
+      CatalogDatabases databases,
+      CatalogIntegrityMonitor integrity,
+      RetentionCap retentionCap) {
+    var objects = new ObjectRepository(databases.lookups());
+    dispatcher.handle(
+        CatalogContract.FIND_OBJECT,
+        CHECK_FENCE,
+        request -> objects.find(request).onFailure(integrity::onLookupFailed));
+    dispatcher.handle(
+        CatalogContract.HEAD_OBJECT,
+        CHECK_FENCE,
+        request -> objects.head(request).onFailure(integrity::onLookupFailed));
+    dispatcher.handle(
+        CatalogContract.DELETE_OBJECTS,
+        JOURNAL_SYNC,
+        new ObjectDeleter(databases.general(), dispatcher.env())::delete);
+    var listing = new ObjectListQuery(databases.general());
+    dispatcher.handle(CatalogContract.LIST_OBJECTS, CHECK_FENCE, listing::list);
+    dispatcher.handle(
+        CatalogContract.LIST_VERSIONS,
+        CHECK_FENCE,
+        new VersionListQuery(databases.general())::list);
+    dispatcher.handle(
+        CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
+        JOURNAL_SYNC,
+        new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap)::update);
+  }
+
+  private static void registerUploads(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, RetentionCap retentionCap) {
+    var uploads =
+        new MultipartUploadRepository(databases.general(), dispatcher.env(), retentionCap);
+    dispatcher.handle(CatalogMultipartContract.FIND_UPLOAD, CHECK_FENCE, uploads::find);
+    dispatcher.handle(CatalogMultipartContract.LIST_PARTS, CHECK_FENCE, uploads::listParts);
+    dispatcher.handle(
+        CatalogMultipartContract.LIST_PART_CHECKSUMS, CHECK_FENCE, uploads::listPartChecksums);
+    dispatcher.handle(CatalogMultipartContract.LIST_UPLOADS, CHECK_FENCE, uploads::list);
+    // Shard footers alone are not enough to recover a part, and the wait is short relative to its
+    // upload.
+    dispatcher.handle(CatalogMultipartContract.COMMIT_PART, JOURNAL_SYNC, uploads::commitPart);
+    dispatcher.handle(CatalogMultipartContract.CREATE_UPLOAD, JOURNAL_SYNC, uploads::create);
+    dispatcher.handle(
+        CatalogMultipartContract.COMPLETE_UPLOAD,
+        JOURNAL_SYNC,
+        new MultipartCompleter(databases.general(), dispatcher.env(), retentionCap)::complete);
+    dispatcher.handle(CatalogMultipartContract.ABORT_UPLOAD, JOURNAL_SYNC, uploads::abort);
+  }
+}

@@ -1,0 +1,291 @@
+package io.kintsugi.metadata.catalog.object;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.common.key.Utf8Order;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.contract.model.bucket.BucketEventType;
+import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
+import io.kintsugi.core.changelog.ObjectChanges.VersionDeleted;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Computes the effects of a multi-key delete in memory: the versions to delete, the delete markers
+/// to add and the keys that need a new current version. Each entry sees the effects of the earlier
+/// ones.
+public final class DeletePlan {
+  private static final class KeyState {
+    @Nullable VersionRef head;
+    @Nullable VersionRef noncurrentNull;
+    final Map<UUID, VersionRef> noncurrent = new HashMap<>();
+    final Map<String, UUID> importedIds = new HashMap<>();
+    ChangeSequencer.@Nullable NewVersion marker;
+  }
+
+  private final String bucketName;
+  private final LockedBucket bucket;
+  private final Instant now;
+  private final boolean expiry;
+  private final Supplier<UUID> idGenerator;
+  private final Map<String, KeyState> keys = new LinkedHashMap<>();
+  private final Set<UUID> deleted = new LinkedHashSet<>();
+  private final Set<UUID> locked = new HashSet<>();
+  private final Set<UUID> lockedDespiteBypass = new HashSet<>();
+  private final Map<UUID, String> sourceIds = new HashMap<>();
+  private final List<DeletedKey> results = new ArrayList<>();
+  private final ChangeSequencer sequencer = new ChangeSequencer();
+
+  /// Starts an empty plan.
+  ///
+  /// @param expiry whether a lifecycle rule deletes the keys, which their bucket events tell
+  DeletePlan(
+      String bucketName,
+      LockedBucket bucket,
+      Instant now,
+      Supplier<UUID> idGenerator,
+      boolean expiry) {
+    this.expiry = expiry;
+    this.bucketName = bucketName;
+    this.bucket = bucket;
+    this.now = now;
+    this.idGenerator = idGenerator;
+  }
+
+  private KeyState stateOf(String key) {
+    return keys.computeIfAbsent(key, _ -> new KeyState());
+  }
+
+  void setCurrent(String key, VersionRef head) {
+    stateOf(key).head = head;
+  }
+
+  void setNoncurrentNull(String key, VersionRef version) {
+    stateOf(key).noncurrentNull = version;
+  }
+
+  void addNoncurrent(String key, VersionRef version) {
+    stateOf(key).noncurrent.put(version.versionId(), version);
+  }
+
+  void addImportedId(String key, String importedId, UUID versionId) {
+    stateOf(key).importedIds.put(importedId, versionId);
+  }
+
+  /// Records whether Object Lock protects a version at the given time, and its imported id.
+  void setAttributes(UUID versionId, Map<String, String> attributes, Instant lockTime) {
+    var importedId = attributes.get(ImportAttributes.ID);
+    if (importedId != null) {
+      sourceIds.put(versionId, importedId);
+    }
+    if (ObjectLockDecision.preventsDeletion(attributes, lockTime, false)) {
+      locked.add(versionId);
+    }
+    if (ObjectLockDecision.preventsDeletion(attributes, lockTime, true)) {
+      lockedDespiteBypass.add(versionId);
+    }
+  }
+
+  /// Returns the versions that a deletion by id can select.
+  UUID[] knownVersions() {
+    return keys.values().stream()
+        .flatMap(state ->
+            Stream.concat(
+                Stream.of(state.head, state.noncurrentNull), state.noncurrent.values().stream()))
+        .filter(Objects::nonNull)
+        .map(VersionRef::versionId)
+        .toArray(UUID[]::new);
+  }
+
+  /// Plans one deletion. A missing target is not an error, but the precondition is still evaluated.
+  void delete(DeleteKey request) {
+    var state = stateOf(request.key());
+    var target =
+        request.versionId() == null
+            ? currentVersion(state)
+            : findVersion(state, request.versionId());
+    if (!isSatisfied(request.condition(), target)) {
+      var code = (target == null ? FailureCode.NOT_FOUND : FailureCode.PRECONDITION_FAILED).name();
+      boolean existed = target != null && target.etag() != null;
+      results.add(new DeletedKey(request.key(), existed, code, request.versionId(), null));
+    } else if (request.versionId() == null && bucket.versioning() != VersioningMode.NEVER) {
+      addDeleteMarker(request, state, target);
+    } else {
+      deleteVersion(request, target);
+    }
+  }
+
+  /// A delete marker is not an object, so the size and time conditions do not apply to it.
+  private static boolean isSatisfied(WritePrecondition condition, @Nullable VersionRef target) {
+    if (target == null || target.etag() == null) {
+      return CommitDecision.isSatisfied(condition, null);
+    }
+    return CommitDecision.isSatisfied(condition, target.etag())
+        && condition.matchesSizeAndTime(target.sizeBytes(), target.created());
+  }
+
+  private @Nullable VersionRef currentVersion(KeyState state) {
+    return state.marker == null ? unlessDeleted(state.head) : null;
+  }
+
+  private @Nullable VersionRef unlessDeleted(@Nullable VersionRef version) {
+    return version == null || deleted.contains(version.versionId()) ? null : version;
+  }
+
+  private @Nullable VersionRef findVersion(KeyState state, String versionId) {
+    var head = state.head;
+    if (!versionId.equals(VersioningMode.NULL_ID)) {
+      var id = state.importedIds.getOrDefault(versionId, SqlIds.uuidOrNull(versionId));
+      return unlessDeleted(
+          head != null && head.versionId().equals(id) ? head : state.noncurrent.get(id));
+    }
+    if (head != null && head.nullVersion()) {
+      return unlessDeleted(head);
+    }
+    return unlessDeleted(state.noncurrentNull);
+  }
+
+  private void deleteVersion(DeleteKey request, @Nullable VersionRef target) {
+    var protectedIds = request.bypassGovernance() ? lockedDespiteBypass : locked;
+    if (target != null && protectedIds.contains(target.versionId())) {
+      results.add(
+          new DeletedKey(
+              request.key(), true, FailureCode.FORBIDDEN.name(), request.versionId(), null));
+      return;
+    }
+    String markerId = null;
+    if (target != null) {
+      var id = target.versionId();
+      sequencer.addChange(
+          ChangeKind.OBJECT_DELETED,
+          new VersionDeleted(
+              bucketName,
+              request.key(),
+              SqlIds.hex(id),
+              target.nullVersion(),
+              expiry ? BucketEventType.EXPIRY.label() : null,
+              sourceIds.get(id)));
+      sequencer.deleteVersion(id);
+      deleted.add(id);
+      if (target.etag() == null) {
+        markerId =
+            VersioningMode.formatId(
+                id, target.nullVersion(), target.nullVersion() ? null : request.versionId());
+      }
+    }
+    results.add(new DeletedKey(request.key(), target != null, null, request.versionId(), markerId));
+  }
+
+  /// Duplicate entries for a key share one delete marker.
+  private void addDeleteMarker(DeleteKey request, KeyState state, @Nullable VersionRef target) {
+    var marker = state.marker;
+    if (marker == null) {
+      var transition =
+          bucket
+              .versioning()
+              .transition(unlessDeleted(state.head), unlessDeleted(state.noncurrentNull));
+      marker = newDeleteMarker(request.key(), transition.nullVersion());
+      state.marker = marker;
+      sequencer.addChange(
+          ChangeKind.DELETE_MARKER_ADDED,
+          new DeleteMarkerAdded(
+              bucketName,
+              request.key(),
+              SqlIds.hex(marker.versionId()),
+              now,
+              transition.nullVersion(),
+              transition.deleted().stream().map(SqlIds::hex).toList(),
+              expiry ? BucketEventType.EXPIRY_MARKER.label() : null,
+              null));
+      sequencer.addVersion(marker);
+      transition.deleted().forEach(sequencer::deleteVersion);
+      deleted.addAll(transition.deleted());
+    }
+    var markerId = VersioningMode.formatId(marker.versionId(), marker.nullVersion());
+    boolean existed = target != null && target.etag() != null;
+    results.add(new DeletedKey(request.key(), existed, null, null, markerId));
+  }
+
+  private ChangeSequencer.NewVersion newDeleteMarker(String key, boolean nullVersion) {
+    var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), now);
+    return new ChangeSequencer.NewVersion(
+        idGenerator.get(), bucket.id(), key, info, 0, List.of(), true, nullVersion);
+  }
+
+  List<DeletedKey> results() {
+    return results;
+  }
+
+  ChangeSequencer sequencer() {
+    return sequencer;
+  }
+
+  List<UUID> deletedVersions() {
+    return List.copyOf(deleted);
+  }
+
+  /// Returns the keys whose current version is deleted without a replacement.
+  List<String> keysToPromote() {
+    var result = new ArrayList<String>();
+    keys.forEach((key, state) -> {
+      if (state.marker == null && state.head != null && unlessDeleted(state.head) == null) {
+        result.add(key);
+      }
+    });
+    return result;
+  }
+
+  /// Returns the versions that a new delete marker makes noncurrent.
+  List<UUID> supersededVersions() {
+    var superseded = new ArrayList<UUID>();
+    for (var state : keys.values()) {
+      var head = unlessDeleted(state.head);
+      if (state.marker != null && head != null) {
+        superseded.add(head.versionId());
+      }
+    }
+    return superseded;
+  }
+
+  /// Returns the delete markers of keys that had no version.
+  UnnestParameters headsToCreate() {
+    return markers(false);
+  }
+
+  /// Returns the delete markers of keys that had a current version.
+  UnnestParameters headsToReplace() {
+    return markers(true);
+  }
+
+  private UnnestParameters markers(boolean hadHead) {
+    var params = ObjectRowMapper.newHeadParameters();
+    keys.entrySet().stream()
+        .filter(entry -> entry.getValue().marker != null)
+        .filter(entry -> (entry.getValue().head != null) == hadHead)
+        .sorted(Map.Entry.comparingByKey(Utf8Order.COMPARATOR))
+        .forEach(entry -> ObjectRowMapper.addHead(params, requireNonNull(entry.getValue().marker)));
+    return params;
+  }
+}

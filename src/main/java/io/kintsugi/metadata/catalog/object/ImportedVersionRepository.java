@@ -1,0 +1,183 @@
+package io.kintsugi.metadata.catalog.object;
+
+import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.GetKeyHistories;
+import io.kintsugi.contract.importer.CatalogImportContract.ImportDeleteMarker;
+import io.kintsugi.contract.importer.CatalogImportContract.ImportedMarker;
+import io.kintsugi.contract.importer.CatalogImportContract.KeyHistories;
+import io.kintsugi.contract.importer.CatalogImportContract.KeyPage;
+import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
+import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
+import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Reads the histories of keys for an import, and adds its delete markers.
+final class ImportedVersionRepository {
+  private static final int MAX_KEYS = 2_000;
+
+  private static final String KEYS =
+      "SELECT key FROM object WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)"
+          + " AND key > $2";
+
+  private static final String HISTORIES =
+      """
+      SELECT v.key, v.version_id, v.size_bytes, v.etag, v.marker, v.created, v.attributes, v.seq
+        FROM unnest($2::text[]) AS u(key), LATERAL (
+          SELECT * FROM object
+           WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND key = u.key
+          OFFSET 0) o, LATERAL (
+          SELECT * FROM version WHERE version_id = o.version_id
+          UNION ALL
+          SELECT * FROM version WHERE bucket_id = o.bucket_id AND key = o.key AND noncurrent
+          OFFSET 0) v
+       LIMIT $3
+      """;
+
+  private final Database db;
+  private final RuntimeEnvironment env;
+
+  ImportedVersionRepository(Database db, RuntimeEnvironment env) {
+    this.db = db;
+    this.env = env;
+  }
+
+  Future<KeyPage> listKeys(ListKeys request) {
+    CatalogErrors.requirePageSize(request.max(), 1, MAX_KEYS);
+    long max = request.max();
+    var rows =
+        request.through() == null
+            ? db.query(KEYS + " ORDER BY key LIMIT $3", request.bucket(), request.after(), max)
+            : db.query(
+                KEYS + " AND key <= $4 ORDER BY key LIMIT $3",
+                request.bucket(),
+                request.after(),
+                max,
+                request.through());
+    return rows.map(found -> new KeyPage(SqlRows.strings(found)));
+  }
+
+  Future<KeyHistories> getHistories(GetKeyHistories request) {
+    CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
+    var keys = request.keys().stream().filter(SqlIds::isStorable).toArray(String[]::new);
+    var now = env.clock().instant();
+    return db.query(HISTORIES, request.bucket(), keys, CatalogImportContract.MAX_VERSIONS + 1L)
+        .compose(rows ->
+            rows.size() > CatalogImportContract.MAX_VERSIONS
+                ? Future.succeededFuture(new KeyHistories(List.of(), true))
+                : env.compute(() -> toHistories(rows, now)));
+  }
+
+  private static KeyHistories toHistories(RowSet<Row> rows, Instant now) {
+    return new KeyHistories(
+        rows.stream()
+            .sorted(Comparator.comparingLong(row -> row.getLong("seq")))
+            .map(row -> toVersion(row, now))
+            .toList(),
+        false);
+  }
+
+  private static LocalVersion toVersion(Row row, Instant now) {
+    var attributes = ObjectRowMapper.toStringMap(row.getJsonObject("attributes"));
+    return new LocalVersion(
+        row.getString("key"),
+        SqlIds.hex(row.getUUID("version_id")),
+        row.getLong("size_bytes"),
+        row.getBoolean("marker")
+            ? null
+            : attributes.getOrDefault(ImportAttributes.ETAG, row.getString("etag")),
+        row.getOffsetDateTime("created").toInstant(),
+        attributes.get(ImportAttributes.ID),
+        attributes.get(ImportAttributes.SOURCE),
+        attributes.getOrDefault(ImportAttributes.STATE, ""),
+        ImportAttributes.stateOf(attributes),
+        ObjectLockDecision.preventsDeletion(attributes, now, false));
+  }
+
+  Future<ImportedMarker> addMarker(ImportDeleteMarker request) {
+    SqlIds.requireKey(request.key());
+    CommitDecision.requireAttributes(request.attributes());
+    var key = new BucketKey(request.bucket(), request.key());
+    return db.inTransaction(tx -> {
+      var buckets = ObjectRowMapper.lockBucket(tx, request.bucket());
+      var heads = ObjectRowMapper.lockHeads(tx, Stream.of(key));
+      var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, Stream.of(key));
+      return Future.all(buckets, heads, noncurrentNulls)
+          .compose(_ -> {
+            var bucket = buckets.result().get(request.bucket());
+            if (bucket == null) {
+              throw CatalogErrors.bucketNotFound(request.bucket());
+            }
+            var head = heads.result().stream().map(ObjectRowMapper::toVersionRef).findFirst();
+            return addMarker(
+                tx, request, bucket, head.orElse(null), noncurrentNulls.result().get(key));
+          });
+    });
+  }
+
+  private Future<ImportedMarker> addMarker(
+      SqlConnection tx,
+      ImportDeleteMarker request,
+      LockedBucket bucket,
+      @Nullable VersionRef head,
+      @Nullable VersionRef noncurrentNull) {
+    if (bucket.versioning() == VersioningMode.NEVER) {
+      throw CatalogErrors.invalid("A bucket without versioning has no delete markers");
+    }
+    var given =
+        new ObjectInfo(0, "", null, Map.of(), Map.of(), Instant.EPOCH, request.attributes());
+    var failure = ImportedVersionRules.check(bucket, given, head, noncurrentNull);
+    if (failure != null) {
+      throw failure;
+    }
+    var transition =
+        ImportedVersionRules.transition(bucket, given.attributes(), head, noncurrentNull);
+    var info = ImportedVersionRules.toStored(bucket, given);
+    var id = new UUID(env.random().nextLong(), env.random().nextLong());
+    var marker =
+        new ChangeSequencer.NewVersion(
+            id, bucket.id(), request.key(), info, 0, List.of(), true, transition.nullVersion());
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(
+        ChangeKind.DELETE_MARKER_ADDED,
+        new DeleteMarkerAdded(
+            request.bucket(),
+            request.key(),
+            SqlIds.hex(id),
+            info.created(),
+            transition.nullVersion(),
+            transition.deleted().stream().map(SqlIds::hex).toList(),
+            null,
+            info.attributes()));
+    sequencer.addVersion(marker);
+    transition.deleted().forEach(sequencer::deleteVersion);
+    var superseded =
+        transition.superseded() == null ? List.<UUID>of() : List.of(transition.superseded());
+    return MultipartCompleter.setHead(tx, head != null, marker)
+        .compose(_ -> ObjectRowMapper.supersede(tx, superseded))
+        .compose(_ -> DeadSegmentMarker.markDead(tx, transition.deleted()))
+        .compose(_ -> sequencer.append(tx))
+        .map(new ImportedMarker(SqlIds.hex(id)));
+  }
+}

@@ -1,0 +1,376 @@
+package io.kintsugi.metadata.catalog.object;
+
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
+
+import io.kintsugi.common.checksum.MultipartChecksum;
+import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.journal.StoredObjectMapper;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
+import io.kintsugi.contract.model.checksum.BodyChecksum;
+import io.kintsugi.contract.model.checksum.ObjectChecksum;
+import io.kintsugi.contract.model.object.ChecksumScheme;
+import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.TransactionConflictException;
+import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
+import io.kintsugi.metadata.catalog.object.MultipartPartValidator.StoredPart;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Completes a multipart upload in one transaction by reassigning the segments of its parts to the
+/// new version. No data is copied.
+public final class MultipartCompleter {
+  private static final String PARTS =
+      "SELECT number, part_id, size_bytes, etag, segments, checksum FROM part WHERE upload_id = $1";
+
+  /// Marks upload `$1` as completed with version `$2`, part list `$3` and part checksums `$4`.
+  public static final String MARK_COMPLETED =
+      "UPDATE upload SET state = 'completed', version_id = $2, part_list = $3, part_checksums = $4"
+          + " WHERE upload_id = $1";
+
+  /// Assigns the segments of each part to version `$1` and shifts their ordinals and offsets. First
+  /// and later segments are selected separately, because a combined condition would scan the entire
+  /// index once per part.
+  public static final String REASSIGN_SEGMENTS =
+      """
+      WITH u AS (
+        SELECT * FROM unnest($2::uuid[], $3::int[], $4::bigint[]) AS u(part_id, ordinal, start)
+      ), found AS (
+        SELECT f.write_id, u.ordinal, u.start
+          FROM u JOIN segment f ON f.write_id = u.part_id AND f.owner_id = u.part_id
+        UNION ALL
+        SELECT f.write_id, u.ordinal, u.start
+          FROM u JOIN segment f ON f.owner_id = u.part_id AND f.owner_id <> f.write_id
+      )
+      UPDATE segment s
+         SET owner_id = $1, ordinal = s.ordinal + f.ordinal, at_offset = s.at_offset + f.start
+        FROM found f
+       WHERE s.write_id = f.write_id AND s.live
+      """;
+
+  private final Database db;
+  private final RetentionCap retentionCap;
+  private final RuntimeEnvironment env;
+
+  public MultipartCompleter(Database db, RuntimeEnvironment env, RetentionCap retentionCap) {
+    this.retentionCap = retentionCap;
+    this.db = db;
+    this.env = env;
+  }
+
+  /// A completion request with the state read under its locks.
+  private record LockedUpload(
+      CompleteUpload request,
+      UUID uploadId,
+      Row upload,
+      LockedBucket bucket,
+      Map<Integer, StoredPart> storedParts) {
+    List<StoredPart> parts() {
+      var parts = new ArrayList<StoredPart>();
+      for (var ref : request.parts()) {
+        var part = storedParts.get(ref.number());
+        if (part != null) {
+          parts.add(part);
+        }
+      }
+      return parts;
+    }
+
+    @Nullable BodyChecksum checksumOf(int number) {
+      var part = storedParts.get(number);
+      return part == null ? null : part.checksum();
+    }
+  }
+
+  public Future<CommitResult> complete(CompleteUpload request) {
+    var uploadId = MultipartUploadRepository.parseId(request.uploadId());
+    return computeEtag(request.parts())
+        .compose(etag -> db.inTransaction(tx -> completeLocked(tx, request, uploadId, etag)))
+        .onSuccess(_ -> CrashPoint.UPLOAD_COMMITTED.hit());
+  }
+
+  /// Returns a placeholder if an ETag is malformed; part validation rejects the request later.
+  private Future<String> computeEtag(List<PartRef> parts) {
+    boolean allMd5 = parts.stream().allMatch(ref -> ref.etag().matches("[0-9a-fA-F]{32}"));
+    return allMd5
+        ? env.compute(() -> MultipartPartValidator.multipartEtag(parts))
+        : Future.succeededFuture("");
+  }
+
+  private Future<CommitResult> completeLocked(
+      SqlConnection tx, CompleteUpload request, UUID uploadId, String etag) {
+    var bucket = ObjectRowMapper.lockBucket(tx, request.bucket());
+    var uploads =
+        Database.run(
+            tx,
+            MultipartUploadRepository.FIND + " FOR UPDATE OF u",
+            uploadId,
+            request.bucket(),
+            request.key());
+    var storedParts = Database.run(tx, PARTS, uploadId);
+    return Future.all(bucket, uploads, storedParts)
+        .compose(_ -> {
+          if (uploads.result().size() == 0) {
+            throw MultipartUploadRepository.uploadNotFound(request.uploadId());
+          }
+          var row = uploads.result().iterator().next();
+          var lockedBucket = bucket.result().get(request.bucket());
+          if (lockedBucket == null) {
+            throw CatalogErrors.bucketNotFound(request.bucket());
+          }
+          return switch (MultipartUploadRepository.UploadState.of(row)) {
+            case COMPLETED -> findPreviousResult(tx, request, row);
+            case OPEN ->
+                createVersion(
+                    tx,
+                    new LockedUpload(
+                        request, uploadId, row, lockedBucket, toStoredParts(storedParts.result())),
+                    etag);
+            case ABORTED -> throw MultipartUploadRepository.uploadNotFound(request.uploadId());
+          };
+        });
+  }
+
+  private static Future<CommitResult> findPreviousResult(
+      SqlConnection tx, CompleteUpload request, Row upload) {
+    if (!MultipartPartValidator.formatPartList(request.parts())
+        .equals(upload.getString("part_list"))) {
+      throw MultipartUploadRepository.uploadNotFound(request.uploadId());
+    }
+    var versionId = upload.getUUID("version_id");
+    return Database.run(tx, ObjectRowMapper.FIND_VERSIONS, (Object) new UUID[] {versionId})
+        .map(rows -> {
+          if (rows.size() == 0) {
+            // The resulting version has since been deleted and purged.
+            throw MultipartUploadRepository.uploadNotFound(request.uploadId());
+          }
+          var row = rows.iterator().next();
+          var info = ObjectRowMapper.toObjectInfo(row);
+          MultipartChecksum.verifyObject(request, ObjectChecksum.fromHeaders(info.headers()));
+          return new CommitResult(
+              SqlIds.hex(versionId), row.getLong("seq"), info, ObjectRowMapper.publicId(row));
+        });
+  }
+
+  private static Map<Integer, StoredPart> toStoredParts(RowSet<Row> rows) {
+    var storedParts = new HashMap<Integer, StoredPart>();
+    for (var row : rows) {
+      var part =
+          new StoredPart(
+              row.getInteger("number"),
+              row.getUUID("part_id"),
+              row.getLong("size_bytes"),
+              row.getString("etag"),
+              row.getInteger("segments"),
+              BodyChecksum.decode(row.getString("checksum")));
+      storedParts.put(part.number(), part);
+    }
+    return storedParts;
+  }
+
+  private Future<CommitResult> createVersion(SqlConnection tx, LockedUpload locked, String etag) {
+    var request = locked.request();
+    var attributes = MultipartUploadRepository.toUpload(locked.upload()).info().attributes();
+    if (ImportAttributes.isImported(attributes) && !Boolean.TRUE.equals(request.byImport())) {
+      // A client could otherwise give data of its own an imported id and time.
+      throw MultipartUploadRepository.uploadNotFound(request.uploadId());
+    }
+    var failure =
+        MultipartPartValidator.validate(request.parts(), locked.storedParts(), request.sizeBytes());
+    if (failure != null) {
+      throw failure;
+    }
+    var key = new ObjectRowMapper.BucketKey(request.bucket(), request.key());
+    var heads = ObjectRowMapper.lockHeads(tx, Stream.of(key));
+    var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, Stream.of(key));
+    return Future.all(heads, noncurrentNulls)
+        .compose(_ -> {
+          var head = toHead(heads.result());
+          if (!CommitDecision.isSatisfied(request.condition(), head == null ? null : head.etag())) {
+            throw WritePrecondition.notMet(request.key(), head != null && head.etag() != null);
+          }
+          var bucket = locked.bucket();
+          var info = toObjectInfo(locked, etag);
+          var noncurrentNull = noncurrentNulls.result().get(key);
+          var importFailure = ImportedVersionRules.check(bucket, info, head, noncurrentNull);
+          if (importFailure != null) {
+            throw importFailure;
+          }
+          var transition =
+              ImportedVersionRules.transition(bucket, info.attributes(), head, noncurrentNull);
+          return write(
+              tx, locked, head != null, transition, toNewVersion(locked, transition, info));
+        });
+  }
+
+  private static @Nullable VersionRef toHead(RowSet<Row> rows) {
+    for (var row : rows) {
+      return ObjectRowMapper.toVersionRef(row);
+    }
+    return null;
+  }
+
+  private ObjectInfo toObjectInfo(LockedUpload locked, String etag) {
+    var info = MultipartUploadRepository.toUpload(locked.upload()).info();
+    var checksum =
+        MultipartChecksum.resolve(
+            locked.request(), ChecksumScheme.fromHeaders(info.headers()), locked::checksumOf);
+    long size = locked.parts().stream().mapToLong(StoredPart::sizeBytes).sum();
+    var partSizes = new TreeMap<Integer, Long>();
+    locked.parts().forEach(part -> partSizes.put(part.number(), part.sizeBytes()));
+    return ObjectRowMapper.truncateToMicros(
+        new ObjectInfo(
+            size,
+            etag,
+            info.contentType(),
+            EncryptionMetadata.withParts(
+                StoredHeaders.withChecksum(info.headers(), checksum), partSizes),
+            info.metadata(),
+            env.clock().instant(),
+            info.attributes()));
+  }
+
+  private ChangeSequencer.NewVersion toNewVersion(
+      LockedUpload locked, VersioningMode.VersionTransition transition, ObjectInfo info) {
+    var parts = locked.parts();
+    retentionCap.requireNewVersion(locked.bucket(), info.attributes());
+    return new ChangeSequencer.NewVersion(
+        parts.getFirst().partId(),
+        locked.bucket().id(),
+        locked.request().key(),
+        ImportedVersionRules.toStored(locked.bucket(), info),
+        parts.stream().mapToInt(StoredPart::segments).sum(),
+        parts.stream().map(StoredPart::sizeBytes).toList(),
+        false,
+        transition.nullVersion());
+  }
+
+  private static Future<CommitResult> write(
+      SqlConnection tx,
+      LockedUpload locked,
+      boolean replaces,
+      VersioningMode.VersionTransition transition,
+      ChangeSequencer.NewVersion newVersion) {
+    var parts = locked.parts();
+    var versionId = newVersion.versionId();
+    var partPositions = partPositions(parts, newVersion.info());
+    var superseded =
+        transition.superseded() == null ? List.<UUID>of() : List.of(transition.superseded());
+    var sequencer = collectChanges(locked, transition, newVersion);
+    return setHead(tx, replaces, newVersion)
+        .compose(_ -> ObjectRowMapper.supersede(tx, superseded))
+        .compose(_ -> Database.run(tx, REASSIGN_SEGMENTS, partPositions.values(versionId)))
+        .compose(_ -> MultipartUploadRepository.removeParts(tx, sequencer, locked.uploadId()))
+        .compose(ids -> {
+          var deleted = new ArrayList<>(ids);
+          parts.forEach(part -> deleted.remove(part.partId()));
+          deleted.addAll(transition.deleted());
+          return DeadSegmentMarker.markDead(tx, deleted);
+        })
+        .compose(_ ->
+            Database.run(
+                tx,
+                MARK_COMPLETED,
+                locked.uploadId(),
+                versionId,
+                MultipartPartValidator.formatPartList(locked.request().parts()),
+                checksumsToKeep(
+                    newVersion.info(),
+                    parts.stream().map(part -> BodyChecksum.encode(part.checksum())))))
+        .compose(_ -> sequencer.append(tx))
+        .onSuccess(_ -> CrashPoint.UPLOAD_COMMITTING.hit())
+        .map(baseSeq ->
+            new CommitResult(
+                SqlIds.hex(versionId),
+                baseSeq + 1,
+                newVersion.info(),
+                locked.bucket().versioning().publicId(versionId, transition.nullVersion())));
+  }
+
+  /// Returns the value of `upload.part_checksums`, which only an object with a checksum has.
+  public static String @Nullable [] checksumsToKeep(
+      ObjectInfo info, Stream<@Nullable String> encoded) {
+    return ObjectChecksum.fromHeaders(info.headers()) == null
+        ? null
+        : encoded.toArray(String[]::new);
+  }
+
+  private static UnnestParameters partPositions(List<StoredPart> parts, ObjectInfo info) {
+    var params = new UnnestParameters(ID, INT, LONG);
+    int ordinal = 0;
+    long offset = 0;
+    for (var part : parts) {
+      params.add(part.partId(), ordinal, offset);
+      ordinal += part.segments();
+      offset += EncryptionMetadata.storedBytes(info.headers(), part.sizeBytes());
+    }
+    return params;
+  }
+
+  static Future<Void> setHead(
+      SqlConnection tx, boolean replaces, ChangeSequencer.NewVersion newVersion) {
+    var params = ObjectRowMapper.newHeadParameters();
+    ObjectRowMapper.addHead(params, newVersion);
+    if (replaces) {
+      return Database.run(tx, ObjectRowMapper.REPLACE_HEADS, params.values()).mapEmpty();
+    }
+    return Database.run(tx, ObjectRowMapper.CREATE_HEADS, params.values())
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw new TransactionConflictException();
+          }
+          return null;
+        });
+  }
+
+  private static ChangeSequencer collectChanges(
+      LockedUpload locked,
+      VersioningMode.VersionTransition transition,
+      ChangeSequencer.NewVersion newVersion) {
+    var request = locked.request();
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(
+        ChangeKind.UPLOAD_COMPLETED,
+        new UploadCompleted(
+            request.bucket(),
+            request.key(),
+            request.uploadId(),
+            SqlIds.hex(newVersion.versionId()),
+            StoredObjectMapper.toStored(newVersion.info()),
+            locked.parts().stream()
+                .map(part ->
+                    new UploadCompleted.CompletedPart(part.number(), SqlIds.hex(part.partId())))
+                .toList(),
+            transition.nullVersion(),
+            transition.deleted().stream().map(SqlIds::hex).toList()));
+    sequencer.addVersion(newVersion);
+    transition.deleted().forEach(sequencer::deleteVersion);
+    return sequencer;
+  }
+}

@@ -1,0 +1,481 @@
+package io.kintsugi.metadata.catalog.object;
+
+import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.journal.StoredObjectMapper;
+import io.kintsugi.common.key.Utf8Order;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListPartChecksums;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListParts;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartChecksums;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.checksum.BodyChecksum;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.tree.TreeWriteContract;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
+import io.kintsugi.core.changelog.ObjectChanges.UploadCreated;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.db.TransactionConflictException;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+
+/// Stores multipart uploads and their parts until they are completed or aborted.
+public final class MultipartUploadRepository {
+  static final String COLUMNS =
+      "u.upload_id, u.key, u.content_type, u.headers, u.metadata, u.created, u.state,"
+          + " u.version_id, u.part_list, u.attributes, b.bucket_id, b.name";
+
+  /// Finds an upload only if its id, bucket and key all match.
+  static final String FIND =
+      "SELECT "
+          + COLUMNS
+          + " FROM upload u JOIN bucket b USING (bucket_id)"
+          + " WHERE u.upload_id = $1 AND b.name = $2 AND u.key = $3";
+
+  private static final String PARTS =
+      "SELECT number, size_bytes, etag, created, checksum FROM part"
+          + " WHERE upload_id = $1 AND number > $2 ORDER BY number LIMIT $3";
+
+  private static final String LIST =
+      "SELECT "
+          + COLUMNS
+          + " FROM upload u JOIN bucket b USING (bucket_id)"
+          + " WHERE b.name = $1 AND u.state = 'open' AND u.key >= $2 AND (u.key < $3 OR $3 = '')"
+          + " AND (u.key > $4 OR (u.key = $4 AND u.upload_id > $5::uuid))"
+          + " ORDER BY u.key, u.upload_id LIMIT $6";
+
+  private static final String RETURNING_PARTS =
+      " RETURNING part_id, size_bytes,"
+          + " (SELECT bucket_id FROM upload u WHERE u.upload_id = p.upload_id)";
+
+  private static final int MAX_PAGE_SIZE = 1000;
+  private static final String LAST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
+  private static final String FIRST_ID = "00000000-0000-0000-0000-000000000000";
+
+  enum UploadState implements LabeledEnum {
+    OPEN,
+    COMPLETED,
+    ABORTED;
+
+    static UploadState of(Row upload) {
+      return LabeledEnum.parse(UploadState.class, upload.getString("state"));
+    }
+  }
+
+  private final Database db;
+  private final RetentionCap retentionCap;
+  private final RuntimeEnvironment env;
+
+  public MultipartUploadRepository(Database db, RuntimeEnvironment env, RetentionCap retentionCap) {
+    this.retentionCap = retentionCap;
+    this.db = db;
+    this.env = env;
+  }
+
+  /// Creates an upload. Its id starts with a timestamp, so the uploads of a key sort by age.
+  public Future<Upload> create(CreateUpload request) {
+    SqlIds.requireKey(request.key());
+    CommitDecision.requireInfo(request.info());
+    var info = request.info();
+    var id =
+        new UUID(
+            env.clock().millis() << 16 | env.random().nextInt(0x10000), env.random().nextLong());
+    return db.inTransaction(tx ->
+        ObjectRowMapper.lockBucket(tx, request.bucket())
+            .compose(buckets -> {
+              var bucket = buckets.get(request.bucket());
+              if (bucket == null) {
+                throw CatalogErrors.bucketNotFound(request.bucket());
+              }
+              ObjectLockDecision.requireSupported(bucket, info.attributes());
+              retentionCap.requireNewVersion(bucket, info.attributes());
+              return Database.run(
+                  tx,
+                  "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers,"
+                      + " metadata, attributes) VALUES ($1, $2, $3, $4, $5::text::jsonb,"
+                      + " $6::text::jsonb, $7::text::jsonb) ON CONFLICT DO NOTHING",
+                  id,
+                  bucket.id(),
+                  request.key(),
+                  info.contentType(),
+                  ChangeSequencer.toSortedJson(info.headers()),
+                  ChangeSequencer.toSortedJson(info.metadata()),
+                  ChangeSequencer.toSortedJson(info.attributes()));
+            })
+            .compose(_ -> Database.run(tx, FIND, id, request.bucket(), request.key()))
+            .map(rows -> toUpload(rows.iterator().next()))
+            .compose(upload ->
+                ChangeSequencer.appendOne(tx, ChangeKind.UPLOAD_CREATED, toChange(upload))
+                    .map(upload)));
+  }
+
+  private static UploadCreated toChange(Upload upload) {
+    return new UploadCreated(
+        upload.uploadId(),
+        upload.bucket(),
+        upload.key(),
+        StoredObjectMapper.toStored(upload.info()),
+        upload.created());
+  }
+
+  public Future<Upload> find(FindUpload request) {
+    var id = parseId(request.uploadId());
+    return db.query(FIND, id, request.bucket(), request.key())
+        .map(rows -> toUpload(requireOpen(rows, request.uploadId())));
+  }
+
+  public Future<PartPage> listParts(ListParts request) {
+    var id = parseId(request.uploadId());
+    return db.query(FIND, id, request.bucket(), request.key())
+        .map(rows -> toUpload(requireOpen(rows, request.uploadId())))
+        .compose(upload ->
+            db.query(PARTS, id, request.afterNumber(), requireMax(request.max()) + 1)
+                .map(rows -> toPartPage(upload, rows, request.max())));
+  }
+
+  public Future<PartChecksums> listPartChecksums(ListPartChecksums request) {
+    return db.query(
+            "SELECT c.checksum FROM upload, unnest(part_checksums) WITH ORDINALITY AS c(checksum, n)"
+                + " WHERE version_id = $1 AND c.n > $2 ORDER BY c.n LIMIT $3",
+            SqlIds.uuid(request.versionId()),
+            (long) request.skip(),
+            requireMax(request.max()))
+        .map(rows ->
+            new PartChecksums(
+                SqlRows.map(
+                    rows, row -> Objects.requireNonNull(BodyChecksum.decode(row.getString(0))))));
+  }
+
+  private static PartPage toPartPage(Upload upload, RowSet<Row> rows, int max) {
+    var parts = SqlRows.map(rows, MultipartUploadRepository::toPart);
+    return new PartPage(upload, parts.subList(0, Math.min(max, parts.size())), parts.size() > max);
+  }
+
+  public Future<UploadPage> list(ListUploads request) {
+    SqlIds.requireText("prefix", request.prefix());
+    var afterKey = request.afterKey() == null ? "" : request.afterKey();
+    SqlIds.requireText("key marker", afterKey);
+    var afterId = request.afterId() == null ? null : SqlIds.uuidOrNull(request.afterId());
+    var upperBound = Utf8Order.prefixUpperBound(request.prefix());
+    // A key marker without an upload id skips all uploads of that key.
+    var defaultAfterId = request.afterKey() == null ? FIRST_ID : LAST_ID;
+    return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
+        .compose(rows -> {
+          if (rows.size() == 0) {
+            throw CatalogErrors.bucketNotFound(request.bucket());
+          }
+          return db.query(
+              LIST,
+              request.bucket(),
+              request.prefix(),
+              upperBound == null ? "" : upperBound,
+              afterKey,
+              afterId == null ? UUID.fromString(defaultAfterId) : afterId,
+              requireMax(request.max()) + 1);
+        })
+        .map(rows -> {
+          var uploads = SqlRows.map(rows, MultipartUploadRepository::toUpload);
+          int size = Math.min(request.max(), uploads.size());
+          return new UploadPage(uploads.subList(0, size), uploads.size() > request.max());
+        });
+  }
+
+  /// Commits a part. Follows the global lock order: session, upload, part.
+  public Future<Part> commitPart(CommitPart request) {
+    requirePart(request);
+    var uploadId = parseId(request.uploadId());
+    var partId = SqlIds.uuid(request.segments().getFirst().writeId());
+    return db.<Part>inTransaction(
+            tx -> {
+              var sessions = WriteSessionRepository.lock(tx, request.sessionId());
+              var uploads =
+                  Database.run(
+                      tx, FIND + " FOR SHARE OF u", uploadId, request.bucket(), request.key());
+              var existing =
+                  Database.run(tx, "SELECT s.created FROM segment s WHERE s.write_id = $1", partId);
+              var markedForDeletion =
+                  PackDeletionFence.findMarked(
+                      tx,
+                      request.segments().stream().flatMap(segment -> segment.locations().stream()));
+              return Future.all(sessions, uploads, existing, markedForDeletion)
+                  .compose(_ -> {
+                    for (var row : existing.result()) {
+                      return Future.succeededFuture(
+                          new Part(
+                              request.number(),
+                              request.sizeBytes(),
+                              request.etag(),
+                              row.getOffsetDateTime(0).toInstant(),
+                              BodyChecksum.checksumOf(request.checksum())));
+                    }
+                    var upload = requireOpen(uploads.result(), request.uploadId());
+                    CommitDecision.requireSize(
+                        request.segments(),
+                        EncryptionMetadata.storedBytes(
+                            toUpload(upload).info().headers(), request.sizeBytes()));
+                    requireSession(request, sessions.result());
+                    if (!markedForDeletion.result().isEmpty()) {
+                      throw PackDeletionFence.packMarkedForDeletion();
+                    }
+                    return writePart(tx, request, uploadId, partId, upload.getInteger("bucket_id"));
+                  });
+            })
+        .onSuccess(_ -> CrashPoint.PART_COMMITTED.hit());
+  }
+
+  private static void requireSession(CommitPart request, RowSet<Row> sessions) {
+    Long lowWatermark = sessions.size() == 0 ? null : sessions.iterator().next().getLong(1);
+    var failure =
+        CommitDecision.checkSession(request.sessionId(), request.segments(), lowWatermark);
+    if (failure != null) {
+      throw failure;
+    }
+  }
+
+  private static void requirePart(CommitPart request) {
+    if (request.number() < 1 || request.number() > MultipartPartValidator.MAX_PARTS) {
+      throw CatalogErrors.invalid(
+          "The part number must be between 1 and " + MultipartPartValidator.MAX_PARTS);
+    }
+    if (!MultipartPartValidator.isMd5(request.etag())) {
+      throw CatalogErrors.invalid("The part ETag must be an MD5 digest of 32 hex digits");
+    }
+    CommitDecision.requireSegments(request.sessionId(), request.segments());
+  }
+
+  private static Future<Part> writePart(
+      SqlConnection tx, CommitPart request, UUID uploadId, UUID partId, int bucketId) {
+    var segments = new SegmentRowMapper();
+    segments.add(partId, request.segments());
+    var missed = new MissedShardEnqueuer();
+    missed.add(bucketId, request.segments());
+    var sequencer = new ChangeSequencer();
+    return deletePreviousPart(tx, sequencer, uploadId, request.number())
+        .compose(replacedIds -> DeadSegmentMarker.markDead(tx, replacedIds))
+        .compose(_ -> insertPart(tx, request, uploadId, partId))
+        .compose(part ->
+            Future.all(segments.insert(tx), missed.insert(tx))
+                .compose(_ -> {
+                  sequencer.addChange(
+                      ChangeKind.PART_COMMITTED, StoredObjectMapper.toStored(request));
+                  sequencer.countPart(bucketId, request.sizeBytes());
+                  sequencer.markDataWritten();
+                  return sequencer.append(tx);
+                })
+                .map(_ -> {
+                  CrashPoint.PART_COMMITTING.hit();
+                  return part;
+                }));
+  }
+
+  /// Returns only the part this transaction deleted, so concurrent writers of the same number never
+  /// mark each other's segments dead by mistake.
+  private static Future<List<UUID>> deletePreviousPart(
+      SqlConnection tx, ChangeSequencer sequencer, UUID uploadId, int number) {
+    return deleteParts(tx, sequencer, "upload_id = $1 AND number = $2", uploadId, number);
+  }
+
+  /// Retries the transaction if a concurrent writer inserted the part first.
+  private static Future<Part> insertPart(
+      SqlConnection tx, CommitPart request, UUID uploadId, UUID partId) {
+    return Database.run(
+            tx,
+            "INSERT INTO part (upload_id, number, part_id, size_bytes, etag, segments, checksum)"
+                + " VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING"
+                + " RETURNING number, size_bytes, etag, created, checksum",
+            uploadId,
+            request.number(),
+            partId,
+            request.sizeBytes(),
+            request.etag(),
+            request.segments().size(),
+            BodyChecksum.encode(request.checksum()))
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw new TransactionConflictException();
+          }
+          return toPart(rows.iterator().next());
+        });
+  }
+
+  public Future<EmptyResponse> abort(AbortUpload request) {
+    var uploadId = parseId(request.uploadId());
+    return db.inTransaction(tx ->
+        Database.run(tx, FIND + " FOR UPDATE OF u", uploadId, request.bucket(), request.key())
+            .compose(rows -> {
+              for (var row : rows) {
+                if (UploadState.of(row) == UploadState.ABORTED) {
+                  return Future.succeededFuture(new EmptyResponse());
+                }
+              }
+              requireOpen(rows, request.uploadId());
+              return abortLocked(tx, uploadId, request);
+            }));
+  }
+
+  private static Future<EmptyResponse> abortLocked(
+      SqlConnection tx, UUID uploadId, AbortUpload request) {
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(
+        ChangeKind.UPLOAD_ABORTED,
+        new UploadAborted(request.bucket(), request.key(), request.uploadId()));
+    return Database.run(tx, "UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
+        .compose(_ -> removeParts(tx, sequencer, uploadId))
+        .compose(parts -> DeadSegmentMarker.markDead(tx, parts))
+        .compose(_ -> sequencer.append(tx))
+        .map(_ -> new EmptyResponse());
+  }
+
+  /// Aborts those of the uploads that are still open, and returns their ids.
+  public static Future<List<UUID>> abortIfOpen(SqlConnection tx, String bucket, List<UUID> ids) {
+    var sequencer = new ChangeSequencer();
+    return Database.run(
+            tx,
+            "UPDATE upload SET state = 'aborted' WHERE upload_id = ANY($1::uuid[])"
+                + " AND state = 'open' RETURNING upload_id, key",
+            (Object) ids.toArray(UUID[]::new))
+        .compose(rows ->
+            rows.size() == 0
+                ? Future.succeededFuture(List.<UUID>of())
+                : discardAborted(tx, sequencer, bucket, rows)
+                    .compose(_ -> sequencer.append(tx))
+                    .map(_ -> SqlRows.uuids(rows)));
+  }
+
+  /// Aborts all open uploads of a bucket that is being deleted.
+  public static Future<Void> abortAll(
+      SqlConnection tx, ChangeSequencer sequencer, int bucketId, String bucket) {
+    return Database.run(
+            tx,
+            "UPDATE upload SET state = 'aborted' WHERE bucket_id = $1 AND state = 'open'"
+                + " RETURNING upload_id, key",
+            bucketId)
+        .compose(rows -> discardAborted(tx, sequencer, bucket, rows));
+  }
+
+  /// Aborts the uploads to a tree, which are staged under its name in an internal bucket.
+  public static Future<?> abortStaged(SqlConnection tx, String tree) {
+    var sequencer = new ChangeSequencer();
+    return Database.run(
+            tx,
+            "UPDATE upload SET state = 'aborted' WHERE state = 'open' AND starts_with(key, $2)"
+                + " AND bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)"
+                + " RETURNING upload_id, key",
+            TreeWriteContract.STAGING_BUCKET,
+            tree + "/")
+        .compose(rows ->
+            rows.size() == 0
+                ? Future.succeededFuture()
+                : discardAborted(tx, sequencer, TreeWriteContract.STAGING_BUCKET, rows)
+                    .compose(_ -> sequencer.append(tx)));
+  }
+
+  private static Future<Void> discardAborted(
+      SqlConnection tx, ChangeSequencer sequencer, String bucket, RowSet<Row> rows) {
+    var ids = new ArrayList<UUID>();
+    for (var row : rows) {
+      var id = row.getUUID("upload_id");
+      ids.add(id);
+      sequencer.addChange(
+          ChangeKind.UPLOAD_ABORTED,
+          new UploadAborted(bucket, row.getString("key"), SqlIds.hex(id)));
+    }
+    return deleteParts(
+            tx, sequencer, "upload_id = ANY($1::uuid[])", (Object) ids.toArray(UUID[]::new))
+        .compose(parts -> DeadSegmentMarker.markDead(tx, parts));
+  }
+
+  static Future<List<UUID>> removeParts(
+      SqlConnection tx, ChangeSequencer sequencer, UUID uploadId) {
+    return deleteParts(tx, sequencer, "upload_id = $1", uploadId);
+  }
+
+  /// Deletes the parts that meet an SQL condition, subtracts them from their bucket's usage and
+  /// returns their ids.
+  private static Future<List<UUID>> deleteParts(
+      SqlConnection tx, ChangeSequencer sequencer, String condition, Object... values) {
+    return Database.run(tx, "DELETE FROM part p WHERE " + condition + RETURNING_PARTS, values)
+        .map(rows -> {
+          rows.forEach(row -> sequencer.countPart(row.getInteger(2), -row.getLong(1)));
+          return SqlRows.uuids(rows);
+        });
+  }
+
+  static UUID parseId(String uploadId) {
+    var id = SqlIds.uuidOrNull(uploadId);
+    if (id == null) {
+      throw uploadNotFound(uploadId);
+    }
+    return id;
+  }
+
+  static KintsugiException uploadNotFound(String uploadId) {
+    return CatalogErrors.notFound(
+        FailureReason.UPLOAD, "Upload " + uploadId + " does not exist or has ended");
+  }
+
+  private static Row requireOpen(RowSet<Row> rows, String uploadId) {
+    for (var row : rows) {
+      if (UploadState.of(row) == UploadState.OPEN) {
+        return row;
+      }
+    }
+    throw uploadNotFound(uploadId);
+  }
+
+  private static int requireMax(int max) {
+    CatalogErrors.requirePageSize(max, 0, MAX_PAGE_SIZE);
+    return max;
+  }
+
+  static Upload toUpload(Row row) {
+    var created = row.getOffsetDateTime("created").toInstant();
+    var info =
+        new ObjectInfo(
+            0,
+            "",
+            row.getString("content_type"),
+            ObjectRowMapper.toStringMap(row.getJsonObject("headers")),
+            ObjectRowMapper.toStringMap(row.getJsonObject("metadata")),
+            created,
+            ObjectRowMapper.toStringMap(row.getJsonObject("attributes")));
+    return new Upload(
+        SqlIds.hex(row.getUUID("upload_id")),
+        row.getString("name"),
+        row.getString("key"),
+        info,
+        created);
+  }
+
+  private static Part toPart(Row row) {
+    return new Part(
+        row.getInteger("number"),
+        row.getLong("size_bytes"),
+        row.getString("etag"),
+        row.getOffsetDateTime("created").toInstant(),
+        BodyChecksum.checksumOf(BodyChecksum.decode(row.getString("checksum"))));
+  }
+}

@@ -1,0 +1,282 @@
+package io.kintsugi.metadata.catalog.object;
+
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
+import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.RequestBatcher;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.TransactionConflictException;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/// Deletes objects and versions, or adds delete markers, by locking the keys and executing a
+/// [DeletePlan].
+public final class ObjectDeleter {
+  private static final int MAX_KEYS = 1000;
+
+  /// Shorter than the timeouts of the bus and of S3 clients. A caller that has given up may write
+  /// the key again, and a delete that was held up by another key's lock would remove that write.
+  private static final Duration DEADLINE = Duration.ofSeconds(20);
+
+  private static final String FIND_NONCURRENT =
+      "SELECT version_id, key, etag, marker, null_version, size_bytes, created FROM version"
+          + " WHERE version_id = ANY($1::uuid[]) AND bucket_id = $2 AND noncurrent";
+
+  private static final String FIND_IMPORTED =
+      "SELECT v.version_id, v.key, v.etag, v.marker, v.null_version, v.size_bytes, v.created,"
+          + " v.noncurrent, u.id FROM unnest($2::text[], $3::text[]) AS u(key, id), LATERAL ("
+          + "SELECT * FROM version v WHERE v.bucket_id = $1 AND v.key = u.key"
+          + " AND v.deleted_seq IS NULL AND "
+          + ObjectRowMapper.IMPORTED_ID
+          + " = u.id OFFSET 0) v";
+
+  private static final String FIND_ATTRIBUTES =
+      "SELECT version_id, attributes FROM version WHERE version_id = ANY($1::uuid[])"
+          + " AND attributes <> '{}'";
+
+  /// Makes the newest remaining version of each key current, or deletes the key if none remains.
+  public static final String PROMOTE =
+      """
+      WITH next AS (
+        SELECT u.key, n.* FROM unnest($2::text[]) AS u(key) LEFT JOIN LATERAL (
+          SELECT v.version_id, v.size_bytes, v.etag, v.created, v.marker, v.null_version
+            FROM version v
+           WHERE v.bucket_id = $1 AND v.key = u.key AND v.noncurrent
+             AND v.version_id <> ALL($3::uuid[])
+           ORDER BY v.seq DESC LIMIT 1) n ON true
+      ), promoted AS (
+        UPDATE version v SET noncurrent = false FROM next WHERE v.version_id = next.version_id
+      ), moved AS (
+        UPDATE object o SET version_id = n.version_id, size_bytes = n.size_bytes, etag = n.etag,
+               created = n.created, marker = n.marker, null_version = n.null_version
+          FROM next n
+         WHERE o.bucket_id = $1 AND o.key = ANY($2::text[]) AND o.key = n.key
+           AND n.version_id IS NOT NULL
+      )
+      DELETE FROM object o USING next n
+       WHERE o.bucket_id = $1 AND o.key = ANY($2::text[]) AND o.key = n.key
+         AND n.version_id IS NULL
+      """;
+
+  private record QueuedKey(DeleteKey key, long receivedNanos) {}
+
+  private final Database db;
+  private final RuntimeEnvironment env;
+  private final ObjectLockClock lockClock;
+  private final RequestBatcher<QueuedKey, DeletedKey> batcher =
+      new RequestBatcher<>(this::runBatch);
+
+  /// Orders the requests for one key. In one batch they would share a delete marker, and a retry
+  /// that overtook its timed-out original would let the original delete a later write.
+  private final KeyedSerialExecutor keyQueues = new KeyedSerialExecutor();
+
+  public ObjectDeleter(Database db, RuntimeEnvironment env) {
+    this.db = db;
+    this.env = env;
+    lockClock = new ObjectLockClock(env.clock(), env::nanos);
+  }
+
+  /// Concurrent requests for one key each share a transaction.
+  public Future<DeleteResult> delete(DeleteObjects request) {
+    CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
+    request.keys().forEach(key -> SqlIds.requireText("key", key.key()));
+    SqlIds.requireText("bucket", request.bucket());
+    if (request.keys().size() != 1) {
+      return runTransaction(request, env.nanos());
+    }
+    var queued = new QueuedKey(request.keys().getFirst(), env.nanos());
+    return keyQueues
+        .submit(
+            request.bucket() + "/" + queued.key().key(),
+            () -> batcher.submit(request.bucket(), queued))
+        .map(deleted -> new DeleteResult(List.of(deleted)));
+  }
+
+  private Future<List<DeletedKey>> runBatch(String bucket, List<QueuedKey> batch) {
+    var request = new DeleteObjects(bucket, batch.stream().map(QueuedKey::key).toList());
+    long oldestNanos = batch.stream().mapToLong(QueuedKey::receivedNanos).min().orElseThrow();
+    return runTransaction(request, oldestNanos).map(DeleteResult::keys);
+  }
+
+  private DeleteResult requireInTime(DeleteResult result, long receivedNanos) {
+    if (env.nanos() - receivedNanos > DEADLINE.toNanos()) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "The delete waited too long for the catalog and was not applied. Retry the request.");
+    }
+    return result;
+  }
+
+  private Future<DeleteResult> runTransaction(DeleteObjects request, long receivedNanos) {
+    // A retry after an in-doubt commit could delete an object written since.
+    return db.inTransactionAtMostOnce(tx ->
+            ObjectRowMapper.lockBucket(tx, request.bucket())
+                .compose(buckets -> {
+                  var bucket = buckets.get(request.bucket());
+                  if (bucket == null) {
+                    throw CatalogErrors.bucketNotFound(request.bucket());
+                  }
+                  return planAndExecute(tx, bucket, request, /* expiry= */ false)
+                      .map(result -> requireInTime(result, receivedNanos));
+                }))
+        .onSuccess(_ -> CrashPoint.DELETE_COMMITTED.hit());
+  }
+
+  /// Locks the keys first, because their versions are stable only under those locks.
+  ///
+  /// @param expiry whether a lifecycle rule deletes the keys
+  public Future<DeleteResult> planAndExecute(
+      SqlConnection tx, LockedBucket bucket, DeleteObjects request, boolean expiry) {
+    var heads = ObjectRowMapper.lockHeads(tx, keys(request));
+    var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys(request));
+    var noncurrent = Database.run(tx, FIND_NONCURRENT, requestedVersionIds(request), bucket.id());
+    var imported = findImported(tx, bucket, request);
+    return Future.all(heads, noncurrentNulls, noncurrent, imported)
+        .compose(_ -> {
+          var now = ObjectRowMapper.truncateToMicros(env.clock().instant());
+          var plan = new DeletePlan(request.bucket(), bucket, now, this::newMarkerId, expiry);
+          heads
+              .result()
+              .forEach(
+                  row -> plan.setCurrent(row.getString("key"), ObjectRowMapper.toVersionRef(row)));
+          noncurrentNulls
+              .result()
+              .forEach((key, version) -> plan.setNoncurrentNull(key.key(), version));
+          noncurrent
+              .result()
+              .forEach(row ->
+                  plan.addNoncurrent(row.getString("key"), ObjectRowMapper.toVersionRef(row)));
+          for (var row : imported.result()) {
+            var version = ObjectRowMapper.toVersionRef(row);
+            plan.addImportedId(row.getString("key"), row.getString("id"), version.versionId());
+            if (row.getBoolean("noncurrent")) {
+              plan.addNoncurrent(row.getString("key"), version);
+            }
+          }
+          return loadLocks(tx, bucket, request, plan)
+              .compose(_ -> {
+                request.keys().forEach(plan::delete);
+                return execute(tx, bucket, plan);
+              });
+        });
+  }
+
+  private static Future<List<Row>> findImported(
+      SqlConnection tx, LockedBucket bucket, DeleteObjects request) {
+    var byId =
+        request.keys().stream()
+            .filter(key -> key.versionId() != null && ImportAttributes.isVersionId(key.versionId()))
+            .toList();
+    if (byId.isEmpty()) {
+      return Future.succeededFuture(List.of());
+    }
+    return Database.run(
+            tx,
+            FIND_IMPORTED,
+            bucket.id(),
+            byId.stream().map(DeleteKey::key).toArray(String[]::new),
+            byId.stream().map(DeleteKey::versionId).toArray(String[]::new))
+        .map(rows -> rows.stream().toList());
+  }
+
+  /// Does not rely on the bucket's Object Lock setting, which was read before the keys were locked.
+  private Future<?> loadLocks(
+      SqlConnection tx, LockedBucket bucket, DeleteObjects request, DeletePlan plan) {
+    if (request.keys().stream().allMatch(key -> key.versionId() == null)) {
+      return Future.succeededFuture();
+    }
+    var lockTime = lockClock.now(bucket.databaseTime());
+    return Database.run(tx, FIND_ATTRIBUTES, (Object) plan.knownVersions())
+        .map(rows -> {
+          rows.forEach(row ->
+              plan.setAttributes(
+                  row.getUUID(0), ObjectRowMapper.toStringMap(row.getJsonObject(1)), lockTime));
+          return rows;
+        });
+  }
+
+  private static Stream<BucketKey> keys(DeleteObjects request) {
+    return request.keys().stream().map(key -> new BucketKey(request.bucket(), key.key()));
+  }
+
+  private static UUID[] requestedVersionIds(DeleteObjects request) {
+    return request.keys().stream()
+        .map(DeleteKey::versionId)
+        .filter(Objects::nonNull)
+        .map(SqlIds::uuidOrNull)
+        .filter(Objects::nonNull)
+        .toArray(UUID[]::new);
+  }
+
+  /// A delete marker has no write id, so it gets a random id.
+  private UUID newMarkerId() {
+    return new UUID(env.random().nextLong(), env.random().nextLong());
+  }
+
+  private static Future<DeleteResult> execute(
+      SqlConnection tx, LockedBucket bucket, DeletePlan plan) {
+    if (plan.sequencer().isEmpty()) {
+      return Future.succeededFuture(new DeleteResult(plan.results()));
+    }
+    var deleted = plan.deletedVersions();
+    var keysToPromote = plan.keysToPromote();
+    var promoted =
+        keysToPromote.isEmpty()
+            ? Future.succeededFuture()
+            : Database.run(
+                tx,
+                PROMOTE,
+                bucket.id(),
+                keysToPromote.toArray(String[]::new),
+                deleted.toArray(UUID[]::new));
+    var superseded = ObjectRowMapper.supersede(tx, plan.supersededVersions());
+    return Future.all(
+            promoted,
+            superseded,
+            createHeads(tx, plan),
+            replaceHeads(tx, plan),
+            DeadSegmentMarker.markDead(tx, deleted))
+        .compose(_ -> plan.sequencer().append(tx))
+        .onSuccess(_ -> CrashPoint.DELETE_COMMITTING.hit())
+        .map(_ -> new DeleteResult(plan.results()));
+  }
+
+  /// Retries the transaction if one of the keys was created concurrently.
+  private static Future<Void> createHeads(SqlConnection tx, DeletePlan plan) {
+    var params = plan.headsToCreate();
+    if (params.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    return Database.run(tx, ObjectRowMapper.CREATE_HEADS, params.values())
+        .map(rows -> {
+          if (rows.size() < params.size()) {
+            throw new TransactionConflictException();
+          }
+          return null;
+        });
+  }
+
+  private static Future<Void> replaceHeads(SqlConnection tx, DeletePlan plan) {
+    var params = plan.headsToReplace();
+    return params.isEmpty()
+        ? Future.succeededFuture()
+        : Database.run(tx, ObjectRowMapper.REPLACE_HEADS, params.values()).mapEmpty();
+  }
+}

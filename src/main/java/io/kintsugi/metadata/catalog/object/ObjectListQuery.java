@@ -1,0 +1,192 @@
+package io.kintsugi.metadata.catalog.object;
+
+import io.kintsugi.common.key.Utf8Order;
+import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
+import io.kintsugi.contract.catalog.CatalogContract.ListedObject;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectPage;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Lists the keys of a bucket page by page. With a delimiter it uses a skip scan, which seeks past
+/// all keys under each common prefix.
+public final class ObjectListQuery {
+  private static final int MAX_PAGE_SIZE = 1000;
+
+  private static final String NO_UPPER_BOUND = "";
+
+  static final String LIST_FLAT =
+      """
+      SELECT key, version_id, size_bytes, etag, created, false AS common,
+             bucket_id IS DISTINCT FROM (SELECT bucket_id FROM bucket WHERE name = $1)
+               AS misdirected,
+             (SELECT v.headers ->> 'x-amz-storage-class' FROM version v
+               WHERE v.version_id = object.version_id
+                 AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class,
+             (SELECT v.attributes ->> 'owner' FROM version v
+               WHERE v.version_id = object.version_id
+                 AND v.attributes ->> 'owner' IS NOT NULL) AS owner
+        FROM object
+       WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND NOT marker
+         AND key >= $2 AND (key < $3 OR $3 = '')
+       ORDER BY key LIMIT $4
+      """;
+
+  /// `$5` is the prefix, `$6` the delimiter and `$7` the successor of its last character.
+  static final String LIST_DELIMITED =
+      """
+      WITH RECURSIVE b AS (SELECT bucket_id FROM bucket WHERE name = $1), walk AS (
+        (SELECT o.*, 1 AS n FROM b, LATERAL (
+           SELECT bucket_id, key, version_id, size_bytes, etag, created,
+                  strpos(substr(key, length($5) + 1), $6) AS at
+             FROM object WHERE bucket_id = b.bucket_id AND key >= $2 AND (key < $3 OR $3 = '')
+               AND NOT marker
+            ORDER BY key LIMIT 1) o)
+        UNION ALL
+        SELECT o.*, walk.n + 1 FROM walk, b, LATERAL (
+           SELECT bucket_id, key, version_id, size_bytes, etag, created,
+                  strpos(substr(key, length($5) + 1), $6) AS at
+             FROM object
+            WHERE bucket_id = b.bucket_id AND (key < $3 OR $3 = '') AND NOT marker
+              AND key >= CASE WHEN walk.at = 0 THEN walk.key || E'\\x01'
+                              ELSE left(walk.key, length($5) + walk.at + length($6) - 2) || $7 END
+            ORDER BY key LIMIT 1) o
+         WHERE walk.n < $4
+      )
+      SELECT CASE WHEN at = 0 THEN key
+                  ELSE left(key, length($5) + at + length($6) - 1) END AS key,
+             version_id, size_bytes, etag, created, at > 0 AS common,
+             bucket_id IS DISTINCT FROM (SELECT bucket_id FROM b) AS misdirected,
+             (SELECT v.headers ->> 'x-amz-storage-class' FROM version v
+               WHERE v.version_id = walk.version_id
+                 AND v.headers ->> 'x-amz-storage-class' IS NOT NULL) AS storage_class,
+             (SELECT v.attributes ->> 'owner' FROM version v
+               WHERE v.version_id = walk.version_id
+                 AND v.attributes ->> 'owner' IS NOT NULL) AS owner
+        FROM walk ORDER BY n
+      """;
+
+  private final Database db;
+
+  public ObjectListQuery(Database db) {
+    this.db = db;
+  }
+
+  public Future<ObjectPage> list(ListObjects request) {
+    CatalogErrors.requirePageSize(request.max(), 0, MAX_PAGE_SIZE);
+    SqlIds.requireText("prefix", request.prefix());
+    SqlIds.requireText("delimiter", request.delimiter());
+    SqlIds.requireText("after", request.after());
+    return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
+        .compose(rows -> {
+          if (rows.size() == 0) {
+            throw CatalogErrors.bucketNotFound(request.bucket());
+          }
+          return request.max() == 0
+              ? Future.succeededFuture(new ObjectPage(List.of(), List.of(), null))
+              : queryPage(request);
+        });
+  }
+
+  private Future<ObjectPage> queryPage(ListObjects request) {
+    var prefix = request.prefix();
+    var delimiter = request.delimiter();
+    var end = Utf8Order.prefixUpperBound(prefix);
+    var start = lowerBound(request);
+    if (start == null) {
+      return Future.succeededFuture(new ObjectPage(List.of(), List.of(), null));
+    }
+    int limit = request.max() + 1;
+    var bound = end == null ? NO_UPPER_BOUND : end;
+    var rows =
+        delimiter == null || delimiter.isEmpty()
+            ? db.query(LIST_FLAT, request.bucket(), start, bound, limit)
+            : db.query(
+                LIST_DELIMITED,
+                request.bucket(),
+                start,
+                bound,
+                limit,
+                prefix,
+                delimiter,
+                delimiterSuccessor(delimiter));
+    return rows.compose(result -> requireInOrder(db, result, prefix, start))
+        .map(result -> toPage(result, request.max()));
+  }
+
+  /// Reports damage if a row is marked as `misdirected`, or if its key is out of range or order.
+  /// See [MisdirectedRowException] for how that can happen.
+  static Future<RowSet<Row>> requireInOrder(
+      Database db, RowSet<Row> rows, String prefix, String start) {
+    var previous = start;
+    for (var row : rows) {
+      var key = row.getString("key");
+      if (row.getBoolean("misdirected")
+          || !key.startsWith(prefix)
+          || Utf8Order.compare(key, previous) < 0) {
+        return db.reportDamage("a listing has met a missing or wrong row");
+      }
+      previous = key;
+    }
+    return Future.succeededFuture(rows);
+  }
+
+  /// Returns the inclusive lower bound of the page, or null if no key can follow the cursor.
+  public static @Nullable String lowerBound(ListObjects request) {
+    var prefix = request.prefix();
+    var after = request.after();
+    if (after == null || Utf8Order.compare(after, prefix) < 0) {
+      return prefix;
+    }
+    var delimiter = request.delimiter();
+    if (delimiter != null && !delimiter.isEmpty() && after.startsWith(prefix)) {
+      int index = after.indexOf(delimiter, prefix.length());
+      if (index >= 0) {
+        return Utf8Order.prefixUpperBound(after.substring(0, index + delimiter.length()));
+      }
+    }
+    return Utf8Order.successor(after);
+  }
+
+  static String delimiterSuccessor(String delimiter) {
+    int last = delimiter.codePointBefore(delimiter.length());
+    var next = Utf8Order.prefixUpperBound(Character.toString(last));
+    if (next == null) {
+      throw CatalogErrors.invalid("The delimiter must not end with U+10FFFF");
+    }
+    return next;
+  }
+
+  private static ObjectPage toPage(RowSet<Row> rows, int max) {
+    var objects = new ArrayList<ListedObject>();
+    var prefixes = new ArrayList<String>();
+    String last = null;
+    int count = 0;
+    for (var row : rows) {
+      if (++count > max) {
+        return new ObjectPage(objects, prefixes, last);
+      }
+      last = row.getString("key");
+      if (row.getBoolean("common")) {
+        prefixes.add(last);
+      } else {
+        objects.add(
+            new ListedObject(
+                last,
+                SqlIds.hex(row.getUUID("version_id")),
+                row.getLong("size_bytes"),
+                row.getString("etag"),
+                row.getOffsetDateTime("created").toInstant(),
+                row.getString("storage_class"),
+                row.getString("owner")));
+      }
+    }
+    return new ObjectPage(objects, prefixes, null);
+  }
+}

@@ -1,0 +1,239 @@
+package io.kintsugi.metadata.catalog.object;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
+import io.kintsugi.contract.model.object.ByteRange;
+import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.RequestBatcher;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+
+/// Looks up object versions and their segments for reads.
+public final class ObjectRepository {
+  private static final String FIND_CURRENT =
+      "SELECT b.bucket_id, b.versioning, "
+          + ObjectRowMapper.VERSION_COLUMNS
+          + " FROM bucket b"
+          + " LEFT JOIN object o ON o.bucket_id = b.bucket_id AND o.key = $2"
+          + " LEFT JOIN version v ON v.version_id = o.version_id WHERE b.name = $1";
+
+  private static final String FIND_BY_ID =
+      "SELECT b.bucket_id, b.versioning, "
+          + ObjectRowMapper.VERSION_COLUMNS
+          + " FROM bucket b LEFT JOIN version v ON v.version_id = $3 AND v.key = $2"
+          + " AND v.bucket_id = b.bucket_id AND v.deleted_seq IS NULL WHERE b.name = $1";
+
+  private static final String FIND_BY_IMPORTED_ID =
+      FIND_BY_ID.replace("v.version_id = $3", ObjectRowMapper.IMPORTED_ID + " = $3");
+
+  private static final String FIND_NULL_VERSION =
+      "SELECT b.bucket_id, b.versioning, "
+          + ObjectRowMapper.VERSION_COLUMNS
+          + " FROM bucket b LEFT JOIN LATERAL ("
+          + "SELECT c.* FROM object o JOIN version c USING (version_id)"
+          + " WHERE o.bucket_id = b.bucket_id AND o.key = $2 AND o.null_version"
+          + " UNION ALL SELECT p.* FROM version p"
+          + " WHERE p.bucket_id = b.bucket_id AND p.key = $2 AND p.noncurrent AND p.null_version"
+          + ") v ON true WHERE b.name = $1";
+
+  private final Database db;
+  private final RequestBatcher<String, List<Row>> currentVersions;
+
+  public ObjectRepository(Database db) {
+    this.db = db;
+    currentVersions =
+        new RequestBatcher<>((bucket, keys) -> CurrentVersionQuery.find(db, bucket, keys));
+  }
+
+  public Future<ObjectEntry> find(FindObject request) {
+    var bucket = request.bucket();
+    var key = request.key();
+    if (request.versionId() == null && SqlIds.isStorable(bucket) && SqlIds.isStorable(key)) {
+      return currentVersions
+          .submit(bucket, key)
+          .compose(rows -> {
+            var row = requireVersion(rows, bucket, key, null);
+            return toEntry(request, row, CurrentVersionQuery.toSegment(row));
+          });
+    }
+    return findVersion(bucket, key, request.versionId())
+        .compose(row -> toEntry(request, row, null));
+  }
+
+  /// @param segment a segment as large as the version, or null
+  private Future<ObjectEntry> toEntry(FindObject request, Row row, @Nullable Segment segment) {
+    var info = ObjectRowMapper.toObjectInfo(row);
+    // Ciphertext is longer than the version, so it may continue in another segment.
+    var segments =
+        segment == null || EncryptionMetadata.isEncrypted(info.headers())
+            ? findSegments(row, info, request.range())
+            : Future.succeededFuture(List.of(segment));
+    return segments.map(found ->
+        new ObjectEntry(
+            request.bucket(),
+            request.key(),
+            SqlIds.hex(row.getUUID("version_id")),
+            info,
+            found,
+            ObjectRowMapper.publicId(row)));
+  }
+
+  /// Loads only the segments in the range, since an object can have 10,000 parts.
+  private Future<List<Segment>> findSegments(Row row, ObjectInfo info, @Nullable ByteRange range) {
+    var owner = row.getUUID("version_id");
+    if (range == null || !range.hasBounds()) {
+      return SegmentRowMapper.findByOwner(db, owner, -1, Long.MAX_VALUE);
+    }
+    @Nullable Long suffix = range.suffixBytes();
+    long first =
+        suffix == null
+            ? requireNonNullElse(range.first(), -1L)
+            : row.getLong("size_bytes") - suffix;
+    long last = requireNonNullElse(range.last(), Long.MAX_VALUE);
+    if (EncryptionMetadata.isEncrypted(info.headers())) {
+      var stored = EncryptionMetadata.layout(info).widen(first, last);
+      return SegmentRowMapper.findByOwner(
+          db, owner, stored.offset(), stored.offset() + stored.lengthBytes() - 1);
+    }
+    return SegmentRowMapper.findByOwner(db, owner, first, last);
+  }
+
+  public Future<ObjectHead> head(HeadObject request) {
+    return findVersion(request.bucket(), request.key(), request.versionId())
+        .map(row -> toHead(request.bucket(), row, ObjectRowMapper.toObjectInfo(row)));
+  }
+
+  static ObjectHead toHead(String bucket, Row row, ObjectInfo info) {
+    return new ObjectHead(
+        bucket,
+        row.getString("key"),
+        SqlIds.hex(row.getUUID("version_id")),
+        info,
+        List.of(row.getArrayOfLongs("part_sizes")),
+        ObjectRowMapper.publicId(row));
+  }
+
+  private Future<Row> findVersion(String bucket, String key, @Nullable String versionId) {
+    // See CurrentVersionQuery for how a lookup can return another key.
+    return findVersion(db::query, bucket, key, versionId)
+        .compose(row ->
+            key.equals(row.getString("key"))
+                ? Future.succeededFuture(row)
+                : db.reportDamage("an object refers to another object's version"));
+  }
+
+  /// Fails with NOT_FOUND unless the version exists and is not a delete marker.
+  static Future<Row> findVersion(
+      BiFunction<String, Object[], Future<RowSet<Row>>> query,
+      String bucket,
+      String key,
+      @Nullable String versionId) {
+    if (!SqlIds.isStorable(bucket)) {
+      return Future.failedFuture(CatalogErrors.bucketNotFound("(invalid name)"));
+    }
+    if (!SqlIds.isStorable(key)) {
+      return Future.failedFuture(keyNotFound(bucket, key));
+    }
+    return queryVersion(query, bucket, key, versionId)
+        .map(rows -> requireVersion(rows, bucket, key, versionId));
+  }
+
+  private static Row requireVersion(
+      Iterable<Row> rows, String bucket, String key, @Nullable String versionId) {
+    var iterator = rows.iterator();
+    if (!iterator.hasNext()) {
+      throw CatalogErrors.bucketNotFound(bucket);
+    }
+    var row = iterator.next();
+    if (row.getUUID("version_id") == null) {
+      throw versionId == null ? keyNotFound(bucket, key) : versionNotFound(bucket, key, versionId);
+    }
+    if (row.getBoolean("marker")) {
+      throw deleteMarkerFailure(row, bucket, key, versionId != null);
+    }
+    return row;
+  }
+
+  private static Future<RowSet<Row>> queryVersion(
+      BiFunction<String, Object[], Future<RowSet<Row>>> query,
+      String bucket,
+      String key,
+      @Nullable String versionId) {
+    if (versionId == null) {
+      return query.apply(FIND_CURRENT, new Object[] {bucket, key});
+    }
+    if (versionId.equals(VersioningMode.NULL_ID)) {
+      return query.apply(FIND_NULL_VERSION, new Object[] {bucket, key});
+    }
+    if (!ImportAttributes.isVersionId(versionId)) {
+      return Future.failedFuture(versionNotFound(bucket, key, versionId));
+    }
+    var id = SqlIds.uuidOrNull(versionId);
+    var byImportedId = new Object[] {bucket, key, versionId};
+    if (id == null) {
+      return query.apply(FIND_BY_IMPORTED_ID, byImportedId);
+    }
+    return query
+        .apply(FIND_BY_ID, new Object[] {bucket, key, id})
+        .compose(rows ->
+            rows.size() > 0 && rows.iterator().next().getUUID("version_id") == null
+                ? query.apply(FIND_BY_IMPORTED_ID, byImportedId)
+                : Future.succeededFuture(rows));
+  }
+
+  private static KintsugiException deleteMarkerFailure(
+      Row row, String bucket, String key, boolean requestedById) {
+    var markerId = ObjectRowMapper.formatId(row);
+    return KintsugiException.of(
+            FailureCode.NOT_FOUND,
+            requestedById
+                ? "Version "
+                    + markerId
+                    + " of object "
+                    + key
+                    + " in bucket "
+                    + bucket
+                    + " is a delete marker"
+                : "Object "
+                    + key
+                    + " does not exist in bucket "
+                    + bucket
+                    + ": its current version is a delete marker",
+            requestedById ? FailureReason.DELETE_MARKER : FailureReason.KEY)
+        .withDetails(
+            Map.of(
+                "marker",
+                markerId,
+                "created",
+                row.getOffsetDateTime("created").toInstant().toString()));
+  }
+
+  public static KintsugiException keyNotFound(String bucket, String key) {
+    return CatalogErrors.notFound(
+        FailureReason.KEY, "Object " + key + " does not exist in bucket " + bucket);
+  }
+
+  private static KintsugiException versionNotFound(String bucket, String key, String versionId) {
+    return CatalogErrors.notFound(
+        FailureReason.VERSION,
+        "Version " + versionId + " of object " + key + " does not exist in bucket " + bucket);
+  }
+}

@@ -1,0 +1,207 @@
+package io.kintsugi.metadata.catalog.object;
+
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.BYTES;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
+
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.PackLocation;
+import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.core.format.StoragePaths;
+import io.kintsugi.core.format.WriteId;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.SqlClient;
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Inserts segments with their shard locations in batches, and maps result rows back to segments.
+public final class SegmentRowMapper {
+  /// Columns of a segment `s`.
+  static final String SEGMENT_COLUMNS =
+      "s.write_id, s.owner_id, s.ordinal, s.at_offset, s.size_bytes, s.k, s.m, s.footer_bytes,"
+          + " s.footer_sha256, s.shard_sha256, s.shard_bytes";
+
+  /// Columns of a segment `s` and one of its locations `l`.
+  public static final String COLUMNS =
+      SEGMENT_COLUMNS
+          + ", l.shard_index, l.attempt_id,"
+          + " l.origin_id, l.origin_incarnation, l.state = 'durable' AS durable, l.container,"
+          + " l.at_offset AS pack_offset, l.length AS pack_bytes";
+
+  /// Selects the segments of version or part `$1` that overlap bytes `$2` to `$3`. The first
+  /// segment shares its owner's id.
+  private static final String FIND_BY_OWNER =
+      "SELECT "
+          + COLUMNS
+          + " FROM (SELECT * FROM segment WHERE write_id = $1 AND owner_id = $1 AND NOT restriped"
+          + " UNION ALL SELECT * FROM segment WHERE owner_id = $1 AND owner_id <> write_id"
+          + " AND NOT restriped) s"
+          + " CROSS JOIN LATERAL (SELECT * FROM location WHERE write_id = s.write_id OFFSET 0) l"
+          + " WHERE s.at_offset + s.size_bytes > $2 AND s.at_offset <= $3"
+          + " ORDER BY s.ordinal, l.shard_index";
+
+  private static final String INSERT_SEGMENTS =
+      """
+      INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
+                           footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed, created)
+      SELECT w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, coalesce(created, now())
+               FROM unnest($1::uuid[], $2::uuid[], $3::int[], $4::int[], $5::bigint[],
+                           $6::bigint[], $7::int[], $8::int[], $9::int[], $10::bytea[],
+                           $11::bytea[], $12::bigint[], $13::bool[], $14::timestamptz[])
+                 AS u(w, o, p, i, a, s, k, m, fb, fh, sh, sb, packed, created)
+      """;
+
+  private static final String INSERT_LOCATIONS =
+      """
+      INSERT INTO location (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
+                            length, container, at_offset, state)
+      SELECT w, i, a, o, n, b, c, f, CASE WHEN durable THEN 'durable' ELSE 'missed' END
+        FROM unnest($1::uuid[], $2::int[], $3::uuid[], $4::text[], $5::text[], $6::bigint[],
+                    $7::text[], $8::bigint[], $9::bool[]) AS u(w, i, a, o, n, b, c, f, durable)
+      """;
+
+  private static final HexFormat HEX = HexFormat.of();
+  private static final int SHA256_BYTES = 32;
+
+  private final UnnestParameters segments =
+      new UnnestParameters(
+          ID, ID, INT, INT, LONG, LONG, INT, INT, INT, BYTES, BYTES, LONG, BOOL, TIME);
+  private final UnnestParameters locations =
+      new UnnestParameters(ID, INT, ID, TEXT, TEXT, LONG, TEXT, LONG, BOOL);
+
+  public void add(UUID owner, List<Segment> added) {
+    add(owner, added, null);
+  }
+
+  /// Adds segments with the time of their commit, which is null for the current transaction.
+  public void add(UUID owner, List<Segment> added, @Nullable OffsetDateTime created) {
+    for (var segment : added) {
+      var writeId = SqlIds.uuid(segment.writeId());
+      segments.add(
+          writeId,
+          owner,
+          partitionOf(segment.writeId()),
+          segment.ordinal(),
+          segment.offset(),
+          segment.sizeBytes(),
+          segment.layout().k(),
+          segment.layout().m(),
+          segment.footerBytes(),
+          Buffer.buffer(HEX.parseHex(segment.footerSha256())),
+          Buffer.buffer(HEX.parseHex(String.join("", segment.shardSha256()))),
+          segment.shardBytes(),
+          isPacked(segment),
+          created);
+      for (var location : segment.locations()) {
+        var packed = location.packed();
+        locations.add(
+            writeId,
+            location.index(),
+            SqlIds.uuid(location.attemptId()),
+            location.originId(),
+            location.incarnation(),
+            packed == null ? segment.shardBytes() : packed.sizeBytes(),
+            packed == null ? null : packed.pack(),
+            packed == null ? 0 : packed.offset(),
+            location.durable());
+      }
+    }
+  }
+
+  /// A deferred copy of a packed segment will be packed too.
+  static boolean isPacked(Segment segment) {
+    return segment.locations().stream()
+        .allMatch(location -> location.packed() != null || location.deferred());
+  }
+
+  public Future<Void> insert(SqlClient client) {
+    if (segments.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    return Future.all(
+            Database.run(client, INSERT_SEGMENTS, segments.values()),
+            Database.run(client, INSERT_LOCATIONS, locations.values()))
+        .mapEmpty();
+  }
+
+  /// Returns the segments of a version or part that overlap the inclusive byte range.
+  static Future<List<Segment>> findByOwner(Database db, UUID owner, long first, long last) {
+    return db.query(FIND_BY_OWNER, owner, first, last)
+        .map(rows -> List.copyOf(toSegments(rows).values()));
+  }
+
+  /// Groups rows of [#COLUMNS] into segments by write id, preserving their order.
+  public static Map<UUID, Segment> toSegments(Iterable<Row> rows) {
+    var firstRows = new LinkedHashMap<UUID, Row>();
+    var locations = new LinkedHashMap<UUID, List<ShardLocation>>();
+    for (var row : rows) {
+      var writeId = row.getUUID("write_id");
+      firstRows.putIfAbsent(writeId, row);
+      locations.computeIfAbsent(writeId, _ -> new ArrayList<>()).add(toLocation(row));
+    }
+    var segments = new LinkedHashMap<UUID, Segment>();
+    locations.forEach((writeId, segmentLocations) -> {
+      var row = firstRows.get(writeId);
+      if (row != null) {
+        segments.put(writeId, toSegment(row, segmentLocations));
+      }
+    });
+    return segments;
+  }
+
+  static int partitionOf(String writeId) {
+    return Integer.parseInt(StoragePaths.partition(WriteId.parse(writeId)), 16);
+  }
+
+  static Segment toSegment(Row row, List<ShardLocation> locations) {
+    var digests = row.getBuffer("shard_sha256").getBytes();
+    var shardSha256 = new ArrayList<String>();
+    for (int offset = 0; offset < digests.length; offset += SHA256_BYTES) {
+      shardSha256.add(HEX.formatHex(digests, offset, offset + SHA256_BYTES));
+    }
+    return new Segment(
+        row.getInteger("ordinal"),
+        SqlIds.hex(row.getUUID("write_id")),
+        row.getLong("at_offset"),
+        row.getLong("size_bytes"),
+        new ErasureLayout(row.getInteger("k"), row.getInteger("m")),
+        row.getInteger("footer_bytes"),
+        HEX.formatHex(row.getBuffer("footer_sha256").getBytes()),
+        shardSha256,
+        row.getLong("shard_bytes"),
+        locations);
+  }
+
+  private static ShardLocation toLocation(Row row) {
+    return new ShardLocation(
+        row.getInteger("shard_index"),
+        SqlIds.hex(row.getUUID("attempt_id")),
+        row.getString("origin_id"),
+        row.getString("origin_incarnation"),
+        row.getBoolean("durable"),
+        toPackLocation(row));
+  }
+
+  private static @Nullable PackLocation toPackLocation(Row row) {
+    var pack = row.getString("container");
+    return pack == null
+        ? null
+        : new PackLocation(pack, row.getLong("pack_offset"), row.getLong("pack_bytes"));
+  }
+}

@@ -1,0 +1,19 @@
+package io.kintsugi.metadata.catalog.object;
+
+/// SQL fragments that relate a segment to its bucket.
+public final class SegmentSql {
+  /// Joins segment `s` to its bucket `b`, through its version or its upload.
+  public static final String JOIN_OWNERS =
+      " LEFT JOIN version v ON v.version_id = s.owner_id"
+          + " LEFT JOIN part p ON p.part_id = s.owner_id"
+          + " LEFT JOIN upload u ON u.upload_id = p.upload_id"
+          + " JOIN bucket b ON b.bucket_id = coalesce(v.bucket_id, u.bucket_id)";
+
+  /// SQL condition: segment `c` is in a bucket with the Replicated strategy.
+  public static final String IN_REPLICATED_BUCKET =
+      "EXISTS (SELECT FROM segment s"
+          + JOIN_OWNERS
+          + " WHERE s.write_id = c.write_id AND b.strategy = 'Replicated')";
+
+  private SegmentSql() {}
+}

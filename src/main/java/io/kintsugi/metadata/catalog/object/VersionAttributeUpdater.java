@@ -1,0 +1,128 @@
+package io.kintsugi.metadata.catalog.object;
+
+import io.kintsugi.common.journal.StoredObjectMapper;
+import io.kintsugi.common.sql.MisdirectedRowException;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
+import io.kintsugi.contract.model.bucket.BucketEventType;
+import io.kintsugi.contract.model.object.VersionAttributes;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges.AttributeEvent;
+import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.TransactionConflictException;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/// Changes the attributes of an object version under the lock of its key.
+public final class VersionAttributeUpdater {
+  private final Database db;
+  private final RetentionCap retentionCap;
+  private final ObjectLockClock lockClock;
+
+  public VersionAttributeUpdater(Database db, RuntimeEnvironment env, RetentionCap retentionCap) {
+    this.retentionCap = retentionCap;
+    this.db = db;
+    lockClock = new ObjectLockClock(env.clock(), env::nanos);
+  }
+
+  public Future<ObjectHead> update(UpdateVersionAttributes request) {
+    SqlIds.requireText("bucket", request.bucket());
+    SqlIds.requireText("key", request.key());
+    // A retry after an in-doubt commit could change a version written since.
+    return db.inTransactionAtMostOnce(tx ->
+        ObjectRowMapper.lockBucket(tx, request.bucket())
+            .compose(buckets -> {
+              var bucket = buckets.get(request.bucket());
+              if (bucket == null) {
+                throw CatalogErrors.bucketNotFound(request.bucket());
+              }
+              return lockVersion(tx, request).compose(row -> update(tx, bucket, request, row));
+            }));
+  }
+
+  private static Future<Row> lockVersion(SqlConnection tx, UpdateVersionAttributes request) {
+    var key = new BucketKey(request.bucket(), request.key());
+    return ObjectRowMapper.lockHeads(tx, Stream.of(key))
+        .compose(heads ->
+            ObjectRepository.findVersion(
+                    (sql, values) -> Database.run(tx, sql, values),
+                    request.bucket(),
+                    request.key(),
+                    request.versionId())
+                .map(row -> {
+                  if (!request.key().equals(row.getString("key"))) {
+                    throw new MisdirectedRowException("version");
+                  }
+                  if (heads.size() == 0) {
+                    // The key was created after the attempt to lock it.
+                    throw new TransactionConflictException();
+                  }
+                  return row;
+                }));
+  }
+
+  private Future<ObjectHead> update(
+      SqlConnection tx, LockedBucket bucket, UpdateVersionAttributes request, Row row) {
+    var info = ObjectRowMapper.toObjectInfo(row);
+    ImportedVersionRules.requireUnchangedByClients(info.attributes(), request.values());
+    var attributes = request.applyTo(info.attributes());
+    ObjectLockDecision.requireSupported(bucket, attributes);
+    ObjectLockDecision.requireRetentionKept(
+        info.attributes(),
+        attributes,
+        lockClock.now(bucket.databaseTime()),
+        request.bypassGovernance());
+    retentionCap.requireUpdate(info.attributes(), attributes, bucket.databaseTime());
+    CommitDecision.requireAttributes(attributes);
+    var head = ObjectRepository.toHead(request.bucket(), row, info.withAttributes(attributes));
+    if (attributes.equals(info.attributes())) {
+      return Future.succeededFuture(head);
+    }
+    var change =
+        new AttributesSet(
+            head.bucket(), head.key(), head.versionId(), attributes, toEvent(request, head));
+    return apply(tx, change)
+        .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.VERSION_ATTRIBUTES_SET, change))
+        .map(head);
+  }
+
+  private static AttributeEvent toEvent(UpdateVersionAttributes request, ObjectHead head) {
+    var info = head.info().withAttributes(Map.of());
+    return new AttributeEvent(
+        eventTypeOf(request).label(),
+        head.publicId() == null || head.publicId().equals(VersioningMode.NULL_ID),
+        StoredObjectMapper.toStored(info));
+  }
+
+  private static BucketEventType eventTypeOf(UpdateVersionAttributes request) {
+    if (request.removedPrefixes().contains(VersionAttributes.TAG_PREFIX)) {
+      return request.values().isEmpty()
+          ? BucketEventType.DELETE_TAGGING
+          : BucketEventType.PUT_TAGGING;
+    }
+    if (request.removedPrefixes().contains(VersionAttributes.RETENTION_PREFIX)) {
+      return BucketEventType.PUT_RETENTION;
+    }
+    return request.values().containsKey(VersionAttributes.LEGAL_HOLD)
+        ? BucketEventType.PUT_LEGAL_HOLD
+        : BucketEventType.PUT_ACL;
+  }
+
+  public static Future<?> apply(SqlConnection tx, AttributesSet change) {
+    return Database.run(
+        tx,
+        "UPDATE version SET attributes = $2::text::jsonb WHERE version_id = $1",
+        SqlIds.uuid(change.versionId()),
+        ChangeSequencer.toSortedJson(change.attributes()));
+  }
+}

@@ -1,0 +1,326 @@
+package io.kintsugi.metadata.catalog.recovery;
+
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
+
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.changelog.BucketChanges.BucketDeleted;
+import io.kintsugi.core.changelog.BucketChanges.BucketDocumentSet;
+import io.kintsugi.core.changelog.BucketChanges.BucketSaved;
+import io.kintsugi.core.changelog.BucketChanges.StoredQuota;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
+import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
+import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
+import io.kintsugi.core.changelog.ObjectChanges.SessionAdvanced;
+import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
+import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
+import io.kintsugi.core.changelog.ObjectChanges.UploadCreated;
+import io.kintsugi.core.changelog.ObjectChanges.WritesRejected;
+import io.kintsugi.core.changelog.OriginChanges.LostMarkSet;
+import io.kintsugi.core.changelog.OriginChanges.OriginReference;
+import io.kintsugi.core.changelog.OriginChanges.OriginSaved;
+import io.kintsugi.core.changelog.RowChanged;
+import io.kintsugi.core.changelog.ShardChanges.CopiesTrimmed;
+import io.kintsugi.core.changelog.ShardChanges.LocationsMoved;
+import io.kintsugi.core.changelog.ShardChanges.SegmentRestriped;
+import io.kintsugi.core.changelog.TreeChanges.IntentCompleted;
+import io.kintsugi.core.changelog.TreeChanges.IntentRetained;
+import io.kintsugi.core.changelog.TreeChanges.TreeObjectSaved;
+import io.kintsugi.metadata.catalog.bucket.BucketDocumentRepository;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.changelog.JournaledTables;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.heal.ExcessReplicaRepository;
+import io.kintsugi.metadata.catalog.heal.RestripeRepository;
+import io.kintsugi.metadata.catalog.heal.ShardLocationUpdater;
+import io.kintsugi.metadata.catalog.object.CommitTransaction;
+import io.kintsugi.metadata.catalog.object.VersionAttributeUpdater;
+import io.kintsugi.metadata.catalog.object.WriteSessionRepository;
+import io.kintsugi.metadata.catalog.origin.OriginDefinitionRepository;
+import io.kintsugi.metadata.catalog.origin.OriginOutageRepository;
+import io.kintsugi.metadata.catalog.recovery.VersionReplayer.ReplayedVersion;
+import io.kintsugi.metadata.catalog.tree.TreeObjectRepository;
+import io.kintsugi.metadata.catalog.tree.TreeRepository;
+import io.kintsugi.metadata.catalog.tree.WriteIntentRepository;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// Replays journaled changes in order within one transaction, reproducing the original rows
+/// including their timestamps.
+public final class ChangeReplayer {
+  /// Marks dead the segments of the versions or parts in the preceding CTE. The lookup is split as
+  /// in [MultipartCompleter#REASSIGN_SEGMENTS].
+  public static final String MARK_SEGMENTS_DEAD =
+      " UPDATE segment s SET live = false, deleted_at = f.at FROM ("
+          + "SELECT o.write_id, deleted.at FROM deleted"
+          + " JOIN segment o ON o.write_id = deleted.id AND o.owner_id = deleted.id"
+          + " UNION ALL SELECT o.write_id, deleted.at FROM deleted"
+          + " JOIN segment o ON o.owner_id = deleted.id AND o.owner_id <> o.write_id"
+          + ") f WHERE s.write_id = f.write_id AND s.live";
+
+  /// Clears the verification history of a replaced disk. Safe mode entered after the change belongs
+  /// to the new disk and is retained.
+  private static final String RESET_SAFE_MODE_IF_REPLACED =
+      "WITH replaced AS (SELECT FROM origin WHERE origin_id = $1 AND incarnation <> $2),"
+          + " v AS (DELETE FROM origin_verify_stats WHERE origin_id = $1"
+          + " AND EXISTS (SELECT FROM replaced))"
+          + " DELETE FROM origin_safe_mode WHERE origin_id = $1 AND since < $3"
+          + " AND EXISTS (SELECT FROM replaced)";
+
+  private final SqlConnection tx;
+
+  ChangeReplayer(SqlConnection tx) {
+    this.tx = tx;
+  }
+
+  /// Applies changes, which must be ascending and newer than the catalog's last change.
+  Future<Void> apply(List<Change> changes) {
+    var steps = new ArrayList<Supplier<Future<?>>>();
+    VersionChangeBatch batch = null;
+    boolean dataWritten = false;
+    for (var change : changes) {
+      var kind = ChangeKind.of(change.kind());
+      dataWritten |= kind == ChangeKind.OBJECT_COMMITTED || kind == ChangeKind.PART_COMMITTED;
+      if (batch == null || !batch.tryAdd(change)) {
+        batch = startBatch(change);
+        steps.add(batch == null ? () -> applyOne(change) : batch::apply);
+      }
+    }
+    boolean anyDataWritten = dataWritten;
+    return SequentialFutures.forEach(steps, Supplier::get)
+        .compose(_ -> appendToLog(changes, anyDataWritten))
+        .mapEmpty();
+  }
+
+  /// Returns a batch that contains the change, or null if its kind is replayed one at a time.
+  private @Nullable VersionChangeBatch startBatch(Change change) {
+    var kind = ChangeKind.of(change.kind());
+    VersionChangeBatch batch = null;
+    if (kind == ChangeKind.OBJECT_COMMITTED) {
+      batch = new ObjectCommitReplayer(tx);
+    } else if (kind == ChangeKind.OBJECT_DELETED) {
+      batch = new VersionDeletionReplayer(tx);
+    }
+    return batch != null && batch.tryAdd(change) ? batch : null;
+  }
+
+  private Future<?> appendToLog(List<Change> changes, boolean dataWritten) {
+    var params = new UnnestParameters(LONG, TEXT, TEXT, TIME);
+    changes.forEach(
+        change -> params.add(change.seq(), change.kind(), change.bodyJson(), timeOf(change)));
+    return Database.run(
+            tx,
+            "INSERT INTO change (seq, kind, body, at) SELECT s, k, b::json, t FROM unnest("
+                + "$1::bigint[], $2::text[], $3::text[], $4::timestamptz[]) AS u(s, k, b, t)",
+            params.values())
+        .compose(_ ->
+            Database.run(
+                tx,
+                "UPDATE change_sequence SET seq = $1, written = written OR $2",
+                changes.getLast().seq(),
+                dataWritten));
+  }
+
+  static OffsetDateTime timeOf(Change change) {
+    return toUtc(change.at());
+  }
+
+  public static OffsetDateTime toUtc(Instant instant) {
+    return instant.atOffset(ZoneOffset.UTC);
+  }
+
+  private Future<?> applyOne(Change change) {
+    return switch (ChangeKind.of(change.kind())) {
+      case BUCKET_CREATED -> createBucket(decode(change, BucketSaved.class));
+      case BUCKET_UPDATED -> updateBucket(decode(change, BucketSaved.class));
+      case BUCKET_DELETED -> deleteBucket(decode(change, BucketDeleted.class).name());
+      case DELETE_MARKER_ADDED -> addDeleteMarker(change, decode(change, DeleteMarkerAdded.class));
+      case UPLOAD_CREATED -> createUpload(decode(change, UploadCreated.class));
+      case PART_COMMITTED ->
+          new UploadReplayer(tx, change).commitPart(decode(change, PartCommitted.class));
+      case UPLOAD_COMPLETED ->
+          new UploadReplayer(tx, change).complete(decode(change, UploadCompleted.class));
+      case UPLOAD_ABORTED ->
+          new UploadReplayer(tx, change).abort(decode(change, UploadAborted.class));
+      case WRITES_REJECTED ->
+          CommitTransaction.recordRejected(tx, decode(change, WritesRejected.class).versionIds());
+      case SESSION_ADVANCED -> advanceSession(change, decode(change, SessionAdvanced.class));
+      case SHARDS_MOVED -> ShardLocationUpdater.replay(tx, decode(change, LocationsMoved.class));
+      case SHARDS_TRIMMED ->
+          ExcessReplicaRepository.replay(tx, decode(change, CopiesTrimmed.class));
+      case SEGMENT_RESTRIPED ->
+          RestripeRepository.replay(tx, decode(change, SegmentRestriped.class), timeOf(change));
+      case ORIGIN_LOST_MARK_SET ->
+          OriginOutageRepository.markLost(tx, decode(change, LostMarkSet.class));
+      case ORIGIN_RECOVERED ->
+          OriginOutageRepository.deleteOutage(tx, decode(change, OriginReference.class));
+      case ORIGIN_SAVED -> saveOrigin(change, decode(change, OriginSaved.class));
+      case ORIGIN_DROPPED ->
+          OriginDefinitionRepository.drop(tx, decode(change, OriginReference.class));
+      case TREE_OBJECT_SAVED ->
+          TreeObjectRepository.replay(tx, decode(change, TreeObjectSaved.class));
+      case WRITE_INTENT_RETAINED ->
+          WriteIntentRepository.replay(tx, decode(change, IntentRetained.class));
+      case WRITE_INTENT_COMPLETED ->
+          WriteIntentRepository.replayCompletion(tx, decode(change, IntentCompleted.class));
+      case BUCKET_DOCUMENT_SET ->
+          BucketDocumentRepository.apply(tx, decode(change, BucketDocumentSet.class));
+      case VERSION_ATTRIBUTES_SET ->
+          VersionAttributeUpdater.apply(tx, decode(change, AttributesSet.class));
+      case OBJECT_COMMITTED, OBJECT_DELETED ->
+          throw new IllegalStateException("Replayed in batches");
+      case ROW_CHANGED -> changeRow(decode(change, RowChanged.class));
+      case UNKNOWN ->
+          Future.failedFuture(
+              CatalogErrors.conflict(
+                  FailureReason.CHANGE,
+                  "Cannot replay change "
+                      + change.seq()
+                      + ": unknown kind "
+                      + change.kind()
+                      + ". Use a newer version of Kintsugi."));
+    };
+  }
+
+  private static <T> T decode(Change change, Class<T> type) {
+    return JsonCodec.decode(change.bodyJson(), type);
+  }
+
+  private Future<RowSet<Row>> run(String sql, @Nullable Object... values) {
+    return Database.run(tx, sql, values);
+  }
+
+  private Future<?> createBucket(BucketSaved bucket) {
+    return run(
+            "INSERT INTO bucket (name, k, m, class, strategy, created, version, versioning, settings)"
+                + " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9::text::jsonb)",
+            bucket.name(),
+            bucket.layout().k(),
+            bucket.layout().m(),
+            bucket.bucketClass(),
+            bucket.strategy(),
+            bucket.created().atOffset(ZoneOffset.UTC),
+            bucket.version(),
+            bucket.versioning(),
+            ChangeSequencer.toSortedJson(bucket.settings()))
+        .compose(_ -> BucketDocumentRepository.insertAll(tx, bucket.name(), bucket.documents()));
+  }
+
+  private Future<?> deleteBucket(String name) {
+    return run("DELETE FROM bucket WHERE name = $1", name)
+        .compose(_ -> BucketDocumentRepository.deleteAll(tx, name));
+  }
+
+  private Future<?> updateBucket(BucketSaved bucket) {
+    var quota = Objects.requireNonNullElse(bucket.quota(), new StoredQuota(null, null));
+    return run(
+        "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, version = $6, versioning = $7,"
+            + " quota_bytes = $8, quota_objects = $9, settings = $10::text::jsonb WHERE name = $1",
+        bucket.name(),
+        bucket.layout().k(),
+        bucket.layout().m(),
+        bucket.bucketClass(),
+        bucket.strategy(),
+        bucket.version(),
+        bucket.versioning(),
+        quota.maxBytes(),
+        quota.maxObjects(),
+        ChangeSequencer.toSortedJson(bucket.settings()));
+  }
+
+  private Future<?> addDeleteMarker(Change change, DeleteMarkerAdded marker) {
+    var attributes = Objects.requireNonNullElse(marker.attributes(), Map.<String, String>of());
+    var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), marker.created(), attributes);
+    return new VersionReplayer()
+        .add(
+            change,
+            new ReplayedVersion(
+                marker.bucket(),
+                marker.key(),
+                marker.versionId(),
+                info,
+                0,
+                List.of(),
+                true,
+                marker.nullVersion(),
+                marker.deletedVersionIds()))
+        .apply(tx);
+  }
+
+  private Future<?> createUpload(UploadCreated upload) {
+    return run(
+        "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers, metadata, created,"
+            + " attributes)"
+            + " SELECT $1, bucket_id, $3, $4, $5::text::jsonb, $6::text::jsonb, $7, $8::text::jsonb"
+            + " FROM bucket WHERE name = $2",
+        SqlIds.uuid(upload.uploadId()),
+        upload.bucket(),
+        upload.key(),
+        upload.info().contentType(),
+        ChangeSequencer.toSortedJson(upload.info().headers()),
+        ChangeSequencer.toSortedJson(upload.info().metadata()),
+        upload.created().atOffset(ZoneOffset.UTC),
+        ChangeSequencer.toSortedJson(upload.info().attributes()));
+  }
+
+  private Future<?> advanceSession(Change change, SessionAdvanced session) {
+    return run(
+            "INSERT INTO write_session (session_id, holder, low_watermark, lease_until, closed)"
+                + " VALUES ($1, 'before the rebuild', $2, $3::timestamptz,"
+                + " CASE WHEN $4::bool THEN $3::timestamptz END)"
+                + " ON CONFLICT (session_id) DO UPDATE SET"
+                + " low_watermark = greatest(write_session.low_watermark, excluded.low_watermark),"
+                + " closed = coalesce(write_session.closed, excluded.closed)",
+            session.sessionId(),
+            session.lowWatermark(),
+            timeOf(change),
+            session.closed())
+        .compose(_ ->
+            run(
+                WriteSessionRepository.PURGE_REJECTED_WRITES,
+                session.sessionId(),
+                session.lowWatermark()));
+  }
+
+  private Future<?> saveOrigin(Change change, OriginSaved origin) {
+    return run(RESET_SAFE_MODE_IF_REPLACED, origin.originId(), origin.incarnation(), timeOf(change))
+        .compose(_ ->
+            run(
+                "INSERT INTO origin (origin_id, kind, path, state, incarnation, created)"
+                    + " VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (origin_id) DO UPDATE"
+                    + " SET kind = $2, path = $3, state = $4, incarnation = $5",
+                origin.originId(),
+                origin.kind(),
+                origin.path(),
+                origin.state(),
+                origin.incarnation(),
+                origin.created().atOffset(ZoneOffset.UTC)));
+  }
+
+  private Future<?> changeRow(RowChanged change) {
+    var applied = JournaledTables.apply(tx, List.of(change));
+    return change.table().equals(RowChanged.TREE_TABLE)
+        ? applied.compose(_ -> TreeRepository.replay(tx, change))
+        : applied;
+  }
+}

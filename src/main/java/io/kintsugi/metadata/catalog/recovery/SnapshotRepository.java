@@ -1,0 +1,172 @@
+package io.kintsugi.metadata.catalog.recovery;
+
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotCreated;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
+import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.metadata.catalog.changelog.CatalogFence;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.tree.TreeRepository;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Creates consistent snapshots of the journaled tables, and loads them during a rebuild.
+public final class SnapshotRepository {
+  /// Tables whose contents can be rediscovered (scans, damage, coverage) are not included. The
+  /// journaled rows include the trees, and so precede the tables that refer to those.
+  static final List<String> TABLES =
+      List.of(
+          "bucket",
+          "bucket_document",
+          "origin",
+          "version",
+          "object",
+          "segment",
+          "location",
+          "upload",
+          "part",
+          "origin_outage",
+          "write_session",
+          "refused_write",
+          "garbage_shard",
+          "origin_safe_mode",
+          CatalogJournalContract.JOURNALED_ROW_TABLE,
+          "tree_write_intent",
+          "tree_object",
+          "gc_stats");
+
+  private static final int MAX_PAGE_SIZE = 10_000;
+
+  private static final int DELETE_BATCH_SIZE = 10_000;
+
+  /// Deletes from the start of the log, so that the remainder has no gap.
+  private static final String DELETE_OLDEST_CHANGES =
+      "DELETE FROM change WHERE seq <= least($1, (SELECT min(seq) FROM change) + $2)";
+
+  /// Lists the columns of the snapshot row `$2`: all of them, and those that table `$1` lacks.
+  private static final String COLUMNS =
+      """
+      SELECT string_agg(quote_ident(key), ', '),
+             string_agg(key, ', ' ORDER BY key) FILTER (WHERE attname IS NULL)
+        FROM jsonb_object_keys($2::text::jsonb) AS key
+        LEFT JOIN pg_attribute
+          ON attrelid = to_regclass($1) AND attname = key AND attnum > 0 AND NOT attisdropped
+      """;
+
+  private final Database db;
+  private final RuntimeEnvironment env;
+  private final CatalogFence fence;
+  private @Nullable SnapshotCursor cursor;
+
+  public SnapshotRepository(Database db, RuntimeEnvironment env, CatalogFence fence) {
+    this.db = db;
+    this.env = env;
+    this.fence = fence;
+  }
+
+  public Future<SnapshotCreated> create(CreateSnapshot request) {
+    abandonSnapshot("another one has replaced it");
+    var opened = new SnapshotCursor(db, env);
+    cursor = opened;
+    return opened.open();
+  }
+
+  /// Ends the snapshot that is being read, if any, which releases its tables.
+  void abandonSnapshot(String reason) {
+    if (cursor != null) {
+      cursor.abandon(reason);
+    }
+  }
+
+  public Future<SnapshotPage> read(ReadSnapshot request) {
+    if (request.max() < 1 || request.max() > MAX_PAGE_SIZE || request.maxBytes() < 1) {
+      throw CatalogErrors.invalid("max must be 1 to " + MAX_PAGE_SIZE);
+    }
+    if (cursor == null || cursor.id() != request.snapshotId()) {
+      throw SnapshotCursor.abandoned("another one has replaced it, or the catalog has restarted");
+    }
+    return cursor.read(request);
+  }
+
+  public Future<EmptyResponse> truncateChanges(TruncateChanges request) {
+    return deleteChangesUpTo(request.upToSeq()).map(_ -> new EmptyResponse());
+  }
+
+  private Future<Void> deleteChangesUpTo(long upToSeq) {
+    return db.inTransaction(
+            tx -> Database.run(tx, DELETE_OLDEST_CHANGES, upToSeq, (long) DELETE_BATCH_SIZE))
+        .compose(
+            rows -> rows.rowCount() == 0 ? Future.succeededFuture() : deleteChangesUpTo(upToSeq));
+  }
+
+  public Future<EmptyResponse> load(LoadSnapshot request) {
+    fence.requireFenced();
+    var byTable = new LinkedHashMap<String, List<String>>();
+    for (var row : request.rows()) {
+      if (!TABLES.contains(row.table())) {
+        throw CatalogErrors.invalid("Cannot load snapshot: unknown table " + row.table());
+      }
+      byTable.computeIfAbsent(row.table(), _ -> new ArrayList<>()).add(row.rowJson());
+    }
+    var seq = request.seq();
+    return CatalogRebuildRepository.inRebuildTransaction(
+        db,
+        request.epoch(),
+        tx -> {
+          Future<?> chain = Future.succeededFuture();
+          for (var table : byTable.entrySet()) {
+            chain = chain.compose(_ -> loadTable(tx, table.getKey(), table.getValue()));
+            if (table.getKey().equals(CatalogJournalContract.JOURNALED_ROW_TABLE)) {
+              chain = chain.compose(_ -> TreeRepository.restoreMissing(tx));
+            }
+          }
+          return (seq == null ? chain : chain.compose(_ -> finishLoad(tx, seq)))
+              .map(_ -> new EmptyResponse());
+        });
+  }
+
+  /// Inserts snapshot rows, which all have the same columns, into a table.
+  ///
+  /// Columns added since the snapshot get their defaults. An unknown column is an error, because
+  /// skipping it would silently lose data. A migration that drops or renames a column of one of
+  /// [#TABLES] must therefore also translate the rows of existing snapshots.
+  private static Future<?> loadTable(SqlConnection tx, String table, List<String> rows) {
+    return Database.run(tx, COLUMNS, table, rows.getFirst())
+        .compose(result -> {
+          var row = result.iterator().next();
+          var columns = row.getString(0);
+          var unknown = row.getString(1);
+          if (unknown != null) {
+            throw CatalogErrors.invalid(
+                ("Cannot restore snapshot: unknown columns in table \"%s\": %s."
+                        + " Use the Kintsugi version that wrote it, or a newer one.")
+                    .formatted(table, unknown));
+          }
+          return Database.run(
+              tx,
+              ("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM unnest($1::text[])"
+                      + " AS u(row_json), jsonb_populate_record(null::%s, u.row_json::jsonb)"
+                      + " ON CONFLICT DO NOTHING")
+                  .formatted(table, columns, columns, table),
+              (Object) rows.toArray(String[]::new));
+        });
+  }
+
+  private static Future<?> finishLoad(SqlConnection tx, long seq) {
+    return Future.all(
+        Database.run(
+            tx, "UPDATE change_sequence SET seq = $1, written = EXISTS (SELECT FROM segment)", seq),
+        Database.run(tx, CatalogRebuildRepository.RESET_BUCKET_SEQUENCE),
+        Database.run(tx, CatalogRebuildRepository.REBASE_SAFE_MODE));
+  }
+}

@@ -1,0 +1,133 @@
+package io.kintsugi.metadata.catalog.recovery;
+
+import io.kintsugi.common.journal.StoredObjectMapper;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ImportResult;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges.ObjectCommitted;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
+import io.kintsugi.metadata.catalog.object.ImportedVersionRules;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.metadata.catalog.object.VersioningMode;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Imports a version that is complete on the origins but missing from the journal. The commit is
+/// dated at the start of the write, so that later versions of the key can still be imported.
+final class UnjournaledVersionImporter {
+  /// Checks whether bucket `$1` was created or key `$2` was changed after `$3`. Restriping a
+  /// segment does not count as a change. Nor does a time in the future: it dates from when the
+  /// clock was ahead, unless `$3` is in the future too, because the clock is now behind.
+  private static final String FIND_LATER_CHANGE =
+      """
+      WITH later AS (
+        SELECT tstzrange($3, CASE WHEN $3 <= now() THEN now() + interval '1 hour' END, '()') AS times)
+      SELECT 1 FROM later, bucket WHERE bucket_id = $1 AND created <@ times
+      UNION ALL
+      SELECT 1 FROM later, version v LEFT JOIN segment s
+          ON (s.write_id = v.version_id OR s.owner_id = v.version_id)
+       WHERE v.bucket_id = $1 AND v.key = $2
+         AND (v.created <@ times
+           OR (s.deleted_at <@ times AND NOT s.restriped)
+           OR (s.created <@ times AND NOT EXISTS (
+                SELECT FROM segment r
+                 WHERE r.restriped AND r.ordinal = s.ordinal AND r.deleted_at <= s.created
+                   AND r.write_id <> s.write_id AND r.owner_id = s.owner_id
+                   AND (r.write_id = s.owner_id OR r.owner_id <> r.write_id))))
+       LIMIT 1
+      """;
+
+  private final SqlConnection tx;
+  private final ImportVersion version;
+  private final BucketKey key;
+
+  UnjournaledVersionImporter(SqlConnection tx, ImportVersion version) {
+    this.tx = tx;
+    this.version = version;
+    key = new BucketKey(version.bucket(), version.key());
+  }
+
+  Future<ImportResult> run() {
+    var sequence = Database.run(tx, "SELECT seq FROM change_sequence FOR UPDATE");
+    var buckets = ObjectRowMapper.lockBuckets(tx, Stream.of(version.bucket()));
+    var existing =
+        Database.run(
+            tx, "SELECT 1 FROM version WHERE version_id = $1", SqlIds.uuid(version.versionId()));
+    return Future.all(sequence, buckets, existing)
+        .compose(_ -> {
+          var bucket = buckets.result().get(version.bucket());
+          if (bucket == null) {
+            return Future.succeededFuture(new ImportResult("its bucket does not exist"));
+          }
+          return existing.result().size() > 0
+              ? Future.succeededFuture(new ImportResult(null))
+              : importUnlessSuperseded(bucket, sequence.result().iterator().next());
+        });
+  }
+
+  private Future<ImportResult> importUnlessSuperseded(LockedBucket bucket, Row sequence) {
+    return Database.run(
+            tx,
+            FIND_LATER_CHANGE,
+            bucket.id(),
+            version.key(),
+            ChangeReplayer.toUtc(version.startedAt()))
+        .compose(later ->
+            later.size() > 0
+                ? Future.succeededFuture(new ImportResult("its key was modified later"))
+                : commit(bucket, sequence));
+  }
+
+  private Future<ImportResult> commit(LockedBucket bucket, Row sequence) {
+    var heads = ObjectRowMapper.lockHeads(tx, Stream.of(key));
+    var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, Stream.of(key));
+    return Future.all(heads, noncurrentNulls)
+        .compose(_ -> {
+          var head = toHead(heads.result());
+          var noncurrentNull = noncurrentNulls.result().get(key);
+          var info = version.info();
+          var failure = ImportedVersionRules.check(bucket, info, head, noncurrentNull);
+          if (failure != null) {
+            return Future.succeededFuture(new ImportResult(failure.text()));
+          }
+          var transition =
+              ImportedVersionRules.transition(bucket, info.attributes(), head, noncurrentNull);
+          var change =
+              new Change(
+                  sequence.getLong(0) + 1,
+                  ChangeKind.OBJECT_COMMITTED.storedName(),
+                  version.startedAt(),
+                  JsonCodec.encodeToString(toChangeBody(bucket, transition)));
+          return new ChangeReplayer(tx).apply(List.of(change)).map(_ -> new ImportResult(null));
+        });
+  }
+
+  private static @Nullable VersionRef toHead(RowSet<Row> rows) {
+    return rows.size() == 0 ? null : ObjectRowMapper.toVersionRef(rows.iterator().next());
+  }
+
+  private ObjectCommitted toChangeBody(
+      LockedBucket bucket, VersioningMode.VersionTransition transition) {
+    return new ObjectCommitted(
+        version.bucket(),
+        version.key(),
+        version.versionId(),
+        StoredObjectMapper.toStored(
+            ImportedVersionRules.toStored(
+                bucket, ObjectRowMapper.truncateToMicros(version.info()))),
+        StoredObjectMapper.toStored(version.segments()),
+        transition.nullVersion(),
+        transition.deleted().stream().map(SqlIds::hex).toList());
+  }
+}

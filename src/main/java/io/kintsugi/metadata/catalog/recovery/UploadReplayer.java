@@ -1,0 +1,168 @@
+package io.kintsugi.metadata.catalog.recovery;
+
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
+
+import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.journal.StoredObjectMapper;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
+import io.kintsugi.contract.model.checksum.BodyChecksum;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
+import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
+import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.object.MultipartCompleter;
+import io.kintsugi.metadata.catalog.object.MultipartPartValidator;
+import io.kintsugi.metadata.catalog.object.SegmentRowMapper;
+import io.kintsugi.metadata.catalog.recovery.VersionReplayer.ReplayedVersion;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Replays the journaled part commits, completion or abort of a multipart upload.
+final class UploadReplayer {
+  private static final String PARTS =
+      "SELECT number, part_id, size_bytes, etag, segments, checksum FROM part WHERE upload_id = $1";
+
+  private static final String DELETE_REPLACED_PART =
+      "WITH removed AS (DELETE FROM part WHERE upload_id = $1 AND number = $2 RETURNING part_id),"
+          + " deleted AS (SELECT part_id AS id, $3::timestamptz AS at FROM removed)"
+          + ChangeReplayer.MARK_SEGMENTS_DEAD;
+
+  /// Deletes all part rows, and marks dead the segments of parts that are not in `$2`.
+  private static final String DELETE_PARTS =
+      "WITH removed AS (DELETE FROM part WHERE upload_id = $1 RETURNING part_id),"
+          + " deleted AS (SELECT part_id AS id, $3::timestamptz AS at FROM removed"
+          + " WHERE part_id <> ALL($2::uuid[]))"
+          + ChangeReplayer.MARK_SEGMENTS_DEAD;
+
+  private record StoredPart(
+      UUID partId, long sizeBytes, String etag, int segments, @Nullable String checksum) {}
+
+  private final SqlConnection tx;
+  private final Change change;
+
+  UploadReplayer(SqlConnection tx, Change change) {
+    this.tx = tx;
+    this.change = change;
+  }
+
+  private Future<RowSet<Row>> run(String sql, @Nullable Object... values) {
+    return Database.run(tx, sql, values);
+  }
+
+  Future<?> commitPart(PartCommitted part) {
+    var uploadId = SqlIds.uuid(part.uploadId());
+    var partId = SqlIds.uuid(part.segments().getFirst().writeId());
+    var at = ChangeReplayer.timeOf(change);
+    var segments = new SegmentRowMapper();
+    segments.add(partId, StoredObjectMapper.fromStored(part.segments()), at);
+    return run(DELETE_REPLACED_PART, uploadId, part.number(), at)
+        .compose(_ ->
+            run(
+                "INSERT INTO part (upload_id, number, part_id, size_bytes, etag, segments,"
+                    + " created, checksum) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+                uploadId,
+                part.number(),
+                partId,
+                part.sizeBytes(),
+                part.etag(),
+                part.segments().size(),
+                at,
+                BodyChecksum.encode(StoredObjectMapper.fromStored(part.checksum()))))
+        .compose(_ -> segments.insert(tx));
+  }
+
+  Future<?> abort(UploadAborted body) {
+    var uploadId = SqlIds.uuid(body.uploadId());
+    return run("UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
+        .compose(_ -> run(DELETE_PARTS, uploadId, new UUID[0], ChangeReplayer.timeOf(change)));
+  }
+
+  Future<?> complete(UploadCompleted body) {
+    var uploadId = SqlIds.uuid(body.uploadId());
+    return run(PARTS, uploadId).compose(rows -> complete(body, uploadId, selectParts(body, rows)));
+  }
+
+  private List<StoredPart> selectParts(UploadCompleted body, RowSet<Row> rows) {
+    var stored = new HashMap<UUID, StoredPart>();
+    rows.forEach(row ->
+        stored.put(
+            row.getUUID("part_id"),
+            new StoredPart(
+                row.getUUID("part_id"),
+                row.getLong("size_bytes"),
+                row.getString("etag"),
+                row.getInteger("segments"),
+                row.getString("checksum"))));
+    var parts = new ArrayList<StoredPart>();
+    for (var part : body.parts()) {
+      var storedPart = stored.get(SqlIds.uuid(part.partId()));
+      if (storedPart == null) {
+        throw CatalogErrors.conflict(
+            FailureReason.CHANGE,
+            "Cannot replay change " + change.seq() + ": a part of the completed upload is missing");
+      }
+      parts.add(storedPart);
+    }
+    return parts;
+  }
+
+  private Future<?> complete(UploadCompleted body, UUID uploadId, List<StoredPart> parts) {
+    var versionId = SqlIds.uuid(body.versionId());
+    var info = StoredObjectMapper.fromStored(body.info());
+    var at = ChangeReplayer.timeOf(change);
+    var partPositions = new UnnestParameters(ID, INT, LONG);
+    var partRefs = new ArrayList<PartRef>();
+    int ordinal = 0;
+    long offset = 0;
+    for (int i = 0; i < parts.size(); i++) {
+      var part = parts.get(i);
+      partPositions.add(part.partId(), ordinal, offset);
+      partRefs.add(new PartRef(body.parts().get(i).number(), part.etag()));
+      ordinal += part.segments();
+      offset += EncryptionMetadata.storedBytes(info.headers(), part.sizeBytes());
+    }
+    var version =
+        new ReplayedVersion(
+            body.bucket(),
+            body.key(),
+            body.versionId(),
+            info,
+            ordinal,
+            parts.stream().map(StoredPart::sizeBytes).toList(),
+            false,
+            body.nullVersion(),
+            body.deletedVersionIds());
+    return new VersionReplayer()
+        .add(change, version)
+        .apply(tx)
+        .compose(_ -> run(MultipartCompleter.REASSIGN_SEGMENTS, partPositions.values(versionId)))
+        .compose(_ ->
+            run(
+                DELETE_PARTS,
+                uploadId,
+                parts.stream().map(StoredPart::partId).toArray(UUID[]::new),
+                at))
+        .compose(_ ->
+            run(
+                MultipartCompleter.MARK_COMPLETED,
+                uploadId,
+                versionId,
+                MultipartPartValidator.formatPartList(partRefs),
+                MultipartCompleter.checksumsToKeep(
+                    info, parts.stream().map(StoredPart::checksum))));
+  }
+}

@@ -1,0 +1,86 @@
+package io.kintsugi.metadata.catalog.recovery;
+
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
+
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges.VersionDeleted;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.object.ObjectDeleter;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.HashSet;
+import java.util.Set;
+
+/// Replays a batch of journaled deletions with distinct keys. Where the deleted version was
+/// current, the newest remaining version of its key is promoted.
+final class VersionDeletionReplayer implements VersionChangeBatch {
+  private static final String MARK_DELETED =
+      """
+      WITH deleted AS (
+        SELECT * FROM unnest($1::uuid[], $2::bigint[], $3::timestamptz[]) AS u(id, seq, at)
+      ), marked AS (
+        UPDATE version v SET deleted_seq = d.seq, noncurrent = false FROM deleted d
+         WHERE v.version_id = d.id
+      )
+      """
+          + ChangeReplayer.MARK_SEGMENTS_DEAD;
+
+  /// `OFFSET 0` keeps the lookup by key, which would otherwise scan the bucket before `ANALYZE`.
+  private static final String FIND_CURRENT =
+      """
+      SELECT b.bucket_id, array_agg(u.key), array_agg(u.id)
+        FROM unnest($1::text[], $2::text[], $3::uuid[]) AS u(bucket, key, id)
+        JOIN bucket b ON b.name = u.bucket
+       CROSS JOIN LATERAL (
+         SELECT version_id FROM object WHERE bucket_id = b.bucket_id AND key = u.key OFFSET 0) o
+       WHERE o.version_id = u.id GROUP BY b.bucket_id
+      """;
+
+  private final SqlConnection tx;
+  private final Set<String> keys = new HashSet<>();
+  private final UnnestParameters deletions = new UnnestParameters(ID, LONG, TIME);
+  private final UnnestParameters versions = new UnnestParameters(TEXT, TEXT, ID);
+
+  VersionDeletionReplayer(SqlConnection tx) {
+    this.tx = tx;
+  }
+
+  @Override
+  public boolean tryAdd(Change change) {
+    if (ChangeKind.of(change.kind()) != ChangeKind.OBJECT_DELETED) {
+      return false;
+    }
+    var entry = JsonCodec.decode(change.bodyJson(), VersionDeleted.class);
+    if (!keys.add(entry.bucket() + "/" + entry.key())) {
+      return false;
+    }
+    var id = SqlIds.uuid(entry.versionId());
+    deletions.add(id, change.seq(), ChangeReplayer.timeOf(change));
+    versions.add(entry.bucket(), entry.key(), id);
+    return true;
+  }
+
+  @Override
+  public Future<?> apply() {
+    return Database.run(tx, MARK_DELETED, deletions.values())
+        .compose(_ -> Database.run(tx, FIND_CURRENT, versions.values()))
+        .compose(buckets ->
+            SequentialFutures.forEach(
+                buckets.stream().toList(),
+                row ->
+                    Database.run(
+                        tx,
+                        ObjectDeleter.PROMOTE,
+                        row.getInteger(0),
+                        row.getArrayOfStrings(1),
+                        row.getArrayOfUUIDs(2))));
+  }
+}

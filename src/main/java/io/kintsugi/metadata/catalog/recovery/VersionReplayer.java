@@ -1,0 +1,121 @@
+package io.kintsugi.metadata.catalog.recovery;
+
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
+
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/// Inserts a batch of journaled versions and delete markers with distinct keys, and makes them
+/// current.
+final class VersionReplayer {
+  /// Deletes the overwritten versions and marks the other previously current versions as
+  /// noncurrent.
+  private static final String SUPERSEDE_PREVIOUS =
+      """
+      WITH head AS (
+        SELECT o.version_id
+          FROM unnest($1::text[], $2::text[]) AS u(bucket, key)
+          JOIN bucket b ON b.name = u.bucket
+          JOIN object o ON o.bucket_id = b.bucket_id AND o.key = u.key
+      ), removed AS (
+        SELECT * FROM unnest($3::uuid[], $4::bigint[], $5::timestamptz[]) AS u(version_id, seq, at)
+      ), superseded AS (
+        UPDATE version v SET noncurrent = true FROM head h
+         WHERE v.version_id = h.version_id AND h.version_id NOT IN (SELECT version_id FROM removed)
+      ), deleted AS (
+        UPDATE version v SET deleted_seq = g.seq, noncurrent = false FROM removed g
+         WHERE v.version_id = g.version_id
+        RETURNING v.version_id AS id, g.at
+      )
+      """
+          + ChangeReplayer.MARK_SEGMENTS_DEAD;
+
+  private static final String INSERT_VERSIONS =
+      """
+      WITH inserted AS (
+        INSERT INTO version (bucket_id, key, seq, version_id, size_bytes, etag, content_type,
+                             headers, metadata, created, segments, part_sizes, marker,
+                             null_version, attributes)
+        SELECT b.bucket_id, u.key, u.seq, u.version_id, u.size_bytes, u.etag, u.content_type,
+               u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
+               u.part_sizes::bigint[], u.marker, u.null_version, u.attributes::jsonb
+          FROM unnest($1::text[], $2::text[], $3::bigint[], $4::uuid[], $5::bigint[], $6::text[],
+                      $7::text[], $8::text[], $9::text[], $10::timestamptz[], $11::int[],
+                      $12::text[], $13::bool[], $14::bool[], $15::text[])
+               AS u(bucket, key, seq, version_id, size_bytes, etag, content_type, headers,
+                    metadata, created, segments, part_sizes, marker, null_version, attributes)
+          JOIN bucket b ON b.name = u.bucket
+        RETURNING bucket_id, key, version_id, size_bytes, etag, created, marker, null_version
+      )
+      INSERT INTO object (bucket_id, key, version_id, size_bytes, etag, created, marker,
+                          null_version)
+      SELECT * FROM inserted
+      ON CONFLICT (bucket_id, key) DO UPDATE SET version_id = excluded.version_id,
+        size_bytes = excluded.size_bytes, etag = excluded.etag, created = excluded.created,
+        marker = excluded.marker, null_version = excluded.null_version
+      """;
+
+  /// A version to insert.
+  record ReplayedVersion(
+      String bucket,
+      String key,
+      String versionId,
+      ObjectInfo info,
+      int segments,
+      List<Long> partSizes,
+      boolean marker,
+      boolean nullVersion,
+      List<String> deletedVersionIds) {}
+
+  private final UnnestParameters keys = new UnnestParameters(TEXT, TEXT);
+  private final UnnestParameters deletedVersions = new UnnestParameters(ID, LONG, TIME);
+  private final UnnestParameters newVersions =
+      new UnnestParameters(
+          TEXT, TEXT, LONG, ID, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, TEXT);
+
+  VersionReplayer add(Change change, ReplayedVersion version) {
+    var at = ChangeReplayer.timeOf(change);
+    keys.add(version.bucket(), version.key());
+    version
+        .deletedVersionIds()
+        .forEach(id -> deletedVersions.add(SqlIds.uuid(id), change.seq(), at));
+    var info = version.info();
+    newVersions.add(
+        version.bucket(),
+        version.key(),
+        change.seq(),
+        SqlIds.uuid(version.versionId()),
+        info.sizeBytes(),
+        info.etag(),
+        info.contentType(),
+        ChangeSequencer.toSortedJson(info.headers()),
+        ChangeSequencer.toSortedJson(info.metadata()),
+        ChangeReplayer.toUtc(info.created()),
+        version.segments(),
+        version.partSizes().stream()
+            .map(String::valueOf)
+            .collect(Collectors.joining(",", "{", "}")),
+        version.marker(),
+        version.nullVersion(),
+        ChangeSequencer.toSortedJson(info.attributes()));
+    return this;
+  }
+
+  Future<?> apply(SqlConnection tx) {
+    return Database.run(tx, SUPERSEDE_PREVIOUS, deletedVersions.values(keys.values()))
+        .compose(_ -> Database.run(tx, INSERT_VERSIONS, newVersions.values()));
+  }
+}

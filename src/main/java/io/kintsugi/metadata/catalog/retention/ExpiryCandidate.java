@@ -1,0 +1,59 @@
+package io.kintsugi.metadata.catalog.retention;
+
+import io.kintsugi.contract.retention.ExpiryKind;
+import io.kintsugi.contract.retention.RetentionRule;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// A version or upload that a sweep examines.
+///
+/// @param position orders the rows of one key
+/// @param since when it was created or, for a noncurrent version, replaced
+/// @param noncurrentCount for a noncurrent version, how many newer ones exist; for a delete marker,
+///   whether any exists
+/// @param attributes empty if neither a rule nor Object Lock depends on them
+record ExpiryCandidate(
+    ExpiryKind kind,
+    String key,
+    UUID id,
+    String position,
+    long sizeBytes,
+    Instant since,
+    long noncurrentCount,
+    Map<String, String> attributes) {
+
+  /// Returns the first rule under which this has expired.
+  Optional<RetentionRule> findExpiringRule(List<RetentionRule> rules, Instant now) {
+    return rules.stream()
+        .filter(rule -> rule.selects(key, sizeBytes, attributes) && isExpired(rule, now))
+        .findFirst();
+  }
+
+  private boolean isExpired(RetentionRule rule, Instant now) {
+    long ageMillis = Duration.between(since, now).toMillis();
+    var expiry = rule.expiryOf(since);
+    boolean pastExpiry = expiry != null && !now.isBefore(expiry);
+    return switch (kind) {
+      case OBJECTS -> pastExpiry;
+      case NONCURRENT_VERSIONS ->
+          noncurrentCount >= rule.keepNoncurrent()
+              && reached(ageMillis, rule.noncurrentAfterMillis());
+      // Removing a marker that still hides a version would make that version visible again.
+      case DELETE_MARKERS ->
+          noncurrentCount == 0
+              && rule.filter() == null
+              && (rule.removeDeleteMarkers() || pastExpiry);
+      case UPLOADS -> reached(ageMillis, rule.abortUploadsAfterMillis());
+      case TASKS, ALERTS, AUDIT -> false;
+    };
+  }
+
+  private static boolean reached(long ageMillis, @Nullable Long limitMillis) {
+    return limitMillis != null && ageMillis >= limitMillis;
+  }
+}

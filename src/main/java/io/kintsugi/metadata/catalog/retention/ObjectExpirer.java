@@ -1,0 +1,185 @@
+package io.kintsugi.metadata.catalog.retention;
+
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.retention.ExpiryKind;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ExpirePage;
+import io.kintsugi.contract.retention.RetentionContract.ExpiredItem;
+import io.kintsugi.contract.retention.RetentionContract.ExpiredPage;
+import io.kintsugi.contract.retention.RetentionContract.SweepCursor;
+import io.kintsugi.contract.retention.RetentionContract.SweepPhase;
+import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.metadata.catalog.cluster.LeaseRepository;
+import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.object.MultipartUploadRepository;
+import io.kintsugi.metadata.catalog.object.ObjectDeleter;
+import io.kintsugi.metadata.catalog.object.ObjectLockClock;
+import io.kintsugi.metadata.catalog.object.ObjectLockDecision;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+
+/// Deletes the expired versions and uploads of one page in a single transaction.
+///
+/// The page is first read without locks. The keys of the expired versions are then locked and the
+/// page is read again. Only a version that has expired in both reads is deleted, so a key that was
+/// overwritten or retagged in between survives. Deletions take the same journaled path as a
+/// client's, which enforces Object Lock.
+public final class ObjectExpirer {
+  private final Database db;
+  private final RuntimeEnvironment env;
+  private final ObjectDeleter deleter;
+  private final ObjectLockClock lockClock;
+
+  public ObjectExpirer(Database db, RuntimeEnvironment env) {
+    this.db = db;
+    this.env = env;
+    deleter = new ObjectDeleter(db, env);
+    lockClock = new ObjectLockClock(env.clock(), env::nanos);
+  }
+
+  public Future<ExpiredPage> expire(ExpirePage request) {
+    return db.inTransaction(tx -> {
+      AdvisoryLocks.lockShared(tx, RetentionPolicyRepository.LOCK);
+      Database.preferIndexOrder(tx);
+      return RetentionPolicyRepository.lockBucket(tx, request.bucket())
+          .compose(bucket ->
+              loadRules(tx, request)
+                  .compose(rules ->
+                      rules.isEmpty()
+                          ? Future.succeededFuture(new ExpiredPage(0, List.of(), null))
+                          : expire(tx, bucket, request, rules)));
+    });
+  }
+
+  private static Future<List<RetentionRule>> loadRules(SqlConnection tx, ExpirePage request) {
+    var given = request.dryRunRules();
+    var all =
+        given == null ? loadRulesInForce(tx, request.bucket()) : Future.succeededFuture(given);
+    return all.map(rules ->
+        rules.stream().filter(rule -> rule.enabled() && appliesTo(rule, request.phase())).toList());
+  }
+
+  /// An import brings old modification times and partial histories, so no rule applies until it has
+  /// released the bucket.
+  private static Future<List<RetentionRule>> loadRulesInForce(SqlConnection tx, String bucket) {
+    return Database.run(tx, "SELECT FROM import_bucket WHERE name = $1", bucket)
+        .compose(held ->
+            held.size() > 0
+                ? Future.succeededFuture(List.of())
+                : RetentionPolicyRepository.loadEffectiveRules(tx, bucket));
+  }
+
+  private static boolean appliesTo(RetentionRule rule, SweepPhase phase) {
+    return switch (phase) {
+      case NONCURRENT -> rule.noncurrentAfterMillis() != null;
+      case CURRENT ->
+          rule.expireAfterMillis() != null || rule.expireAt() != null || rule.removeDeleteMarkers();
+      case UPLOADS -> rule.abortUploadsAfterMillis() != null;
+    };
+  }
+
+  private Future<ExpiredPage> expire(
+      SqlConnection tx, LockedBucket bucket, ExpirePage request, List<RetentionRule> rules) {
+    return ExpiryPageQuery.read(tx, bucket.id(), request, rules)
+        .compose(page -> {
+          var expired = selectExpired(request.bucket(), bucket, page, rules);
+          var next =
+              page.size() < ExpiryPageQuery.PAGE_SIZE
+                  ? null
+                  : new SweepCursor(page.getLast().key(), page.getLast().position());
+          var deleted =
+              expired.isEmpty() || request.dryRunRules() != null
+                  ? Future.succeededFuture(expired)
+                  : delete(tx, bucket, request, rules, expired);
+          return deleted.map(items -> new ExpiredPage(page.size(), items, next));
+        });
+  }
+
+  private List<ExpiredItem> selectExpired(
+      String bucket,
+      LockedBucket lockedBucket,
+      List<ExpiryCandidate> page,
+      List<RetentionRule> rules) {
+    var now = env.clock().instant();
+    var items = new ArrayList<ExpiredItem>();
+    var lockTime = lockClock.now(lockedBucket.databaseTime());
+    for (var row : page) {
+      // A current version may be locked: it only gets a delete marker.
+      if (row.kind() == ExpiryKind.NONCURRENT_VERSIONS
+          && ObjectLockDecision.preventsDeletion(row.attributes(), lockTime, false)) {
+        continue;
+      }
+      row.findExpiringRule(rules, now)
+          .ifPresent(rule ->
+              items.add(
+                  new ExpiredItem(
+                      row.kind(),
+                      bucket,
+                      row.key(),
+                      SqlIds.hex(row.id()),
+                      row.sizeBytes(),
+                      rule.id())));
+    }
+    return items;
+  }
+
+  /// Checks the lease last, so that its row is not locked while waiting for a key.
+  private Future<List<ExpiredItem>> delete(
+      SqlConnection tx,
+      LockedBucket bucket,
+      ExpirePage request,
+      List<RetentionRule> rules,
+      List<ExpiredItem> expired) {
+    var deleted =
+        request.phase() == SweepPhase.UPLOADS
+            ? abortUploads(tx, request.bucket(), expired)
+            : deleteVersions(tx, bucket, request, rules, expired);
+    return deleted.compose(items ->
+        LeaseRepository.requireEpoch(tx, RetentionContract.LEASE, request.epoch()).map(items));
+  }
+
+  private static Future<List<ExpiredItem>> abortUploads(
+      SqlConnection tx, String bucket, List<ExpiredItem> expired) {
+    var ids = expired.stream().map(item -> SqlIds.uuid(item.id())).toList();
+    return MultipartUploadRepository.abortIfOpen(tx, bucket, ids)
+        .map(aborted ->
+            expired.stream().filter(item -> aborted.contains(SqlIds.uuid(item.id()))).toList());
+  }
+
+  private Future<List<ExpiredItem>> deleteVersions(
+      SqlConnection tx,
+      LockedBucket bucket,
+      ExpirePage request,
+      List<RetentionRule> rules,
+      List<ExpiredItem> expired) {
+    var keys =
+        expired.stream().map(item -> new ObjectRowMapper.BucketKey(item.bucket(), item.key()));
+    return ObjectRowMapper.lockHeads(tx, keys)
+        .compose(_ -> ExpiryPageQuery.read(tx, bucket.id(), request, rules))
+        .compose(page -> {
+          var stillExpired = Set.copyOf(selectExpired(request.bucket(), bucket, page, rules));
+          var confirmed = expired.stream().filter(stillExpired::contains).toList();
+          var deletes = confirmed.stream().map(ObjectExpirer::toDeleteKey).toList();
+          return deleter
+              .planAndExecute(
+                  tx, bucket, new DeleteObjects(request.bucket(), deletes), /* expiry= */ true)
+              .map(_ -> confirmed);
+        });
+  }
+
+  /// A current version is deleted by key, which adds a delete marker if the bucket keeps versions.
+  private static DeleteKey toDeleteKey(ExpiredItem item) {
+    return new DeleteKey(
+        item.key(), item.kind() == ExpiryKind.OBJECTS ? null : item.id(), WritePrecondition.NONE);
+  }
+}

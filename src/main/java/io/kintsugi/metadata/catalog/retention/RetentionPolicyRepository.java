@@ -1,0 +1,157 @@
+package io.kintsugi.metadata.catalog.retention;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.journal.StoredPolicyCodec;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.RetentionBuckets;
+import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.metadata.catalog.changelog.JournaledTables;
+import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Stores retention policies as journaled rows of the `policy` table: `retention` for the global
+/// policy and `retention/BUCKET` for a bucket.
+///
+/// A change takes an exclusive lock that each page of a sweep holds in shared mode. Once a change
+/// has been acknowledged, nothing is deleted under the previous rules.
+public final class RetentionPolicyRepository {
+  /// For a journal that ends between the deletion of a bucket and that of its policy.
+  public static final String DELETE_ORPHANED =
+      "DELETE FROM policy p WHERE starts_with(p.name, 'retention/')"
+          + " AND NOT EXISTS (SELECT FROM bucket b WHERE 'retention/' || b.name = p.name)";
+
+  /// Shares a namespace with bucket names, which cannot contain a slash.
+  static final String LOCK = "retention/";
+
+  private static final String SAVE =
+      "INSERT INTO policy (name, json, version) VALUES ($1, $2, $3) ON CONFLICT (name) DO UPDATE SET json = $2, version = $3";
+  private static final String LIST_BUCKETS =
+      """
+      SELECT b.name, coalesce(jsonb_array_length(p.json::jsonb -> 'rules'), 0) > 0
+        FROM bucket b LEFT JOIN policy p ON p.name = 'retention/' || b.name
+       WHERE NOT starts_with(b.name, '.') ORDER BY b.name
+      """;
+
+  private final Database db;
+
+  public RetentionPolicyRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<RetentionPolicy> get(GetRetentionPolicy request) {
+    return db.inTransaction(tx -> lockBucketAndLoad(tx, request.bucket()));
+  }
+
+  public Future<RetentionPolicy> preview(ChangeRetentionPolicy change) {
+    return get(new GetRetentionPolicy(change.bucket())).map(current -> apply(current, change));
+  }
+
+  public Future<RetentionPolicy> change(ChangeRetentionPolicy change) {
+    return db.inTransactionAtMostOnce(tx -> {
+      AdvisoryLocks.lockExclusive(tx, LOCK);
+      return lockBucketAndLoad(tx, change.bucket())
+          .compose(current -> {
+            var next = apply(current, change);
+            var json = StoredPolicyCodec.encode(next);
+            return Database.run(tx, SAVE, rowName(change.bucket()), json, next.version())
+                .compose(_ -> JournaledTables.append(tx))
+                .map(_ -> next);
+          });
+    });
+  }
+
+  /// Deletes the policy of a deleted bucket, so that a later bucket of that name does not inherit
+  /// it.
+  public static Future<Void> delete(SqlConnection tx, String bucket) {
+    return Database.run(tx, "DELETE FROM policy WHERE name = $1", rowName(bucket))
+        .compose(
+            rows -> rows.rowCount() == 0 ? Future.succeededFuture() : JournaledTables.append(tx));
+  }
+
+  public Future<RetentionBuckets> listBuckets() {
+    return db.query(LIST_BUCKETS)
+        .map(rows -> {
+          var own = new ArrayList<String>();
+          var global = new ArrayList<String>();
+          rows.forEach(row -> (row.getBoolean(1) ? own : global).add(row.getString(0)));
+          return new RetentionBuckets(own, global);
+        });
+  }
+
+  /// Loads a bucket's own policy, or the global one if `bucket` is null.
+  public static Future<RetentionPolicy> load(SqlConnection tx, @Nullable String bucket) {
+    return Database.run(tx, "SELECT json FROM policy WHERE name = $1", rowName(bucket))
+        .map(rows ->
+            rows.size() == 0
+                ? RetentionPolicy.DEFAULT
+                : StoredPolicyCodec.decodeRetentionPolicy(rows.iterator().next().getString(0)));
+  }
+
+  static Future<List<RetentionRule>> loadEffectiveRules(SqlConnection tx, String bucket) {
+    return load(tx, bucket)
+        .compose(own -> own.rules().isEmpty() ? load(tx, null) : Future.succeededFuture(own))
+        .map(RetentionPolicy::rules);
+  }
+
+  /// Refuses internal buckets, whose names start with a dot. They hold content-addressed blocks and
+  /// staged uploads, which no rule may delete.
+  static Future<ObjectRowMapper.LockedBucket> lockBucket(SqlConnection tx, String name) {
+    SqlIds.requireText("bucket", name);
+    if (name.startsWith(".")) {
+      throw CatalogErrors.bucketNotFound(name);
+    }
+    return ObjectRowMapper.lockBucket(tx, name)
+        .map(buckets -> {
+          var bucket = buckets.get(name);
+          if (bucket == null) {
+            throw CatalogErrors.bucketNotFound(name);
+          }
+          return bucket;
+        });
+  }
+
+  private static Future<RetentionPolicy> lockBucketAndLoad(
+      SqlConnection tx, @Nullable String bucket) {
+    return bucket == null ? load(tx, null) : lockBucket(tx, bucket).compose(_ -> load(tx, bucket));
+  }
+
+  private static String rowName(@Nullable String bucket) {
+    return bucket == null ? "retention" : "retention/" + bucket;
+  }
+
+  private static RetentionPolicy apply(RetentionPolicy current, ChangeRetentionPolicy change) {
+    var expected = change.expectedVersion();
+    if (expected != null && expected != current.version()) {
+      throw KintsugiException.of(
+          FailureCode.PRECONDITION_FAILED,
+          "The retention policy is at version %d, not %d. Fetch it again and retry."
+              .formatted(current.version(), expected),
+          "version",
+          Long.toString(current.version()));
+    }
+    var rules = requireNonNullElse(change.rules(), current.rules());
+    boolean keepsDocument = change.document() == null && rules.equals(current.rules());
+    return RetentionValidator.requireValid(
+        new RetentionPolicy(
+            current.version() + 1,
+            rules,
+            requireNonNullElse(change.tasksMillis(), current.tasksMillis()),
+            requireNonNullElse(change.alertsMillis(), current.alertsMillis()),
+            requireNonNullElse(change.auditMillis(), current.auditMillis()),
+            requireNonNullElse(change.metricsMillis(), current.metricsMillis()),
+            keepsDocument ? current.document() : change.document()));
+  }
+}

@@ -1,0 +1,138 @@
+package io.kintsugi.metadata.catalog.retention;
+
+import io.kintsugi.contract.retention.RetentionFilter;
+import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Checks a retention policy. Errors name the fields as the REST API does.
+final class RetentionValidator {
+  private static final int MAX_RULES = 1_000;
+  private static final int MAX_ID_LENGTH = 255;
+  private static final int MAX_PREFIX_LENGTH = 1_024;
+  private static final int MAX_TAGS = 10;
+  private static final int MAX_TAG_KEY_LENGTH = 128;
+  private static final int MAX_TAG_VALUE_LENGTH = 256;
+  private static final long MAX_DAYS = 36_500;
+
+  private final Map<String, String> errors = new LinkedHashMap<>();
+  private final Set<String> ids = new HashSet<>();
+
+  private RetentionValidator() {}
+
+  static RetentionPolicy requireValid(RetentionPolicy policy) {
+    var validator = new RetentionValidator();
+    validator.check(policy);
+    var errors = validator.errors;
+    if (errors.isEmpty()) {
+      return policy;
+    }
+    var first = errors.entrySet().iterator().next();
+    throw new KintsugiException(
+        errors.size() == 1 ? FailureCode.INVALID_REQUEST : FailureCode.VALIDATION_ERROR,
+        first.getKey() + " " + first.getValue(),
+        errors);
+  }
+
+  private void check(RetentionPolicy policy) {
+    checkAge("finished_tasks", policy.tasksMillis());
+    checkAge("alerts", policy.alertsMillis());
+    checkAge("audit", policy.auditMillis());
+    checkAge("metrics", policy.metricsMillis());
+    // Otherwise a change of this policy could erase its own audit entry at once.
+    require(policy.auditMillis() >= Duration.ofDays(1).toMillis(), "audit", "must be at least 1d");
+    require(
+        policy.rules().size() <= MAX_RULES, "rules", "must have at most " + MAX_RULES + " entries");
+    for (int i = 0; i < Math.min(MAX_RULES, policy.rules().size()); i++) {
+      checkRule("rules[" + i + "]", policy.rules().get(i));
+    }
+  }
+
+  private void checkRule(String path, RetentionRule rule) {
+    require(!rule.id().isEmpty(), path + ".id", "must not be empty");
+    require(ids.add(rule.id()), path + ".id", "must be unique");
+    checkText(path + ".id", rule.id(), MAX_ID_LENGTH);
+    checkText(path + ".prefix", rule.prefix(), MAX_PREFIX_LENGTH);
+    checkAge(path + ".expire_after", rule.expireAfterMillis());
+    checkAge(path + ".noncurrent_after", rule.noncurrentAfterMillis());
+    checkAge(path + ".abort_uploads_after", rule.abortUploadsAfterMillis());
+    require(
+        rule.keepNoncurrent() >= 0 && rule.keepNoncurrent() <= RetentionRule.MAX_KEEP_NONCURRENT,
+        path + ".keep_noncurrent",
+        "must be from 0 to " + RetentionRule.MAX_KEEP_NONCURRENT);
+    require(
+        rule.keepNoncurrent() == 0 || rule.noncurrentAfterMillis() != null,
+        path + ".keep_noncurrent",
+        "requires noncurrent_after");
+    require(
+        rule.expireAt() == null || rule.expireAfterMillis() == null,
+        path + ".expire_at",
+        "cannot be combined with expire_after");
+    if (rule.filter() != null) {
+      checkFilter(path + ".filter", rule.filter());
+      require(
+          !rule.removeDeleteMarkers() && rule.abortUploadsAfterMillis() == null,
+          path + ".filter",
+          "cannot select delete markers or uploads, which have no tags or size");
+    }
+    // A disabled rule needs no action: it exempts its bucket from the global rules.
+    require(
+        !rule.enabled()
+            || rule.expireAfterMillis() != null
+            || rule.expireAt() != null
+            || rule.noncurrentAfterMillis() != null
+            || rule.removeDeleteMarkers()
+            || rule.abortUploadsAfterMillis() != null,
+        path,
+        "must expire objects, noncurrent versions, delete markers or uploads");
+  }
+
+  private void checkFilter(String path, RetentionFilter filter) {
+    require(
+        filter.tags().size() <= MAX_TAGS,
+        path + ".tags",
+        "must have at most " + MAX_TAGS + " entries");
+    filter
+        .tags()
+        .forEach((key, value) -> {
+          require(!key.isEmpty(), path + ".tags", "must not have an empty key");
+          checkText(path + ".tags", key, MAX_TAG_KEY_LENGTH);
+          checkText(path + ".tags", value, MAX_TAG_VALUE_LENGTH);
+        });
+    var larger = filter.largerThanBytes();
+    var smaller = filter.smallerThanBytes();
+    require(larger == null || larger >= 0, path + ".larger_than", "must not be negative");
+    require(
+        smaller == null || smaller > (larger == null ? 0 : larger),
+        path + ".smaller_than",
+        "must be positive and exceed larger_than");
+  }
+
+  private void checkText(String field, String text, int maxLength) {
+    require(
+        text.length() <= maxLength && SqlIds.isStorable(text),
+        field,
+        "must be valid text of at most " + maxLength + " characters");
+  }
+
+  private void checkAge(String field, @Nullable Long millis) {
+    require(
+        millis == null || (millis >= 1_000 && millis <= Duration.ofDays(MAX_DAYS).toMillis()),
+        field,
+        "must be from 1s to " + MAX_DAYS + "d");
+  }
+
+  private void require(boolean condition, String field, String message) {
+    if (!condition) {
+      errors.putIfAbsent(field, message);
+    }
+  }
+}

@@ -1,0 +1,71 @@
+package io.kintsugi.metadata.catalog.tree;
+
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+
+import io.kintsugi.contract.tree.CatalogTreeContract;
+import io.kintsugi.contract.tree.CatalogTreeObjectContract;
+import io.kintsugi.contract.tree.CatalogTreeVerificationContract;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract;
+import io.kintsugi.metadata.catalog.db.CatalogDatabases;
+import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+
+/// Registers the methods for trees, their files and their write intents.
+public final class CatalogTreeHandlers {
+  private CatalogTreeHandlers() {}
+
+  public static void register(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+    registerTrees(dispatcher, databases);
+    registerWrites(dispatcher, databases);
+  }
+
+  private static void registerTrees(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+    var trees = new TreeRepository(databases.general());
+    dispatcher.handle(CatalogTreeContract.SAVE_TREE, JOURNAL_SYNC, trees::save);
+    dispatcher.handle(
+        CatalogTreeContract.DROP_TREE,
+        JOURNAL_SYNC,
+        request -> dispatcher.invalidateDocuments(request.name(), trees.drop(request)));
+    dispatcher.handle(CatalogTreeContract.LOAD_TREES, CHECK_FENCE, trees::load);
+    var files = new FileMetadataRepository(databases.general());
+    dispatcher.handle(CatalogTreeContract.FIND_FILE_RECORDS, CHECK_FENCE, files::find);
+    dispatcher.handle(CatalogTreeContract.SAVE_FILE_RECORD, CHECK_FENCE, files::save);
+    dispatcher.handle(
+        CatalogTreeContract.GET_BLOCK_CHECKSUMS, CHECK_FENCE, files::getBlockChecksums);
+    var verifications = new TreeVerificationRepository(databases.general());
+    dispatcher.handle(
+        CatalogTreeVerificationContract.SAVE_VERIFICATION, CHECK_FENCE, verifications::save);
+    dispatcher.handle(
+        CatalogTreeVerificationContract.LOAD_VERIFICATIONS, CHECK_FENCE, verifications::load);
+    dispatcher.handle(
+        CatalogTreeVerificationContract.LIST_CORRUPT_FILES,
+        CHECK_FENCE,
+        verifications::listCorrupt);
+    dispatcher.handle(
+        CatalogTreeVerificationContract.SAVE_EXPECTED_CHECKSUM,
+        CHECK_FENCE,
+        verifications::saveExpectedChecksum);
+    dispatcher.handle(CatalogTreeContract.GET_FILE_ROOT, IGNORE_FENCE, files::getRoot);
+    dispatcher.handle(CatalogTreeContract.SAVE_FILE_ROOT, IGNORE_FENCE, files::saveRoot);
+  }
+
+  private static void registerWrites(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+    var treeObjects = new TreeObjectRepository(databases.general());
+    dispatcher.handle(CatalogTreeObjectContract.FIND_TREE_OBJECTS, CHECK_FENCE, treeObjects::find);
+    dispatcher.handle(CatalogTreeObjectContract.SAVE_TREE_OBJECT, JOURNAL_ASYNC, treeObjects::save);
+    var intents = new WriteIntentRepository(databases.general());
+    dispatcher.handle(CatalogWriteIntentContract.OPEN_WRITE_INTENT, CHECK_FENCE, intents::open);
+    dispatcher.handle(CatalogWriteIntentContract.FIND_WRITE_INTENTS, CHECK_FENCE, intents::find);
+    dispatcher.handle(CatalogWriteIntentContract.CLAIM_WRITE_INTENTS, CHECK_FENCE, intents::claim);
+    dispatcher.handle(
+        CatalogWriteIntentContract.RELEASE_WRITE_INTENTS, CHECK_FENCE, intents::release);
+    dispatcher.handle(CatalogWriteIntentContract.LIST_WRITE_INTENTS, CHECK_FENCE, intents::list);
+    dispatcher.handle(CatalogWriteIntentContract.UNDO_WRITE_INTENT, CHECK_FENCE, intents::undo);
+    dispatcher.handle(
+        CatalogWriteIntentContract.COMPLETE_WRITE_INTENT, JOURNAL_ASYNC, intents::complete);
+    dispatcher.handle(
+        CatalogWriteIntentContract.RETAIN_WRITE_INTENT, JOURNAL_SYNC, intents::retain);
+  }
+}

@@ -1,0 +1,111 @@
+package io.kintsugi.metadata.catalog.tree;
+
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileRecord;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileRecords;
+import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.tree.CatalogTreeVerificationContract.ListCorruptFiles;
+import io.kintsugi.contract.tree.CatalogTreeVerificationContract.LoadVerifications;
+import io.kintsugi.contract.tree.CatalogTreeVerificationContract.SaveVerification;
+import io.kintsugi.contract.tree.CatalogTreeVerificationContract.VerificationList;
+import io.kintsugi.contract.tree.TreeMaintenanceContract.Verification;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.vertx.core.Future;
+import java.util.Objects;
+
+/// Stores the verification progress of trees and lists their corrupt files. This state can be
+/// rediscovered, so it is not journaled.
+public final class TreeVerificationRepository {
+  private static final int MAX_PAGE_SIZE = 1_000;
+
+  /// The lease runs on PostgreSQL's clock.
+  private static final String SAVE =
+      "INSERT INTO tree_verification AS v (tree, holder, lease_until, body)"
+          + " VALUES ($1, $2, now() + $3 * interval '1 ms', $4::text::jsonb)"
+          + " ON CONFLICT (tree) DO UPDATE SET holder = excluded.holder,"
+          + " lease_until = excluded.lease_until, body = excluded.body"
+          + " WHERE v.holder = excluded.holder OR v.lease_until <= now()";
+
+  private final Database db;
+
+  public TreeVerificationRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<EmptyResponse> save(SaveVerification request) {
+    var json = JsonCodec.encodeToString(request.verification());
+    SqlIds.requireText("verification", json);
+    return db.query(
+            SAVE,
+            request.verification().bucket(),
+            request.holder(),
+            (double) request.leaseMillis(),
+            json)
+        .map(rows -> {
+          if (rows.rowCount() == 0) {
+            throw CatalogErrors.conflict(
+                FailureReason.LEASE,
+                "Another node is verifying tree " + request.verification().bucket());
+          }
+          return new EmptyResponse();
+        });
+  }
+
+  public Future<VerificationList> load(LoadVerifications request) {
+    return db.query("SELECT body::text FROM tree_verification ORDER BY tree")
+        .map(rows ->
+            new VerificationList(
+                SqlRows.map(rows, row -> JsonCodec.decode(row.getString(0), Verification.class))));
+  }
+
+  public Future<FileRecords> listCorrupt(ListCorruptFiles request) {
+    return db.query(
+            "SELECT "
+                + FileMetadataRepository.COLUMNS
+                + " FROM tree_file f WHERE f.corrupt_sha256 IS NOT NULL"
+                + " AND (f.origin_id, f.path) > ($1::text, $2::text)"
+                + " ORDER BY f.origin_id, f.path LIMIT $3",
+            Objects.requireNonNullElse(request.afterOriginId(), ""),
+            Objects.requireNonNullElse(request.afterPath(), ""),
+            Math.clamp(request.max(), 1, MAX_PAGE_SIZE))
+        .map(rows -> new FileRecords(SqlRows.map(rows, FileMetadataRepository::toFileRecord)));
+  }
+
+  /// Stores an unverified checksum, unless a record with the same size and modification time
+  /// exists.
+  public Future<FileRecord> saveExpectedChecksum(SaveFileRecord request) {
+    SqlIds.requireText("path", request.path());
+    var fingerprint = request.fingerprint();
+    return db.query(
+            "INSERT INTO tree_file AS f"
+                + " (origin_id, path, size_bytes, modified, tag, sha256, verified, block_checksums)"
+                + " VALUES ($1, $2, $3, $4, $5, $6, 'epoch', "
+                + FileMetadataRepository.NEW_BLOCK_CHECKSUMS
+                + ")"
+                + " ON CONFLICT (origin_id, path) DO UPDATE SET"
+                + " size_bytes = excluded.size_bytes, modified = excluded.modified,"
+                + " tag = excluded.tag, sha256 = excluded.sha256, verified = excluded.verified,"
+                + " corrupt_sha256 = NULL, block_checksums = excluded.block_checksums"
+                + " WHERE f.size_bytes <> excluded.size_bytes OR f.modified <> excluded.modified",
+            request.originId(),
+            request.path(),
+            fingerprint.sizeBytes(),
+            fingerprint.modified().toString(),
+            fingerprint.tag(),
+            request.sha256(),
+            FileMetadataRepository.checksumsHex(request))
+        .compose(_ ->
+            db.query(
+                "SELECT "
+                    + FileMetadataRepository.COLUMNS
+                    + " FROM tree_file f WHERE f.origin_id = $1 AND f.path = $2",
+                request.originId(),
+                request.path()))
+        .map(rows -> FileMetadataRepository.toFileRecord(rows.iterator().next()));
+  }
+}

@@ -1,0 +1,495 @@
+package io.kintsugi.metadata.catalog.tree;
+
+import io.kintsugi.common.journal.StoredObjectMapper;
+import io.kintsugi.common.journal.StoredTreeMapper;
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.ClaimWriteIntents;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.FindWriteIntents;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.IntentKind;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.ListWriteIntents;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.OpenWriteIntent;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.PendingReplica;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.ReleaseWriteIntents;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.UndoWriteIntent;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.UpdateWriteIntent;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntentList;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.TreeChanges.IntentCompleted;
+import io.kintsugi.core.changelog.TreeChanges.IntentRetained;
+import io.kintsugi.core.changelog.TreeChanges.StoredReplica;
+import io.kintsugi.core.changelog.TreeChanges.StoredReplicas;
+import io.kintsugi.core.changelog.TreeChanges.StoredTreeObject;
+import io.kintsugi.core.changelog.TreeChanges.TreeObjectSaved;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.cluster.LeaseRepository;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Stores writes and deletes in trees that have not reached every origin.
+///
+/// An intent that is still pending when its request ends is journaled. Otherwise, after losing the
+/// catalog, a deleted file could reappear when its origin returns.
+public final class WriteIntentRepository {
+  private static final int MAX_KEYS = 20_000;
+  private static final int MAX_PAGE_SIZE = 1000;
+
+  /// Both leases exceed the time a node works on an intent.
+  private static final String OPEN_LEASE = "interval '2 minutes'";
+
+  private static final String CLAIM_LEASE = "interval '1 minute'";
+
+  private static final String COLUMNS =
+      "intent_id, tree, key, kind, sha256, size_bytes, created_at, open, pending_replicas::text,"
+          + " prior::text";
+
+  private static final String OUTCOME_COLUMNS =
+      "kind, pending_replicas ->> 'object' AS object, pending_replicas ->> 'event' AS event";
+
+  /// Serializes operations on one key.
+  private static final String LOCK_KEY =
+      "SELECT pg_advisory_xact_lock(hashtextextended($1 || '/' || $2, 11))";
+
+  private static final String OPEN =
+      "INSERT INTO tree_write_intent (tree, key, intent_id, kind, sha256, size_bytes, open,"
+          + " pending_replicas, prior, due) VALUES ($1, $2, $3, $4, $5, $6, $7, $8::text::jsonb,"
+          + " $9::text::jsonb, now() + "
+          + OPEN_LEASE
+          + ") ON CONFLICT (tree, key) DO UPDATE SET intent_id = excluded.intent_id, kind ="
+          + " excluded.kind, sha256 = excluded.sha256, size_bytes = excluded.size_bytes, created_at"
+          + " = excluded.created_at, open = excluded.open, pending_replicas ="
+          + " excluded.pending_replicas, prior = excluded.prior, due = excluded.due RETURNING "
+          + COLUMNS;
+
+  private static final String RETAIN =
+      "UPDATE tree_write_intent SET open = false, journaled = true, pending_replicas ="
+          + " $4::text::jsonb, prior = NULL, due = now() + $5 * interval '1 millisecond' WHERE tree"
+          + " = $1 AND key = $2 AND intent_id = $3 RETURNING "
+          + COLUMNS;
+
+  private static final String RESTORE =
+      "INSERT INTO tree_write_intent (tree, key, intent_id, kind, sha256, size_bytes, created_at,"
+          + " open, pending_replicas, journaled) VALUES ($1, $2, $3, $4, $5, $6, $7, false,"
+          + " $8::text::jsonb, true) ON CONFLICT (tree, key) DO UPDATE SET intent_id = $3, kind ="
+          + " $4, sha256 = $5, size_bytes = $6, created_at = $7, open = false, pending_replicas ="
+          + " $8::text::jsonb, prior = NULL, journaled = true, due = now()";
+
+  private static final String CLAIM =
+      "UPDATE tree_write_intent d SET due = now() + "
+          + CLAIM_LEASE
+          + " FROM (SELECT tree, key FROM tree_write_intent WHERE due < now()"
+          + " AND (open OR EXISTS (SELECT FROM jsonb_array_elements(pending_replicas -> 'replicas') p"
+          + " WHERE p ->> 'originId' = ANY($1))) ORDER BY due LIMIT $2"
+          + " FOR UPDATE SKIP LOCKED) c WHERE d.tree = c.tree AND d.key = c.key RETURNING "
+          + "d.intent_id, d.tree, d.key, d.kind, d.sha256, d.size_bytes, d.created_at, d.open,"
+          + " d.pending_replicas::text, d.prior::text";
+
+  private static final String UPSERT_FILE =
+      "INSERT INTO tree_file (origin_id, path, size_bytes, modified, tag, sha256, block_checksums)"
+          + " VALUES ($1, $2, $3, $4, $5, $6, "
+          + FileMetadataRepository.NEW_BLOCK_CHECKSUMS
+          + ") ON CONFLICT (origin_id, path) DO UPDATE SET"
+          + " size_bytes = excluded.size_bytes, modified = excluded.modified, tag = excluded.tag,"
+          + " sha256 = excluded.sha256, verified = excluded.verified, corrupt_sha256 = NULL,"
+          + " block_checksums = excluded.block_checksums";
+
+  /// A key's intent at the time a new one is opened.
+  ///
+  /// @param undoJson the intent to restore if the new one is undone
+  private record ExistingIntent(WriteIntent intent, @Nullable String undoJson) {}
+
+  private final Database db;
+
+  public WriteIntentRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<WriteIntent> open(OpenWriteIntent request) {
+    SqlIds.requireKey(request.key());
+    request.pendingReplicas().forEach(replica -> SqlIds.requireText("path", replica.path()));
+    return db.inTransaction(tx ->
+        LeaseRepository.requireNoTakeover(
+                tx, CatalogLeaseContract.TREE_WRITER_LEASE, request.epoch())
+            .compose(_ -> Database.run(tx, LOCK_KEY, request.tree(), request.key()))
+            .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", request.tree()))
+            .compose(rows -> {
+              if (rows.size() == 0) {
+                throw CatalogErrors.bucketNotFound(request.tree());
+              }
+              return findExisting(tx, request);
+            })
+            .compose(existing -> upsert(tx, request, existing)));
+  }
+
+  /// Returns the key's intent or null. Fails with CONFLICT if it cannot be replaced yet.
+  private static Future<@Nullable ExistingIntent> findExisting(
+      SqlConnection tx, OpenWriteIntent request) {
+    return Database.run(
+            tx,
+            "SELECT "
+                + COLUMNS
+                + ", due > now() FROM tree_write_intent WHERE tree = $1 AND key = $2",
+            request.tree(),
+            request.key())
+        .map(rows -> {
+          if (rows.size() == 0) {
+            return null;
+          }
+          var row = rows.iterator().next();
+          var intent = toIntent(row);
+          // Never replace an open intent with another open one: if that failed too, the key's
+          // previous state would be unknown.
+          boolean busy = row.getBoolean(10) || request.open();
+          if (intent.open() && busy && !intent.id().equals(request.id())) {
+            throw CatalogErrors.conflict(
+                FailureReason.KEY_BUSY,
+                "Another write to key " + request.key() + " is in progress. Try again.");
+          }
+          // An open intent may not have taken effect, so an undo restores its predecessor.
+          return new ExistingIntent(
+              intent,
+              intent.open()
+                  ? row.getString(9)
+                  : JsonCodec.encodeToString(StoredTreeMapper.toStored(intent)));
+        });
+  }
+
+  private static Future<WriteIntent> upsert(
+      SqlConnection tx, OpenWriteIntent request, @Nullable ExistingIntent existing) {
+    if (existing != null && existing.intent().id().equals(request.id())) {
+      return Future.succeededFuture(existing.intent());
+    }
+    return prepareReplicas(tx, request.pendingReplicas(), existing)
+        .compose(replicas ->
+            Database.run(
+                tx,
+                OPEN,
+                request.tree(),
+                request.key(),
+                SqlIds.uuid(request.id()),
+                request.kind().toString(),
+                request.sha256(),
+                request.sizeBytes(),
+                request.open(),
+                JsonCodec.encodeToString(
+                    new StoredReplicas(
+                        StoredTreeMapper.toStored(replicas),
+                        request.node(),
+                        request.processInstanceId(),
+                        pendingObject(request),
+                        request.event() == null ? null : request.event().label())),
+                existing == null ? null : existing.undoJson()))
+        .map(rows -> toIntent(rows.iterator().next()));
+  }
+
+  private static @Nullable StoredTreeObject pendingObject(OpenWriteIntent request) {
+    var info = request.info();
+    if (info == null) {
+      return null;
+    }
+    SqlIds.requireStorableJson("metadata", JsonCodec.encodeToString(info));
+    var replaced =
+        request.pendingReplicas().stream()
+            .map(PendingReplica::fingerprint)
+            .filter(Objects::nonNull)
+            .map(Fingerprint::modified)
+            .toList();
+    return new StoredTreeObject(
+        request.key(), StoredObjectMapper.toStored(info), request.sha256(), replaced, true);
+  }
+
+  /// Gives the key the metadata of the write that took effect, or removes it after a delete.
+  ///
+  /// @param intent a row with the intent's `kind`, and its `object` and `event` before this update.
+  ///   Only the first update finds them, so a replay causes no second event.
+  private static Future<EmptyResponse> saveObject(
+      SqlConnection tx, UpdateWriteIntent request, Row intent) {
+    var json = intent.getString("object");
+    StoredTreeObject object = null;
+    if (json != null) {
+      var pending = JsonCodec.decode(json, StoredTreeObject.class);
+      object =
+          new StoredTreeObject(
+              request.key(), pending.info(), pending.sha256(), request.publishedTimes(), false);
+    } else if (!intent.getString("kind").equals(IntentKind.DELETED.toString())) {
+      return Future.succeededFuture(new EmptyResponse());
+    }
+    return TreeObjectRepository.save(
+        tx, new TreeObjectSaved(request.tree(), request.key(), object, intent.getString("event")));
+  }
+
+  /// Adds the last known fingerprint to unobserved replicas, and deletes the checksums of files
+  /// about to be overwritten.
+  private static Future<List<PendingReplica>> prepareReplicas(
+      SqlConnection tx, List<PendingReplica> replicas, @Nullable ExistingIntent existing) {
+    var prepared = new ArrayList<PendingReplica>();
+    Future<Void> chain = Future.succeededFuture();
+    for (var replica : replicas) {
+      chain =
+          chain
+              .compose(_ ->
+                  replica.observed()
+                      ? Future.succeededFuture(replica)
+                      : withLastKnownFingerprint(tx, replica, existing))
+              .compose(resolved -> {
+                prepared.add(resolved);
+                return replica.target()
+                    ? Database.run(
+                            tx,
+                            "DELETE FROM tree_file WHERE origin_id = $1 AND path = $2"
+                                + " AND corrupt_sha256 IS NULL",
+                            replica.originId(),
+                            replica.path())
+                        .mapEmpty()
+                    : Future.succeededFuture();
+              });
+    }
+    return chain.map(_ -> prepared);
+  }
+
+  private static Future<PendingReplica> withLastKnownFingerprint(
+      SqlConnection tx, PendingReplica replica, @Nullable ExistingIntent existing) {
+    if (existing != null) {
+      for (var earlier : existing.intent().pendingReplicas()) {
+        if (earlier.originId().equals(replica.originId())
+            && earlier.path().equals(replica.path())
+            && earlier.fingerprint() != null) {
+          return Future.succeededFuture(withFingerprint(replica, earlier.fingerprint()));
+        }
+      }
+    }
+    return Database.run(
+            tx,
+            "SELECT size_bytes, modified, tag FROM tree_file WHERE origin_id = $1 AND path = $2",
+            replica.originId(),
+            replica.path())
+        .map(rows -> {
+          if (rows.size() == 0) {
+            return replica;
+          }
+          var row = rows.iterator().next();
+          return withFingerprint(
+              replica,
+              new Fingerprint(row.getLong(0), Instant.parse(row.getString(1)), row.getString(2)));
+        });
+  }
+
+  private static PendingReplica withFingerprint(PendingReplica replica, Fingerprint fingerprint) {
+    return new PendingReplica(
+        replica.originId(), replica.path(), replica.observed(), fingerprint, replica.target());
+  }
+
+  public Future<EmptyResponse> complete(UpdateWriteIntent request) {
+    return db.inTransaction(tx ->
+        Database.run(
+                tx,
+                "DELETE FROM tree_write_intent WHERE tree = $1 AND key = $2 AND intent_id = $3"
+                    + " RETURNING journaled, "
+                    + OUTCOME_COLUMNS,
+                request.tree(),
+                request.key(),
+                SqlIds.uuid(request.id()))
+            .compose(rows -> {
+              if (rows.size() == 0) {
+                return Future.succeededFuture(new EmptyResponse());
+              }
+              boolean journaled = rows.iterator().next().getBoolean(0);
+              return saveFileRecords(tx, request.written())
+                  .compose(_ -> saveObject(tx, request, rows.iterator().next()))
+                  .compose(_ ->
+                      journaled
+                          ? logCompletion(tx, request)
+                          : Future.succeededFuture(new EmptyResponse()));
+            }));
+  }
+
+  private static Future<EmptyResponse> logCompletion(SqlConnection tx, UpdateWriteIntent request) {
+    return ChangeSequencer.appendOne(
+            tx,
+            ChangeKind.WRITE_INTENT_COMPLETED,
+            new IntentCompleted(request.tree(), request.key(), request.id()))
+        .map(_ -> new EmptyResponse());
+  }
+
+  private static Future<Void> saveFileRecords(SqlConnection tx, List<SaveFileRecord> files) {
+    Future<Void> chain = Future.succeededFuture();
+    for (var file : files) {
+      chain =
+          chain.compose(_ ->
+              Database.run(
+                      tx,
+                      UPSERT_FILE,
+                      file.originId(),
+                      file.path(),
+                      file.fingerprint().sizeBytes(),
+                      file.fingerprint().modified().toString(),
+                      file.fingerprint().tag(),
+                      file.sha256(),
+                      FileMetadataRepository.checksumsHex(file))
+                  .mapEmpty());
+    }
+    return chain;
+  }
+
+  public Future<EmptyResponse> retain(UpdateWriteIntent request) {
+    return db.inTransaction(tx ->
+        Database.run(
+                tx,
+                "SELECT "
+                    + OUTCOME_COLUMNS
+                    + " FROM tree_write_intent"
+                    + " WHERE tree = $1 AND key = $2 AND intent_id = $3 FOR UPDATE",
+                request.tree(),
+                request.key(),
+                SqlIds.uuid(request.id()))
+            .compose(rows ->
+                rows.size() == 0
+                    ? Future.succeededFuture(new EmptyResponse())
+                    : retainLocked(tx, request, rows.iterator().next())));
+  }
+
+  private static Future<EmptyResponse> retainLocked(
+      SqlConnection tx, UpdateWriteIntent request, Row before) {
+    return Database.run(
+            tx,
+            RETAIN,
+            request.tree(),
+            request.key(),
+            SqlIds.uuid(request.id()),
+            toJson(StoredTreeMapper.toStored(request.pendingReplicas())),
+            request.backoffMillis())
+        .compose(rows ->
+            saveFileRecords(tx, request.written())
+                .compose(_ -> saveObject(tx, request, before))
+                .compose(_ ->
+                    ChangeSequencer.appendOne(
+                        tx,
+                        ChangeKind.WRITE_INTENT_RETAINED,
+                        StoredTreeMapper.toStored(toIntent(rows.iterator().next())))))
+        .map(new EmptyResponse());
+  }
+
+  public Future<EmptyResponse> undo(UndoWriteIntent request) {
+    return db.inTransaction(tx ->
+        Database.run(
+                tx,
+                "DELETE FROM tree_write_intent WHERE tree = $1 AND key = $2 AND intent_id = $3"
+                    + " RETURNING prior::text",
+                request.tree(),
+                request.key(),
+                SqlIds.uuid(request.id()))
+            .compose(rows -> {
+              var prior = rows.size() == 0 ? null : rows.iterator().next().getString(0);
+              return prior == null
+                  ? Future.succeededFuture(new EmptyResponse())
+                  : replay(tx, JsonCodec.decode(prior, IntentRetained.class))
+                      .map(_ -> new EmptyResponse());
+            }));
+  }
+
+  public static Future<?> replay(SqlConnection tx, IntentRetained intent) {
+    return Database.run(
+        tx,
+        RESTORE,
+        intent.tree(),
+        intent.key(),
+        SqlIds.uuid(intent.id()),
+        intent.kind(),
+        intent.sha256(),
+        intent.sizeBytes(),
+        intent.createdAt().atOffset(ZoneOffset.UTC),
+        toJson(intent.pendingReplicas()));
+  }
+
+  private static String toJson(List<StoredReplica> replicas) {
+    return JsonCodec.encodeToString(new StoredReplicas(replicas, null, null, null, null));
+  }
+
+  /// Deletes the key's intent regardless of its id, because a superseded intent logs no completion.
+  public static Future<?> replayCompletion(SqlConnection tx, IntentCompleted completed) {
+    return Database.run(
+        tx,
+        "DELETE FROM tree_write_intent WHERE tree = $1 AND key = $2",
+        completed.tree(),
+        completed.key());
+  }
+
+  public Future<WriteIntentList> find(FindWriteIntents request) {
+    CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
+    var keys = request.keys().stream().filter(SqlIds::isStorable).toArray(String[]::new);
+    return db.query(
+            "SELECT " + COLUMNS + " FROM tree_write_intent WHERE tree = $1 AND key = ANY($2)",
+            request.tree(),
+            keys)
+        .map(WriteIntentRepository::toIntentList);
+  }
+
+  public Future<WriteIntentList> claim(ClaimWriteIntents request) {
+    return db.query(
+            CLAIM,
+            request.originIds().toArray(String[]::new),
+            Math.clamp(request.max(), 1, MAX_PAGE_SIZE))
+        .map(WriteIntentRepository::toIntentList);
+  }
+
+  public Future<EmptyResponse> release(ReleaseWriteIntents request) {
+    return db.query(
+            "UPDATE tree_write_intent SET due = now() WHERE open AND pending_replicas ->> 'node' ="
+                + " $1 AND pending_replicas ->> 'processInstanceId' <> $2",
+            request.node(),
+            request.processInstanceId())
+        .map(_ -> new EmptyResponse());
+  }
+
+  public Future<WriteIntentList> list(ListWriteIntents request) {
+    return db.query(
+            "SELECT "
+                + COLUMNS
+                + " FROM tree_write_intent WHERE tree = $1 AND key > $2 ORDER BY key LIMIT $3",
+            request.tree(),
+            request.afterKey() == null ? "" : request.afterKey(),
+            Math.clamp(request.max(), 1, MAX_PAGE_SIZE))
+        .map(WriteIntentRepository::toIntentList);
+  }
+
+  private static WriteIntentList toIntentList(RowSet<Row> rows) {
+    var intents = SqlRows.map(rows, WriteIntentRepository::toIntent);
+    return new WriteIntentList(intents);
+  }
+
+  private static WriteIntent toIntent(Row row) {
+    var prior =
+        row.getString(9) == null ? null : JsonCodec.decode(row.getString(9), IntentRetained.class);
+    return new WriteIntent(
+        SqlIds.hex(row.getUUID(0)),
+        row.getString(1),
+        row.getString(2),
+        LabeledEnum.parse(IntentKind.class, row.getString(3)),
+        row.getString(4),
+        row.getLong(5),
+        row.getOffsetDateTime(6).toInstant(),
+        row.getBoolean(7),
+        StoredTreeMapper.fromStored(
+            JsonCodec.decode(row.getString(8), StoredReplicas.class).replicas()),
+        prior == null ? List.of() : StoredTreeMapper.fromStored(prior.pendingReplicas()),
+        prior == null ? null : prior.createdAt());
+  }
+}

@@ -1,0 +1,581 @@
+package io.kintsugi.metadata.journal.recovery;
+
+import io.kintsugi.common.journal.StoredOriginMapper;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.RestoreTables;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.contract.metadata.JournalContract.RebuildPhase;
+import io.kintsugi.contract.metadata.JournalContract.RebuildProgress;
+import io.kintsugi.contract.metadata.JournalContract.RebuildView;
+import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.AttachOrigins;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.journal.LocalWitness;
+import io.kintsugi.metadata.journal.PoolMembership;
+import io.kintsugi.metadata.journal.PoolMembershipStore;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.vertx.core.Future;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Rebuilds the catalog from the origins: loads a snapshot if needed, replays the later changes,
+/// and adopts complete object versions that never reached the journal.
+///
+/// The configured origins are only the starting point. Their [PoolMembership] leads to the others,
+/// and the rebuild fails if those that it cannot read could hold later changes.
+///
+/// The catalog stores the progress, so an interrupted rebuild can be run again.
+public final class CatalogRebuilder {
+  private static final Logger LOG = LoggerFactory.getLogger(CatalogRebuilder.class);
+
+  private static final int REPLAY_BATCH_SIZE = 2_000;
+
+  /// Snapshot records that are read and loaded at the same time.
+  private static final int LOAD_CONCURRENCY = 4;
+
+  private static final long PEER_DISK_WAIT_MILLIS = 5_000;
+
+  private final RuntimeEnvironment env;
+  private final long epoch;
+  private final KeyRing keys;
+  private final StartRebuild request;
+  private final JournalRecordReader reader;
+  private final PoolMembershipStore membershipStore;
+  private final LocalWitness localWitness;
+  private final AbandonedJournals abandoned;
+  private final Set<DefinitionRow> attached = new HashSet<>();
+  private final Set<String> acceptedRisks = new LinkedHashSet<>();
+  private final Instant started;
+  private final RebuildDryRunCounter dryRunCounter = new RebuildDryRunCounter();
+  private final List<String> adopted = new ArrayList<>();
+  private final List<String> notAdopted = new ArrayList<>();
+  private RebuildPhase phase = RebuildPhase.READING;
+  private Supplier<RebuildProgress> progress = () -> RebuildProgress.NONE;
+  private int loadedRecords;
+  private @Nullable JournalInventory loadedInventory;
+  private @Nullable CatalogRebuildPlan chosenPlan;
+  private String clusterId = "";
+  private long fromSeq;
+  private long seq;
+  private Map<String, Long> counts = Map.of();
+  private @Nullable String caveat;
+  private @Nullable Instant ended;
+  private @Nullable String error;
+
+  /// @param epoch that of the journal's lease
+  public CatalogRebuilder(
+      RuntimeEnvironment env,
+      long epoch,
+      KeyRing keys,
+      LocalWitness localWitness,
+      StartRebuild request) {
+    this.epoch = epoch;
+    this.env = env;
+    this.keys = keys;
+    this.localWitness = localWitness;
+    this.request = request;
+    reader = new JournalRecordReader(env, keys);
+    membershipStore = new PoolMembershipStore(env, keys);
+    abandoned = new AbandonedJournals(env, keys, request.discardJournals());
+    started = env.clock().instant();
+  }
+
+  public boolean hasEnded() {
+    return ended != null;
+  }
+
+  /// Completes when the catalog is back in service.
+  ///
+  /// @param activateCatalog puts the rebuilt catalog into service; not called in a dry run
+  public Future<Void> run(Supplier<Future<?>> activateCatalog) {
+    return checkOrigins()
+        .compose(
+            _ -> env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState()))
+        .compose(catalog -> {
+          fromSeq = catalog.seq();
+          seq = request.fromEmpty() ? 0 : catalog.seq();
+          // An empty catalog adopted the origins' cluster id when it was fenced.
+          clusterId = catalog.clusterId();
+          return loadInventory().compose(_ -> checkRemainingJournals(catalog));
+        })
+        .compose(_ -> choosePlan())
+        .compose(plan ->
+            request.dryRun()
+                ? dryRun(plan)
+                : rebuild(plan).compose(_ -> activateCatalog.get()).<Void>mapEmpty())
+        .onComplete(result -> {
+          ended = env.clock().instant();
+          if (result.succeeded()) {
+            phase = RebuildPhase.DONE;
+            LOG.info(
+                "Catalog rebuild completed seq={} counts={} adopted={}",
+                seq,
+                counts,
+                adopted.size());
+            if (isLossAccepted() && !request.dryRun()) {
+              LOG.warn(
+                  "Catalog rebuilt without missing or discarded changes; revoked credentials may"
+                      + " work again. Check 'kintsugi keys list' and 'kintsugi tokens list'.");
+            }
+          } else {
+            error = KintsugiException.from(result.cause()).text();
+            LOG.warn("Catalog rebuild stopped phase={} error={}", phase, error);
+            phase = RebuildPhase.FAILED;
+          }
+        });
+  }
+
+  private void enterPhase(RebuildPhase next, Supplier<RebuildProgress> nextProgress) {
+    phase = next;
+    progress = nextProgress;
+  }
+
+  private void enterLoading(CatalogRebuildPlan plan) {
+    loadedRecords = 0;
+    int total = plan.snapshotRecords().size();
+    enterPhase(RebuildPhase.LOADING, () -> new RebuildProgress(loadedRecords, total));
+  }
+
+  private void enterReplaying(CatalogRebuildPlan plan) {
+    long startSeq = seq;
+    enterPhase(
+        RebuildPhase.REPLAYING,
+        () -> new RebuildProgress(seq - startSeq, Math.max(seq, plan.lastSeq()) - startSeq));
+  }
+
+  /// Reads the journals, and repeats that for as long as they lead to further origins.
+  private Future<Void> loadInventory() {
+    var loader = new JournalInventoryLoader(env, keys, true);
+    enterPhase(RebuildPhase.READING, loader::progress);
+    return loader
+        .load()
+        .compose(all -> abandoned.exclude(all, clusterId, request.fromEmpty() || fromSeq == 0))
+        .compose(inventory -> {
+          loadedInventory = inventory;
+          return inventory
+              .newestMembership(clusterId)
+              .map(this::discoverOrigins)
+              .orElseGet(Future::succeededFuture);
+        });
+  }
+
+  /// Discarding journals admits a forked catalog, which must then match all the others.
+  private Future<?> checkRemainingJournals(JournalState catalog) {
+    abandoned.requireFound(clusterId);
+    if (abandoned.isEmpty() || request.fromEmpty()) {
+      return Future.succeededFuture();
+    }
+    return new JournalDivergenceDetector(env, keys)
+        .compare(catalog, inventory())
+        .map(comparison -> {
+          if (!comparison.diverging().isEmpty()) {
+            throw KintsugiException.of(
+                FailureCode.CONFLICT,
+                "Cannot rebuild: the catalog also differs from the journals of %s. Discard these too, or discard the catalog with --from-empty."
+                    .formatted(String.join(", ", comparison.diverging())),
+                FailureReason.CATALOG_FORKED);
+          }
+          return comparison;
+        });
+  }
+
+  private Future<Void> discoverOrigins(PoolMembership membership) {
+    var definitions =
+        membership.members().stream()
+            .filter(member -> !inventory().isInPlace(member))
+            .map(PoolMembership.Member::definition)
+            .filter(Objects::nonNull)
+            .map(StoredOriginMapper::fromStored)
+            .toList();
+    return attached.addAll(definitions)
+        ? attachOnPeers(definitions)
+            .compose(_ ->
+                env.bus()
+                    .request(OriginRegistryContract.ATTACH_ORIGINS, new AttachOrigins(definitions)))
+            .compose(_ -> awaitPeerDisks(definitions))
+            .compose(_ -> loadInventory())
+        : Future.succeededFuture();
+  }
+
+  /// Lets every other node look for the disks. The one that finds a disk's marker claims it.
+  private Future<?> attachOnPeers(List<DefinitionRow> definitions) {
+    var disks = definitions.stream().filter(row -> !row.definition().kind().isShared()).toList();
+    return Future.join(
+            env.bus().reachablePeers().stream()
+                .map(peer ->
+                    env.bus()
+                        .request(
+                            OriginRegistryContract.ATTACH_ORIGINS.onNode(peer),
+                            new AttachOrigins(disks))
+                        .onFailure(
+                            cause -> LOG.warn("Node did not look for disks node={}", peer, cause)))
+                .toList())
+        .otherwiseEmpty();
+  }
+
+  /// A disk that another node has just opened can be called only after that node's next heartbeat.
+  private Future<?> awaitPeerDisks(List<DefinitionRow> definitions) {
+    var ids = definitions.stream().map(row -> row.definition().id()).toList();
+    var peers = env.bus().reachablePeers();
+    return RetryPolicy.runWithDeadline(
+            env,
+            PEER_DISK_WAIT_MILLIS,
+            () -> true,
+            () ->
+                env.bus()
+                    .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+                    .compose(list ->
+                        Future.all(
+                            list.origins().stream()
+                                .filter(origin -> ids.contains(origin.id()))
+                                .filter(origin ->
+                                    origin.node() != null && peers.contains(origin.node()))
+                                .map(origin ->
+                                    env.bus()
+                                        .request(
+                                            OriginContract.CHECK_ORIGIN,
+                                            new CheckOrigin(origin.id())))
+                                .toList())))
+        .otherwiseEmpty();
+  }
+
+  private JournalInventory inventory() {
+    return Objects.requireNonNull(loadedInventory);
+  }
+
+  private List<PoolMembership> newestWitnesses() {
+    return inventory().newestWitnesses(clusterId, localWitness.find(clusterId));
+  }
+
+  /// Origins that were away while changes were acknowledged hold the same files as if there had
+  /// been none. Only the data directory is never away.
+  private @Nullable String findCaveat() {
+    var witnesses = newestWitnesses();
+    var local = localWitness.find(clusterId);
+    if (local != null && witnesses.contains(local)) {
+      return null;
+    }
+    var unread =
+        witnesses.stream()
+            .flatMap(witness -> witness.possibleSoleHolders(inventory()::isInPlace).stream())
+            .map(PoolMembership.Member::id)
+            .distinct()
+            .collect(Collectors.joining(", "));
+    return unread.isEmpty()
+        ? null
+        : "These origins were not read: "
+            + unread
+            + ". If the store last ran on them alone, while all the others were away, its changes"
+            + " from that time are missing. The origins that were read cannot know that.";
+  }
+
+  /// Fails if there may be changes after `lastSeq`, unless the operator has accepted their loss.
+  private void requireLatest(PoolMembership membership, long lastSeq) {
+    var unread = membership.possiblyNewerMembers(inventory()::isInPlace);
+    if (!unread.isEmpty()) {
+      requireAccepted(
+          "later changes may be on origins that are unreadable or not at their location: "
+              + unread.stream()
+                  .map(PoolMembership.Member::describe)
+                  .collect(Collectors.joining(", ")));
+    }
+    if (membership.seq() > Math.max(lastSeq, abandoned.lastSeq())) {
+      requireAccepted(
+          "the readable journal ends at change %d, but change %d was written"
+              .formatted(lastSeq, membership.seq()));
+    }
+  }
+
+  private void requireAccepted(String risk) {
+    if (!request.acceptGap()) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot rebuild: the journal is incomplete, because "
+              + risk
+              + (env.bus().isClustered()
+                  ? ". Start the nodes that have these origins."
+                  : ". Mount the missing origins and add them to the command or the configuration file.")
+              + " If they are lost, use --accept-gap.",
+          FailureReason.JOURNAL_GAP);
+    }
+    acceptedRisks.add(risk);
+  }
+
+  private Future<CatalogRebuildPlan> choosePlan() {
+    var inventory = inventory();
+    var plan = CatalogRebuildPlan.choose(seq, inventory, clusterId);
+    chosenPlan = plan;
+    caveat = findCaveat();
+    newestWitnesses().forEach(witness -> requireLatest(witness, plan.lastSeq()));
+    if (plan.isEmpty() && seq == 0) {
+      return Future.failedFuture(
+          KintsugiException.of(
+              FailureCode.NOT_FOUND,
+              "Cannot rebuild: no origin holds a journal. Check the origins and the cluster key.",
+              FailureReason.JOURNAL));
+    }
+    if (!plan.gaps().isEmpty() && !request.acceptGap() && !request.dryRun()) {
+      return Future.failedFuture(
+          KintsugiException.of(
+              FailureCode.CONFLICT,
+              "Cannot rebuild: the journal is incomplete, because changes "
+                  + plan.gaps()
+                  + " are not on any reachable origin. Restore the missing origins or use"
+                  + " --accept-gap.",
+              FailureReason.JOURNAL_GAP));
+    }
+    return new JournalDivergenceDetector(env, keys)
+        .requireSingleHistory(inventory.records(clusterId))
+        .map(plan);
+  }
+
+  /// Reads and counts every record without changing the catalog.
+  private Future<Void> dryRun(CatalogRebuildPlan plan) {
+    enterLoading(plan);
+    return SequentialFutures.forEach(
+            plan.snapshotRecords(),
+            record ->
+                reader
+                    .readRows(record)
+                    .onSuccess(dryRunCounter::addRows)
+                    .onSuccess(_ -> loadedRecords++))
+        .andThen(_ -> enterReplaying(plan))
+        .compose(_ ->
+            SequentialFutures.forEach(
+                plan.replayPath(),
+                record ->
+                    reader
+                        .readChanges(record)
+                        .onSuccess(changes -> {
+                          dryRunCounter.addChanges(unapplied(changes));
+                          seq = Math.max(seq, record.lastSeq());
+                        })))
+        .onSuccess(_ -> counts = dryRunCounter.counts());
+  }
+
+  /// Applies the plan and returns the restored membership. That may name further origins, because
+  /// membership files lag behind the journal.
+  private Future<PoolMembership> restore(CatalogRebuildPlan plan, boolean fromEmpty) {
+    var begin = new BeginRebuild(fromEmpty || !plan.snapshotRecords().isEmpty(), epoch);
+    return env.bus()
+        .request(CatalogJournalContract.BEGIN_REBUILD, begin)
+        .andThen(_ -> CrashPoint.REBUILD_STARTED.hit())
+        .compose(_ -> loadSnapshot(plan))
+        .compose(_ -> {
+          enterReplaying(plan);
+          return replayAll(plan.replayPath());
+        })
+        .compose(
+            _ -> env.bus().request(CatalogJournalContract.RESTORE_TABLES, new RestoreTables(epoch)))
+        .compose(_ -> membershipStore.loadFromCatalog())
+        .compose(membership -> discoverOrigins(membership).map(membership))
+        .compose(membership -> {
+          if (inventory().lastSeq(clusterId) > plan.lastSeq()) {
+            return choosePlan().compose(next -> restore(next, false));
+          }
+          var newest = inventory().newestMembership(clusterId);
+          requireLatest(membership.withNodesOf(newest.orElse(null)), seq);
+          newestWitnesses().forEach(witness -> requireLatest(witness, seq));
+          caveat = findCaveat();
+          return Future.succeededFuture(membership);
+        });
+  }
+
+  private Future<Void> rebuild(CatalogRebuildPlan plan) {
+    return restore(plan, request.fromEmpty())
+        .andThen(_ -> CrashPoint.REBUILD_REPLAYED.hit())
+        .compose(
+            membership -> checkOrigins().compose(origins -> resetWitnesses(membership, origins)))
+        .compose(_ -> abandoned.delete())
+        .compose(_ -> {
+          var finder = new UnjournaledVersionFinder(env, epoch, keys);
+          enterPhase(RebuildPhase.IMPORTING, finder::progress);
+          return finder.adopt(
+              inventory().inPlaceIds(clusterId), this::requireAccepted, adopted, notAdopted);
+        })
+        .compose(_ -> {
+          enterPhase(RebuildPhase.FINISHING, () -> RebuildProgress.NONE);
+          return env.bus().request(CatalogJournalContract.FINISH_REBUILD, new FinishRebuild(epoch));
+        })
+        .map(contents -> {
+          CrashPoint.REBUILD_FINISHED.hit();
+          counts = contents.counts();
+          seq = contents.seq();
+          return null;
+        });
+  }
+
+  /// Membership files that refer to abandoned changes would keep the catalog fenced.
+  private Future<Void> resetWitnesses(PoolMembership membership, List<OriginState> origins) {
+    if (acceptedRisks.isEmpty() && abandoned.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    var sealed = membership.withProgress(membership.seq(), List.of());
+    return localWitness
+        .update(clusterId, sealed, 0)
+        .compose(_ -> membershipStore.publish(sealed, 0, origins, _ -> {}));
+  }
+
+  private Future<Void> loadSnapshot(CatalogRebuildPlan plan) {
+    var records = plan.snapshotRecords();
+    if (records.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    enterLoading(plan);
+    return SequentialFutures.forEach(
+            SequentialFutures.partition(records, LOAD_CONCURRENCY), this::loadRecords)
+        .compose(_ -> loadRows(List.of(), plan.snapshotSeq()))
+        .onSuccess(_ -> seq = plan.snapshotSeq())
+        .mapEmpty();
+  }
+
+  /// Loads records concurrently if they belong to one table, and otherwise in order, because tables
+  /// may refer to each other.
+  private Future<?> loadRecords(List<RecordLocation> records) {
+    return Future.all(records.stream().map(reader::readRows).toList())
+        .compose(read -> {
+          List<List<SnapshotRow>> pages = read.list();
+          long tables =
+              pages.stream().flatMap(List::stream).map(SnapshotRow::table).distinct().count();
+          return tables == 1
+              ? Future.join(pages.stream().map(rows -> loadRows(rows, null)).toList())
+                  .<Void>mapEmpty()
+              : SequentialFutures.forEach(pages, rows -> loadRows(rows, null));
+        })
+        .onSuccess(_ -> loadedRecords += records.size());
+  }
+
+  private Future<?> loadRows(List<SnapshotRow> rows, @Nullable Long finalSeq) {
+    return env.bus()
+        .request(CatalogJournalContract.LOAD_SNAPSHOT, new LoadSnapshot(rows, finalSeq, epoch));
+  }
+
+  /// Reads each group of records while the catalog replays the one before.
+  private Future<Void> replayAll(List<RecordLocation> records) {
+    var groups = JournalRecordReader.groupAdjacent(records);
+    var reads = new ArrayDeque<Future<List<Change>>>();
+    var unread = groups.iterator();
+    return SequentialFutures.forEach(
+        groups,
+        _ -> {
+          while (reads.size() < 2 && unread.hasNext()) {
+            reads.add(reader.readChanges(unread.next()));
+          }
+          return reads.remove().compose(changes -> replay(unapplied(changes), 0));
+        });
+  }
+
+  /// Skips applied changes, and those that overlapping records repeat.
+  private List<Change> unapplied(List<Change> changes) {
+    var next = new ArrayList<Change>();
+    for (var change : changes) {
+      if (change.seq() > (next.isEmpty() ? seq : next.getLast().seq())) {
+        next.add(change);
+      }
+    }
+    return next;
+  }
+
+  private Future<?> replay(List<Change> changes, int from) {
+    if (from >= changes.size()) {
+      return Future.succeededFuture();
+    }
+    int to = Math.min(changes.size(), from + REPLAY_BATCH_SIZE);
+    return env.bus()
+        .request(
+            CatalogJournalContract.REPLAY_CHANGES,
+            new ReplayChanges(changes.subList(from, to), request.acceptGap(), epoch))
+        .compose(replayed -> {
+          seq = replayed.seq();
+          return replay(changes, to);
+        });
+  }
+
+  /// Probes the origins, to notice disks that were just mounted and markers that restored rows have
+  /// made verifiable. The list shows the returned states only after each node's next heartbeat.
+  private Future<List<OriginState>> checkOrigins() {
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .compose(list -> Future.all(list.origins().stream().map(this::checkOrigin).toList()))
+        .map(checked -> checked.list());
+  }
+
+  private Future<OriginState> checkOrigin(OriginState origin) {
+    return env.bus()
+        .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(origin.id()))
+        .otherwise(origin);
+  }
+
+  private boolean isLossAccepted() {
+    boolean skipsGap = request.acceptGap() && chosenPlan != null && !chosenPlan.gaps().isEmpty();
+    return skipsGap || !acceptedRisks.isEmpty() || !abandoned.isEmpty();
+  }
+
+  public RebuildView view() {
+    var inventory = loadedInventory;
+    var plan = chosenPlan;
+    return new RebuildView(
+        request.dryRun(),
+        phase,
+        progress.get(),
+        fromSeq,
+        plan == null ? 0 : plan.lastSeq(),
+        seq,
+        plan == null ? 0 : plan.snapshotSeq(),
+        inventory == null ? List.of() : sources(inventory),
+        plan == null
+            ? List.of()
+            : plan.gaps().stream().map(JournalCoverage.Span::toString).toList(),
+        inventory == null
+            ? List.of()
+            : Stream.concat(inventory.rejections().stream(), acceptedRisks.stream()).toList(),
+        adopted,
+        notAdopted,
+        isLossAccepted(),
+        acceptedRisks.isEmpty() ? caveat : null,
+        counts,
+        started,
+        ended,
+        error);
+  }
+
+  private static List<String> sources(JournalInventory inventory) {
+    return inventory.journals().stream()
+        .filter(journal -> !journal.records().isEmpty() || !journal.snapshots().isEmpty())
+        .map(journal -> journal.origin().id())
+        .toList();
+  }
+}

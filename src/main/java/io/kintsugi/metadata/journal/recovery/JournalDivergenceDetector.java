@@ -1,0 +1,216 @@
+package io.kintsugi.metadata.journal.recovery;
+
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.journal.recovery.CatalogConsistencyResult.HistoryComparison;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.OriginJournal;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Detects forks between the catalog and the journals, and among the journals.
+///
+/// Each process instance writes a linear history. Two histories that agree on a change also agree
+/// on all earlier ones, so comparing their last common change is sufficient.
+public final class JournalDivergenceDetector {
+  private static final Logger LOG = LoggerFactory.getLogger(JournalDivergenceDetector.class);
+
+  private final RuntimeEnvironment env;
+  private final JournalRecordReader reader;
+
+  public JournalDivergenceDetector(RuntimeEnvironment env, KeyRing keys) {
+    this.env = env;
+    reader = new JournalRecordReader(env, keys);
+  }
+
+  /// The records written by one process instance.
+  private record InstanceHistory(String name, List<RecordLocation> records) {
+    /// Sorted by last sequence number.
+    static List<InstanceHistory> groupByInstance(List<RecordLocation> records) {
+      var histories = new TreeMap<String, List<RecordLocation>>();
+      for (var record : records) {
+        var name = record.file().substring(0, record.file().indexOf('-'));
+        histories.computeIfAbsent(name, _ -> new ArrayList<>()).add(record);
+      }
+      return histories.entrySet().stream()
+          .map(entry -> new InstanceHistory(entry.getKey(), entry.getValue()))
+          .sorted(Comparator.comparingLong(InstanceHistory::lastSeq))
+          .toList();
+    }
+
+    long lastSeq() {
+      return records.stream().mapToLong(RecordLocation::lastSeq).max().orElse(0);
+    }
+
+    Optional<RecordLocation> recordContaining(long seq) {
+      return records.stream().filter(p -> p.firstSeq() <= seq && seq <= p.lastSeq()).findFirst();
+    }
+
+    /// Returns the origins that have this change or a later one, separated by commas.
+    String holdersOf(long seq) {
+      return records.stream()
+          .filter(record -> record.lastSeq() >= seq)
+          .map(RecordLocation::originId)
+          .distinct()
+          .sorted()
+          .collect(Collectors.joining(","));
+    }
+
+    @Override
+    public String toString() {
+      var origins = records.stream().map(RecordLocation::originId).distinct().sorted();
+      return "journal/%s-* (%s)".formatted(name, origins.collect(Collectors.joining(", ")));
+    }
+  }
+
+  /// Compares every history on every origin with the catalog. An origin that was down may hold an
+  /// old fork even if it has received current changes since.
+  public Future<HistoryComparison> compare(JournalState catalog, JournalInventory inventory) {
+    var matching = new ArrayList<String>();
+    var diverging = new ArrayList<String>();
+    var comparisons =
+        inventory.journalsOf(catalog.clusterId()).stream()
+            .map(journal ->
+                matchesCatalog(catalog, journal)
+                    .onSuccess(result ->
+                        result.ifPresent(matches ->
+                            (matches ? matching : diverging).add(journal.origin().id()))))
+            .toList();
+    return Future.all(comparisons).map(_ -> new HistoryComparison(matching, diverging));
+  }
+
+  /// Returns empty if there is no common change.
+  private Future<Optional<Boolean>> matchesCatalog(JournalState catalog, OriginJournal journal) {
+    var results = new ArrayList<Boolean>();
+    return SequentialFutures.forEach(
+            InstanceHistory.groupByInstance(journal.records()),
+            history ->
+                matchesCatalog(catalog, history)
+                    .onSuccess(result -> result.ifPresent(results::add)))
+        .map(_ -> results.stream().reduce(Boolean::logicalAnd));
+  }
+
+  private Future<Optional<Boolean>> matchesCatalog(JournalState catalog, InstanceHistory history) {
+    long seq = Math.min(catalog.seq(), history.lastSeq());
+    var record = history.recordContaining(seq);
+    if (record.isEmpty() || seq < catalog.firstRetainedSeq()) {
+      return Future.succeededFuture(Optional.empty());
+    }
+    var catalogChange =
+        env.bus().request(CatalogJournalContract.READ_CHANGES, new ReadChanges(seq - 1, 1, 1));
+    var journalChange =
+        readChange(record.get(), seq)
+            .otherwise(cause -> {
+              LOG.warn(
+                  "Failed to read journal record for comparison error={}",
+                  KintsugiException.from(cause).text());
+              return Optional.empty();
+            });
+    return Future.all(catalogChange, journalChange)
+        .map(_ ->
+            journalChange
+                .result()
+                .map(change -> catalogChange.result().changes().contains(change)));
+  }
+
+  private Future<Optional<Change>> readChange(RecordLocation record, long seq) {
+    return reader
+        .readChanges(record)
+        .map(list -> list.stream().filter(change -> change.seq() == seq).findFirst());
+  }
+
+  /// Returns the records of those histories among `candidates` that precede or agree with `kept`.
+  Future<List<RecordLocation>> findAncestors(
+      List<RecordLocation> candidates, List<RecordLocation> kept) {
+    var keptHistory = new InstanceHistory("kept", kept);
+    var ancestors = new ArrayList<RecordLocation>();
+    return SequentialFutures.forEach(
+            InstanceHistory.groupByInstance(candidates),
+            history ->
+                isAncestor(history, keptHistory)
+                    .onSuccess(is -> ancestors.addAll(is ? history.records() : List.of())))
+        .map(ancestors);
+  }
+
+  /// Compares the last change of `kept` up to the end of `history`. If `history` lacks it, it only
+  /// fills a gap in `kept`.
+  private Future<Boolean> isAncestor(InstanceHistory history, InstanceHistory kept) {
+    if (history.lastSeq() > kept.lastSeq()) {
+      return Future.succeededFuture(false);
+    }
+    long seq =
+        kept.records().stream()
+            .filter(record -> record.firstSeq() <= history.lastSeq())
+            .mapToLong(record -> Math.min(record.lastSeq(), history.lastSeq()))
+            .max()
+            .orElse(0);
+    if (history.recordContaining(seq).isEmpty()) {
+      return Future.succeededFuture(true);
+    }
+    var first = readChange(history.recordContaining(seq).orElseThrow(), seq);
+    var second = readChange(kept.recordContaining(seq).orElseThrow(), seq);
+    return Future.all(first, second).map(_ -> first.result().equals(second.result()));
+  }
+
+  /// Fails with CONFLICT if two histories diverge, since only an operator can choose between them.
+  /// Each is compared with the next one that contains its last change; agreement is transitive.
+  Future<Void> requireSingleHistory(List<RecordLocation> records) {
+    var histories = InstanceHistory.groupByInstance(records);
+    return SequentialFutures.forEach(
+        histories,
+        history -> {
+          long seq = history.lastSeq();
+          return histories.stream()
+              .skip(histories.indexOf(history) + 1L)
+              .filter(next -> next.recordContaining(seq).isPresent())
+              .findFirst()
+              .map(next -> requireSame(seq, history, next))
+              .orElseGet(Future::succeededFuture);
+        });
+  }
+
+  private Future<Void> requireSame(long seq, InstanceHistory history, InstanceHistory other) {
+    var first = readChange(history.recordContaining(seq).orElseThrow(), seq);
+    var second = readChange(other.recordContaining(seq).orElseThrow(), seq);
+    return Future.all(first, second)
+        .map(_ -> {
+          if (first.result().equals(second.result())) {
+            return null;
+          }
+          throw KintsugiException.of(
+              FailureCode.CONFLICT,
+              "Cannot rebuild: the journals have diverged. Change "
+                  + seq
+                  + " differs between "
+                  + history
+                  + ", created "
+                  + formatTime(first.result())
+                  + ", and "
+                  + other
+                  + ", created "
+                  + formatTime(second.result())
+                  + ". Use --discard-journal %s to drop the first, or --discard-journal %s to drop the second."
+                      .formatted(history.holdersOf(seq), other.holdersOf(seq)),
+              FailureReason.JOURNAL_DIVERGED);
+        });
+  }
+
+  private static String formatTime(Optional<Change> change) {
+    return change.map(value -> value.at().toString()).orElse("never");
+  }
+}

@@ -1,0 +1,179 @@
+package io.kintsugi.metadata.journal.recovery;
+
+import io.kintsugi.core.Pure;
+import io.kintsugi.core.changelog.JournalBodyFormat;
+import io.kintsugi.core.format.JournalFileName;
+import io.kintsugi.core.format.JournalRecord;
+import io.kintsugi.core.format.JournalRecord.Decoded;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Indexes the valid records of one journal file, which the caller reads in chunks. After an
+/// invalid record, it resynchronizes at the next record header.
+///
+/// The origin chooses the size of the file, so indexing ends once it has met too much that is not a
+/// new valid record.
+@Pure
+public final class JournalFileIndexer {
+  public static final int CHUNK_BYTES = 4 * 1024 * 1024;
+
+  /// Each invalid record may cost a checksum over the largest possible body.
+  private static final int MAX_REJECTIONS = 64;
+
+  private static final long MAX_WASTED_BYTES = 4L * JournalRecord.MAX_BODY_BYTES;
+
+  private final RecordDecoder decoder;
+  private final String originId;
+  private final String clusterId;
+  private final JournalFileName name;
+  private final List<RecordLocation> records = new ArrayList<>();
+  private final Set<JournalCoverage.Span> spans = new HashSet<>();
+  private long offset;
+  private long wastedBytes;
+  private int rejections;
+  private boolean snapshotComplete;
+  private @Nullable String rejection;
+
+  /// Decodes a record like [JournalRecord#decode].
+  public interface RecordDecoder {
+    Decoded decode(byte[] source, int offset, int end);
+  }
+
+  public JournalFileIndexer(
+      RecordDecoder decoder, String originId, String clusterId, JournalFileName name) {
+    this.decoder = decoder;
+    this.originId = originId;
+    this.clusterId = clusterId;
+    this.name = name;
+  }
+
+  /// The bytes consumed from a chunk and the size needed to hold the next record.
+  private record ParseResult(long consumed, int neededBytes) {}
+
+  /// Returns the position in the file at which the next chunk starts.
+  public long offset() {
+    return offset;
+  }
+
+  /// Indexes the chunk at [#offset]. Returns the size of the next one, or 0 if there is none.
+  public int index(byte[] chunk, boolean endOfFile) {
+    var result = parse(chunk, endOfFile);
+    offset += result.consumed();
+    if (wastedBytes > MAX_WASTED_BYTES || rejections >= MAX_REJECTIONS) {
+      reject(0, "too much of the file is invalid");
+      return 0;
+    }
+    // A partial record at the end is normal: its writer crashed or is still writing.
+    return endOfFile ? 0 : Math.max(CHUNK_BYTES, result.neededBytes());
+  }
+
+  private ParseResult parse(byte[] bytes, boolean endOfFile) {
+    wastedBytes += bytes.length;
+    int position = 0;
+    while (position < bytes.length && rejections < MAX_REJECTIONS) {
+      if (JournalRecord.isBlank(bytes, position, bytes.length)) {
+        return new ParseResult(bytes.length, 0);
+      }
+      switch (decoder.decode(bytes, position, bytes.length)) {
+        case Decoded.Ok(var record, var length) -> {
+          var problem = validate(record);
+          if (problem == null) {
+            accept(record, offset + position, length);
+          } else {
+            reject(position, problem);
+          }
+          position += length;
+        }
+        case Decoded.Torn(var missing) -> {
+          int next = JournalRecord.findNextMagic(bytes, position + 1);
+          if (!endOfFile || next == bytes.length) {
+            return new ParseResult(position, bytes.length - position + missing);
+          }
+          reject(position, "record length is invalid");
+          position = next;
+        }
+        // The writer crashed here; its successor uses a new file.
+        case Decoded.Unfinished() -> position = JournalRecord.findNextMagic(bytes, position + 1);
+        case Decoded.Corrupt(var reason) -> {
+          reject(position, reason);
+          position = JournalRecord.findNextMagic(bytes, position + 1);
+        }
+        case Decoded.Unknown(var reason) -> {
+          reject(position, "unknown " + reason);
+          position = JournalRecord.findNextMagic(bytes, position + 1);
+        }
+      }
+    }
+    return new ParseResult(position, 0);
+  }
+
+  /// Keeps only the first reason, since later errors may be caused by it.
+  private void reject(int position, String reason) {
+    rejections++;
+    if (rejection == null) {
+      rejection = originId + " " + name.fileName() + " at " + (offset + position) + ": " + reason;
+    }
+  }
+
+  /// Returns why an authentic record does not belong at this position, or null.
+  private @Nullable String validate(JournalRecord record) {
+    if (record.instanceId() != name.instanceId()) {
+      return "record was written by another process instance";
+    }
+    boolean inSnapshot = record.kind() != JournalRecord.Kind.CHANGES;
+    boolean otherSnapshot =
+        inSnapshot && !records.isEmpty() && records.getFirst().firstSeq() != record.firstSeq();
+    if (inSnapshot != name.snapshot() || otherSnapshot) {
+      return "record belongs to another file";
+    }
+    if (snapshotComplete || (inSnapshot && record.lastSeq() != records.size())) {
+      return "snapshot record is out of sequence";
+    }
+    try {
+      var recordClusterId = JournalBodyFormat.decodeClusterId(record.body());
+      return recordClusterId.equals(clusterId)
+          ? null
+          : "record belongs to another cluster, " + recordClusterId;
+    } catch (IllegalArgumentException e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+
+  void accept(JournalRecord record, long position, int length) {
+    if (!spans.add(new JournalCoverage.Span(record.firstSeq(), record.lastSeq()))) {
+      return;
+    }
+    // A record that crosses the end of a chunk is read twice.
+    wastedBytes -= 2L * length;
+    snapshotComplete = record.kind() == JournalRecord.Kind.SNAPSHOT_END;
+    records.add(
+        new RecordLocation(
+            originId,
+            name.fileName(),
+            position,
+            length,
+            record.body().length(),
+            record.firstSeq(),
+            record.lastSeq()));
+  }
+
+  public List<RecordLocation> changes() {
+    return name.snapshot() ? List.of() : records;
+  }
+
+  /// Returns null unless the file is a complete snapshot.
+  public @Nullable Snapshot snapshot() {
+    return name.snapshot() && snapshotComplete
+        ? new Snapshot(originId, name.fileName(), records.getFirst().firstSeq(), records)
+        : null;
+  }
+
+  public @Nullable String rejection() {
+    return rejection;
+  }
+}

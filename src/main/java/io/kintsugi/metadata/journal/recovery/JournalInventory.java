@@ -1,0 +1,199 @@
+package io.kintsugi.metadata.journal.recovery;
+
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.format.JournalFileName;
+import io.kintsugi.metadata.journal.PoolMembership;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// An index of the journal records and snapshots found on all origins.
+///
+/// @param rejections invalid files and records, with reasons
+public record JournalInventory(List<OriginJournal> journals, List<String> rejections) {
+  public JournalInventory {
+    journals = List.copyOf(journals);
+    rejections = List.copyOf(rejections);
+  }
+
+  /// The journal on one origin.
+  ///
+  /// @param clusterId the cluster id in the origin's marker, or null if it could not be verified
+  /// @param membership the content of its membership file, or null
+  /// @param error why the journal could not be read, or null
+  public record OriginJournal(
+      OriginState origin,
+      @Nullable String clusterId,
+      @Nullable String markerIncarnation,
+      List<RecordLocation> records,
+      List<Snapshot> snapshots,
+      List<JournalFileName> files,
+      @Nullable PoolMembership membership,
+      @Nullable String error) {
+    public OriginJournal {
+      records = List.copyOf(records);
+      snapshots = List.copyOf(snapshots);
+      files = List.copyOf(files);
+    }
+
+    static OriginJournal unreachable(OriginState origin, String reason) {
+      return new OriginJournal(origin, null, null, List.of(), List.of(), List.of(), null, reason);
+    }
+
+    OriginJournal withoutInstance(long instanceId) {
+      return new OriginJournal(
+          origin,
+          clusterId,
+          markerIncarnation,
+          records.stream().filter(record -> !isWrittenBy(record.file(), instanceId)).toList(),
+          snapshots.stream().filter(snapshot -> !isWrittenBy(snapshot.file(), instanceId)).toList(),
+          files.stream().filter(file -> file.instanceId() != instanceId).toList(),
+          membership,
+          error);
+    }
+
+    private static boolean isWrittenBy(String file, long instanceId) {
+      return JournalFileName.parse(file).map(name -> name.instanceId() == instanceId).orElse(false);
+    }
+
+    public boolean hasCompleteSnapshot(JournalFileName name) {
+      return snapshots.stream().anyMatch(snapshot -> snapshot.file().equals(name.fileName()));
+    }
+
+    /// Returns the last change that this origin holds or, if the catalog uses it, knows to exist.
+    long lastKnownSeq() {
+      return Math.max(lastSeq(), membership != null && origin.owned() ? membership.seq() : 0);
+    }
+
+    long lastSeq() {
+      long last = 0;
+      for (var record : records) {
+        last = Math.max(last, record.lastSeq());
+      }
+      for (var snapshot : snapshots) {
+        last = Math.max(last, snapshot.seq());
+      }
+      return last;
+    }
+  }
+
+  /// The position and sequence range of a verified record.
+  ///
+  /// @param bytes its length in the file
+  /// @param bodyChars the length of its body after decompression
+  public record RecordLocation(
+      String originId,
+      String file,
+      long offset,
+      int bytes,
+      int bodyChars,
+      long firstSeq,
+      long lastSeq) {}
+
+  /// A complete snapshot.
+  public record Snapshot(String originId, String file, long seq, List<RecordLocation> records) {
+    public Snapshot {
+      records = List.copyOf(records);
+    }
+  }
+
+  /// Returns the origins that showed no journal of this cluster if they could hold all `copies` of
+  /// the latest changes, otherwise an empty set.
+  public Set<String> uncheckedOrigins(String clusterId, int copies) {
+    var withoutJournal =
+        journals.stream().filter(journal -> !clusterId.equals(journal.clusterId())).toList();
+    long domains =
+        withoutJournal.stream().map(journal -> journal.origin().domain()).distinct().count();
+    return lastSeq(clusterId) > 0 && domains < copies
+        ? Set.of()
+        : withoutJournal.stream()
+            .map(journal -> journal.origin().id())
+            .collect(Collectors.toUnmodifiableSet());
+  }
+
+  public JournalInventory restrictTo(Set<String> originIds) {
+    return new JournalInventory(
+        journals.stream().filter(journal -> originIds.contains(journal.origin().id())).toList(),
+        rejections);
+  }
+
+  public List<OriginState> origins() {
+    return journals.stream().map(OriginJournal::origin).toList();
+  }
+
+  public List<String> respondingOrigins() {
+    return journals.stream()
+        .filter(journal -> journal.error() == null)
+        .map(journal -> journal.origin().id())
+        .toList();
+  }
+
+  public JournalInventory withoutInstance(long instanceId) {
+    return new JournalInventory(
+        journals.stream().map(journal -> journal.withoutInstance(instanceId)).toList(), rejections);
+  }
+
+  public List<OriginJournal> journalsOf(String clusterId) {
+    return journals.stream().filter(journal -> clusterId.equals(journal.clusterId())).toList();
+  }
+
+  Optional<PoolMembership> newestMembership(String clusterId) {
+    return journalsOf(clusterId).stream()
+        .map(OriginJournal::membership)
+        .filter(Objects::nonNull)
+        .max(Comparator.comparingLong(PoolMembership::seq));
+  }
+
+  /// Returns the distinct memberships with the highest sequence number. They differ if the journal
+  /// has moved without advancing, and nothing shows which is the later one.
+  ///
+  /// @param local that of the data directory, or null
+  public List<PoolMembership> newestWitnesses(String clusterId, @Nullable PoolMembership local) {
+    var all =
+        Stream.concat(
+                Stream.ofNullable(local),
+                journalsOf(clusterId).stream().map(OriginJournal::membership))
+            .filter(Objects::nonNull)
+            .toList();
+    long newestSeq = all.stream().mapToLong(PoolMembership::seq).max().orElse(0);
+    return all.stream().filter(membership -> membership.seq() == newestSeq).distinct().toList();
+  }
+
+  /// Returns whether the member's disk was found under its own id.
+  boolean isInPlace(PoolMembership.Member member) {
+    return journals.stream()
+        .anyMatch(journal ->
+            journal.origin().id().equals(member.id())
+                && member.incarnation().equals(journal.markerIncarnation()));
+  }
+
+  /// Returns the members of the newest membership that are [in place][#isInPlace].
+  Set<String> inPlaceIds(String clusterId) {
+    return newestMembership(clusterId).stream()
+        .flatMap(membership -> membership.members().stream())
+        .filter(this::isInPlace)
+        .map(PoolMembership.Member::id)
+        .collect(Collectors.toSet());
+  }
+
+  List<RecordLocation> records(String clusterId) {
+    return journalsOf(clusterId).stream().flatMap(journal -> journal.records().stream()).toList();
+  }
+
+  /// Sorted from oldest to newest.
+  List<Snapshot> snapshots(String clusterId) {
+    return journalsOf(clusterId).stream()
+        .flatMap(journal -> journal.snapshots().stream())
+        .sorted(Comparator.comparingLong(Snapshot::seq))
+        .toList();
+  }
+
+  public long lastSeq(String clusterId) {
+    return journalsOf(clusterId).stream().mapToLong(OriginJournal::lastSeq).max().orElse(0);
+  }
+}

@@ -1,0 +1,136 @@
+package io.kintsugi.metadata.journal.recovery;
+
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.vertx.core.json.JsonObject;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+
+/// Estimates what a rebuild would restore, for display only. Objects are tracked by a hash of their
+/// key, and deleting any version counts as deleting the object.
+final class RebuildDryRunCounter {
+  private final Set<String> buckets = new HashSet<>();
+  private final Map<Long, String> bucketNames = new HashMap<>();
+  private final Set<Long> objects = new HashSet<>();
+  private final Set<String> uploads = new HashSet<>();
+  private final Set<String> origins = new HashSet<>();
+
+  /// The keys of the rows of journaled tables, by the name of their count.
+  private final Map<String, Set<JsonObject>> rowKeys = new HashMap<>();
+
+  private long changes;
+
+  void addRows(List<SnapshotRow> rows) {
+    rows.forEach(this::addRow);
+  }
+
+  private void addRow(SnapshotRow row) {
+    var json = new JsonObject(row.rowJson());
+    switch (row.table()) {
+      case "bucket" -> {
+        buckets.add(json.getString("name"));
+        bucketNames.put(json.getLong("bucket_id"), json.getString("name"));
+      }
+      case "object" -> {
+        if (!json.getBoolean("marker", false)) {
+          var bucket = bucketNames.getOrDefault(json.getLong("bucket_id"), "");
+          objects.add(objectHash(bucket, json.getString("key")));
+        }
+      }
+      case "upload" -> {
+        if (json.getString("state").equals("open")) {
+          uploads.add(json.getString("upload_id").replace("-", ""));
+        }
+      }
+      case "origin" -> origins.add(json.getString("origin_id"));
+      case CatalogJournalContract.JOURNALED_ROW_TABLE ->
+          countRow(json.getString("table_name"), json.getJsonObject("key"), true);
+      default -> {}
+    }
+  }
+
+  void addChanges(List<Change> list) {
+    list.forEach(this::addChange);
+  }
+
+  private void addChange(Change change) {
+    changes++;
+    var json = new JsonObject(change.bodyJson());
+    switch (ChangeKind.of(change.kind())) {
+      case BUCKET_CREATED -> buckets.add(json.getString("name"));
+      case BUCKET_DELETED -> buckets.remove(json.getString("name"));
+      case OBJECT_COMMITTED -> objects.add(objectHash(json));
+      case OBJECT_DELETED, DELETE_MARKER_ADDED -> objects.remove(objectHash(json));
+      case UPLOAD_CREATED -> uploads.add(json.getString("uploadId"));
+      case UPLOAD_ABORTED -> uploads.remove(json.getString("uploadId"));
+      case UPLOAD_COMPLETED -> {
+        uploads.remove(json.getString("uploadId"));
+        objects.add(objectHash(json));
+      }
+      case ORIGIN_SAVED -> origins.add(json.getString("originId"));
+      case ROW_CHANGED ->
+          countRow(
+              json.getString("table"),
+              new JsonObject(json.getString("keyJson")),
+              json.getString("rowJson") != null);
+      case BUCKET_UPDATED,
+          PART_COMMITTED,
+          WRITES_REJECTED,
+          SESSION_ADVANCED,
+          SHARDS_MOVED,
+          SHARDS_TRIMMED,
+          SEGMENT_RESTRIPED,
+          ORIGIN_LOST_MARK_SET,
+          ORIGIN_RECOVERED,
+          ORIGIN_DROPPED,
+          TREE_OBJECT_SAVED,
+          WRITE_INTENT_RETAINED,
+          WRITE_INTENT_COMPLETED,
+          BUCKET_DOCUMENT_SET,
+          VERSION_ATTRIBUTES_SET,
+          UNKNOWN -> {}
+      // Makes the compiler check that every kind is handled.
+      case null -> throw new AssertionError();
+    }
+  }
+
+  private void countRow(String table, JsonObject key, boolean exists) {
+    var name = CatalogJournalContract.COUNTED_ROWS.get(table);
+    if (name == null) {
+      return;
+    }
+    var keys = rowKeys.computeIfAbsent(name, _ -> new HashSet<>());
+    if (exists) {
+      keys.add(key);
+    } else {
+      keys.remove(key);
+    }
+  }
+
+  private static long objectHash(JsonObject json) {
+    return objectHash(json.getString("bucket"), json.getString("key"));
+  }
+
+  private static long objectHash(String bucket, String key) {
+    return ((long) Objects.hash(bucket, key) << 32) | (key.hashCode() & 0xffff_ffffL);
+  }
+
+  Map<String, Long> counts() {
+    var counts =
+        new HashMap<>(
+            Map.of(
+                "changes", changes,
+                "buckets", (long) buckets.size(),
+                "objects", (long) objects.size(),
+                "open_uploads", (long) uploads.size(),
+                "origins", (long) origins.size()));
+    rowKeys.forEach((name, keys) -> counts.put(name, (long) keys.size()));
+    return counts;
+  }
+}

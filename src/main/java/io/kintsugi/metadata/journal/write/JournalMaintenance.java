@@ -1,0 +1,417 @@
+package io.kintsugi.metadata.journal.write;
+
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
+import io.kintsugi.contract.catalog.CatalogNodeContract.RecordNodes;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginJournalContract;
+import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.format.JournalFileName;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.journal.LocalWitness;
+import io.kintsugi.metadata.journal.PoolMembership;
+import io.kintsugi.metadata.journal.PoolMembershipStore;
+import io.kintsugi.metadata.journal.recovery.JournalCoverage;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.OriginJournal;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
+import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Restores the journal's copy count when an origin is lost or drained, keeps the membership files
+/// current, and bounds the journal's size by writing snapshots and pruning the files they
+/// supersede.
+///
+/// Its tasks run one at a time, concurrently with the replication of new changes.
+public final class JournalMaintenance {
+  private static final Logger LOG = LoggerFactory.getLogger(JournalMaintenance.class);
+
+  /// Bounds the writes that only advance the membership files, since origins may be metered.
+  private static final int INTERVALS_PER_WITNESS_UPDATE = 10;
+
+  /// How long a sync waits for the membership files. Slower origins receive theirs afterwards.
+  public static final Duration WITNESS_WAIT = Duration.ofSeconds(2);
+
+  private final RuntimeEnvironment env;
+  private final KeyRing keys;
+  private final JournalReplicator replicator;
+  private final PoolMembershipStore membershipStore;
+  private final RemoteJournalCopier remoteCopier;
+  private final LocalWitness localWitness;
+  private final KeyedSerialExecutor tasks = new KeyedSerialExecutor();
+  private final KeyedSerialExecutor membershipLoads = new KeyedSerialExecutor();
+  private final long snapshotBytes;
+  private final Duration witnessInterval;
+  private long lastSnapshotBytes;
+
+  /// The sequence number that every membership file has to reach.
+  private long witnessSeq;
+
+  private Instant nextWitnessUpdate = Instant.MIN;
+
+  /// The writers in the membership that was last sent to the origins; null while that changes.
+  private @Nullable List<String> announcedWriters;
+
+  /// Completes when the origins have stored `announcedWriters`, or have had the time to.
+  private Future<Void> announcement = Future.succeededFuture();
+
+  /// A failure on one origin, past which the current run has continued.
+  private @Nullable String originError;
+
+  private Set<OriginIncarnation> replicaOrigins = Set.of();
+
+  /// @param snapshotBytes the change volume that triggers a snapshot; the size of the previous
+  ///   snapshot applies if it is larger
+  /// @param interval the time between regular runs
+  public JournalMaintenance(
+      RuntimeEnvironment env,
+      KeyRing keys,
+      JournalReplicator replicator,
+      LocalWitness localWitness,
+      long snapshotBytes,
+      Duration interval) {
+    witnessInterval = interval.multipliedBy(INTERVALS_PER_WITNESS_UPDATE);
+    this.env = env;
+    this.keys = keys;
+    this.replicator = replicator;
+    this.localWitness = localWitness;
+    this.snapshotBytes = snapshotBytes;
+    membershipStore = new PoolMembershipStore(env, keys);
+    remoteCopier = new RemoteJournalCopier(env, keys, replicator, witnessInterval);
+  }
+
+  private record OriginIncarnation(String id, @Nullable String incarnation) {
+    static OriginIncarnation of(OriginState origin) {
+      return new OriginIncarnation(origin.id(), origin.incarnation());
+    }
+  }
+
+  /// Continues from what earlier processes have written, so that restarts neither postpone nor
+  /// hasten the next snapshot.
+  public void resume(List<OriginJournal> journals) {
+    trackReplicas(journals);
+    var newest =
+        journals.stream()
+            .flatMap(journal -> journal.snapshots().stream())
+            .max(Comparator.comparingLong(Snapshot::seq));
+    long snapshotSeq = newest.map(Snapshot::seq).orElse(0L);
+    lastSnapshotBytes = newest.map(snapshot -> snapshot.records().getLast().offset()).orElse(0L);
+    var bytesByFirstSeq =
+        journals.stream()
+            .flatMap(journal -> journal.records().stream())
+            .filter(record -> record.firstSeq() > snapshotSeq)
+            .collect(Collectors.toMap(RecordLocation::firstSeq, RecordLocation::bytes, Math::max));
+    replicator.setWrittenBytes(bytesByFirstSeq.values().stream().mapToLong(bytes -> bytes).sum());
+  }
+
+  /// Tracks every origin with journal files, so that its loss is noticed even if it is no longer
+  /// written to.
+  private void trackReplicas(List<OriginJournal> journals) {
+    remoteCopier.onInventory(journals);
+    replicaOrigins =
+        journals.stream()
+            .filter(journal -> !journal.files().isEmpty())
+            .map(journal ->
+                new OriginIncarnation(journal.origin().id(), journal.markerIncarnation()))
+            .collect(Collectors.toSet());
+  }
+
+  /// Does whatever maintenance is due. Fails at the end if a file could not be written or pruned.
+  public Future<Void> run() {
+    return tasks.submit(() -> {
+      // A slow upload must not delay the other work, so the next run reports its outcome.
+      originError = remoteCopier.error();
+      remoteCopier.copyIfDue();
+      return advanceWitnessSeq()
+          .compose(_ -> publishMembership())
+          .compose(_ -> listOrigins())
+          .compose(this::runIfNeeded)
+          .compose(_ -> PeriodicJob.outcome(originError));
+    });
+  }
+
+  /// Skips changes that could not be acknowledged, because a rebuild may go on without them.
+  private Future<?> advanceWitnessSeq() {
+    var now = env.monotonicNow();
+    if (replicator.durableSeq() == witnessSeq || now.isBefore(nextWitnessUpdate)) {
+      return Future.succeededFuture();
+    }
+    return replicator
+        .syncAcrossNodes()
+        .onSuccess(seq -> {
+          witnessSeq = seq;
+          nextWitnessUpdate = now.plus(witnessInterval);
+        })
+        .otherwiseEmpty();
+  }
+
+  /// Records on every reachable origin that the journal has reached `seq`. Maintenance retries the
+  /// origins that fail.
+  public Future<Void> updateWitnesses(long seq) {
+    witnessSeq = seq;
+    return Future.all(publishMembership(), remoteCopier.copyNow()).mapEmpty();
+  }
+
+  /// Completes when the usable origins hold the whole journal: with the target number of copies, or
+  /// with one in each usable failure domain if there are fewer.
+  public Future<Void> repair() {
+    return tasks.submit(() ->
+        publishMembership()
+            .compose(_ -> listOrigins())
+            .compose(origins -> {
+              int copies =
+                  Math.clamp(
+                      JournalPlacementPolicy.usableDomains(origins), 1, replicator.targetCopies());
+              return maintain(copies, false);
+            }));
+  }
+
+  /// Does not wait for other tasks, since a snapshot can take long.
+  public Future<Void> publishMembership() {
+    return membershipLoads.submit(this::startPublication).compose(Publication::written);
+  }
+
+  /// Tells the witnesses if the journal is now written to other origins than they were told. A
+  /// change must not be acknowledged before, or its loss could go unnoticed.
+  public Future<Void> announceWriters() {
+    return areWritersAnnounced()
+        ? announcement
+        : membershipLoads
+            .submit(() -> areWritersAnnounced() ? Future.succeededFuture() : startPublication())
+            .compose(_ -> announcement);
+  }
+
+  private boolean areWritersAnnounced() {
+    return replicator.writers().equals(announcedWriters);
+  }
+
+  /// Writes that continue after the next membership has been loaded.
+  private record Publication(Future<Void> written) {}
+
+  private Future<Publication> startPublication() {
+    return loadMembership()
+        .compose(loaded -> {
+          var writers = replicator.writers();
+          var membership = loaded.withProgress(replicator.durableSeq(), writers);
+          announcedWriters = areWritersAnnounced() ? writers : null;
+          return localWitness
+              .update(replicator.clusterId(), membership, witnessSeq)
+              .map(_ -> {
+                var written =
+                    membershipStore.publish(membership, witnessSeq, error -> originError = error);
+                if (announcedWriters == null) {
+                  announcedWriters = writers;
+                  announcement =
+                      written
+                          .timeout(WITNESS_WAIT.toMillis(), TimeUnit.MILLISECONDS)
+                          .otherwiseEmpty();
+                }
+                return new Publication(written);
+              });
+        });
+  }
+
+  /// Syncs first, because a rebuild requires the journal to reach the membership's sequence number.
+  private Future<PoolMembership> loadMembership() {
+    Future<?> nodesRecorded =
+        env.bus().isClustered()
+            ? env.bus().request(CatalogNodeContract.RECORD_NODES, new RecordNodes())
+            : Future.succeededFuture();
+    return nodesRecorded
+        .compose(_ -> membershipStore.loadFromCatalog())
+        .compose(membership -> replicator.sync().map(membership));
+  }
+
+  private Future<List<OriginState>> listOrigins() {
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .map(list -> {
+          replicator.updateTargetCopies(list.origins());
+          return list.origins();
+        });
+  }
+
+  private Future<Void> runIfNeeded(List<OriginState> origins) {
+    var usable =
+        origins.stream()
+            .filter(JournalPlacementPolicy::isUsable)
+            .map(OriginIncarnation::of)
+            .toList();
+    var appending =
+        replicator.appenders().stream()
+            .map(appender -> new OriginIncarnation(appender.originId(), appender.incarnation()))
+            .toList();
+    var holders = replicaOrigins.stream().map(OriginIncarnation::id).toList();
+    if (!usable.containsAll(replicaOrigins)
+        || !usable.containsAll(appending)
+        || JournalPlacementPolicy.isConcentrated(holders, origins)) {
+      replicator.markUnderReplicated();
+    }
+    boolean snapshotDue = replicator.writtenBytes() >= Math.max(snapshotBytes, lastSnapshotBytes);
+    // Maintenance cannot help while too few failure domains are writable.
+    return (snapshotDue || replicator.isUnderReplicated())
+            && JournalPlacementPolicy.usableDomains(origins) >= replicator.targetCopies()
+        ? maintain(replicator.targetCopies(), snapshotDue)
+        : Future.succeededFuture();
+  }
+
+  private Future<Void> maintain(int copies, boolean snapshotDue) {
+    replicator.clearUnderReplicated();
+    // The inventory may miss later changes, which are written to usable origins anyway.
+    long upToSeq = replicator.durableSeq();
+    return env.bus()
+        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+        .compose(catalog ->
+            loadJournals(catalog, false)
+                .compose(journals -> {
+                  long floor = catalog.firstRetainedSeq() - 1;
+                  boolean snapshotMissing =
+                      floor > JournalCoverage.durableSnapshotSeq(usable(journals), copies);
+                  return recopy(usable(journals), copies, floor, upToSeq)
+                      .compose(_ ->
+                          snapshotDue || snapshotMissing
+                              ? writeSnapshot(catalog, journals, copies)
+                              : Future.succeededFuture());
+                })
+                .compose(_ -> loadJournals(catalog, false)))
+        .<Void>map(journals -> {
+          trackReplicas(usable(journals));
+          requireCopies(usable(journals), copies, upToSeq);
+          return null;
+        })
+        .onComplete(result -> {
+          if (result.failed() || copies < replicator.targetCopies()) {
+            replicator.markUnderReplicated();
+          }
+        });
+  }
+
+  private Future<Void> recopy(List<OriginJournal> journals, int copies, long floor, long upToSeq) {
+    long afterSeq = JournalCoverage.durableSeq(floor, journals, copies);
+    var complete =
+        journals.stream()
+            .filter(journal -> JournalCoverage.durableSeq(afterSeq, List.of(journal), 1) >= upToSeq)
+            .map(journal -> journal.origin().id())
+            .collect(Collectors.toSet());
+    return replicator.recopy(afterSeq, upToSeq, complete);
+  }
+
+  private static void requireCopies(List<OriginJournal> journals, int copies, long upToSeq) {
+    long snapshotSeq = JournalCoverage.durableSnapshotSeq(journals, copies);
+    long durableSeq = JournalCoverage.durableSeq(snapshotSeq, journals, copies);
+    if (durableSeq < upToSeq) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "Change %d has fewer than %d copies".formatted(durableSeq + 1, copies));
+    }
+  }
+
+  private Future<List<OriginJournal>> loadJournals(JournalState catalog, boolean verifySnapshots) {
+    return new JournalInventoryLoader(env, keys, verifySnapshots)
+        .load()
+        .map(inventory -> inventory.journalsOf(catalog.clusterId()));
+  }
+
+  private static List<OriginJournal> usable(List<OriginJournal> journals) {
+    return journals.stream()
+        .filter(journal -> JournalPlacementPolicy.isUsable(journal.origin()))
+        .toList();
+  }
+
+  /// Retains the previous snapshot and all later changes in case the new one becomes unreadable.
+  /// Both snapshots are read back in full before any history is deleted.
+  private Future<Void> writeSnapshot(
+      JournalState catalog, List<OriginJournal> journals, int copies) {
+    long previousSeq = JournalCoverage.durableSnapshotSeq(usable(journals), copies);
+    var name = replicator.newFile(true);
+    // Prune unfinished snapshots first; they may have failed for lack of space.
+    return prune(journals, 0)
+        .compose(_ -> listOrigins())
+        .compose(origins -> {
+          var chosen =
+              JournalPlacementPolicy.choose(origins, List.of(), Set.of(), Set.of(), copies);
+          return new SnapshotWriter(env, keys.current(), catalog.clusterId(), name, chosen).run();
+        })
+        .compose(written ->
+            loadJournals(catalog, true)
+                .compose(verified -> {
+                  if (verified.stream().filter(journal -> journal.hasCompleteSnapshot(name)).count()
+                      < copies) {
+                    return discardSnapshot(verified, name);
+                  }
+                  lastSnapshotBytes = written.sizeBytes();
+                  replicator.setWrittenBytes(0);
+                  return truncate(
+                      catalog,
+                      JournalCoverage.durableSnapshotSeq(
+                          usable(verified), replicator.targetCopies(), previousSeq));
+                }));
+  }
+
+  /// Fails after removing the snapshot, whose intact trailer would make it appear complete.
+  private Future<Void> discardSnapshot(List<OriginJournal> journals, JournalFileName name) {
+    return SequentialFutures.forEach(
+            journals.stream().filter(journal -> journal.files().contains(name)).toList(),
+            journal -> remove(journal, List.of(name.fileName()), "verification failed"))
+        .compose(_ ->
+            Future.failedFuture(
+                KintsugiException.of(
+                    FailureCode.CORRUPT, "Cannot read back journal snapshot " + name.fileName())));
+  }
+
+  private Future<Void> truncate(JournalState catalog, long retainedSeq) {
+    return env.bus()
+        .request(CatalogJournalContract.TRUNCATE_CHANGES, new TruncateChanges(retainedSeq))
+        .compose(_ -> loadJournals(catalog, false))
+        .compose(journals -> prune(journals, retainedSeq));
+  }
+
+  private Future<Void> prune(List<OriginJournal> journals, long retainedSeq) {
+    return SequentialFutures.forEach(
+        journals,
+        journal ->
+            remove(
+                journal,
+                JournalCoverage.obsoleteFiles(journal, retainedSeq, journals),
+                "superseded by the snapshot at change " + retainedSeq));
+  }
+
+  private Future<?> remove(OriginJournal journal, List<String> names, String reason) {
+    var id = journal.origin().id();
+    var incarnation = journal.markerIncarnation();
+    if (names.isEmpty() || incarnation == null) {
+      return Future.succeededFuture();
+    }
+    return env.bus()
+        .request(
+            OriginJournalContract.REMOVE_JOURNAL.at(id),
+            new RemoveJournal(incarnation, names, reason))
+        .onFailure(cause -> {
+          var error = KintsugiException.from(cause).text();
+          originError = "Cannot prune the journal on " + id + ": " + error;
+          LOG.warn("Failed to prune journal files origin={} error={}", id, error);
+        })
+        .otherwiseEmpty();
+  }
+}

@@ -1,0 +1,526 @@
+package io.kintsugi.metadata.journal.write;
+
+import io.kintsugi.common.job.IdlePacer;
+import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ChangePage;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.JournalFileName;
+import io.kintsugi.core.format.JournalRecord;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.journal.JournalBodyCodec;
+import io.kintsugi.metadata.journal.JournalCipher;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Copies catalog changes to the origins in sequence order.
+///
+/// One round runs at a time: it reads the new changes and appends them as one record to every
+/// replica. Callers that arrive during a round share the next one (group commit). Nothing is
+/// buffered; after a failure the changes are read from the catalog again.
+public final class JournalReplicator {
+  private static final Logger LOG = LoggerFactory.getLogger(JournalReplicator.class);
+  private static final int MAX_CHANGES_PER_RECORD = 5_000;
+  private static final int MAX_RECORD_BYTES = 2 * 1024 * 1024;
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+
+  /// After a failure, an origin is chosen last for this long.
+  private static final Duration FAILURE_PENALTY = Duration.ofSeconds(30);
+
+  /// The least time between appends that nobody waits for, if a replica bills its requests.
+  private static final Duration BILLED_APPEND_INTERVAL = Duration.ofSeconds(10);
+
+  private final RuntimeEnvironment env;
+  private final ClusterKey key;
+  private final long instanceId;
+  private final Map<String, Instant> penalizedUntil = new HashMap<>();
+  private List<JournalAppender> appenders = new ArrayList<>();
+  private List<Promise<Long>> nextRoundWaiters = new ArrayList<>();
+  private List<Promise<Long>> currentRoundWaiters = new ArrayList<>();
+  private Promise<Void> recopy = Promise.promise();
+  private Set<String> recopySkippedOrigins = Set.of();
+  private String cluster = "";
+  private int maxParity;
+  private int targetCopies = 1;
+  private long durableSeq;
+
+  /// The last change whose copies are known to be spread over nodes. If earlier ones are not, their
+  /// loss leaves a gap that a rebuild notices.
+  private long spreadSeq;
+
+  /// Whether the next round also writes the change `durableSeq` again.
+  private boolean repeatLastChange;
+
+  /// The origins that took the last record, sorted. Empty if none was written since the seal.
+  private List<String> writers = List.of();
+
+  private long recopiedSeq;
+  private long recopyTargetSeq;
+  private long writtenBytes;
+  private long fileCounter;
+  private Instant gatherUntil = Instant.MIN;
+  private boolean open;
+  private boolean busy;
+  private boolean retrying;
+  private boolean underReplicated;
+  private @Nullable String warning;
+
+  public JournalReplicator(RuntimeEnvironment env, ClusterKey key) {
+    this.env = env;
+    this.key = key;
+    instanceId = env.random().nextLong();
+  }
+
+  /// Starts after the durable change `from`. Completes when replication has caught up.
+  public Future<Long> start(String clusterId, long from, int parity, int copies) {
+    cluster = clusterId;
+    durableSeq = from;
+    spreadSeq = 0;
+    seal();
+    recopyTargetSeq = 0;
+    maxParity = parity;
+    targetCopies = copies;
+    open = true;
+    return sync();
+  }
+
+  /// Stops after the current round.
+  public void pause() {
+    open = false;
+    abortRecopy(stopped());
+  }
+
+  private static KintsugiException stopped() {
+    return KintsugiException.of(
+        FailureCode.UNAVAILABLE, "Cannot sync the journal: replication is stopped");
+  }
+
+  boolean isOpen() {
+    return open;
+  }
+
+  /// Returns whether changes that nobody waits for should be left to a later round.
+  public boolean isGathering() {
+    return env.monotonicNow().isBefore(gatherUntil);
+  }
+
+  public long instanceId() {
+    return instanceId;
+  }
+
+  String clusterId() {
+    return cluster;
+  }
+
+  List<String> writers() {
+    return writers;
+  }
+
+  /// Makes the next record count as a change of [#writers], wherever it is written.
+  public void seal() {
+    writers = List.of();
+  }
+
+  public long durableSeq() {
+    return durableSeq;
+  }
+
+  public int targetCopies() {
+    return targetCopies;
+  }
+
+  public List<JournalAppender> appenders() {
+    return appenders;
+  }
+
+  public @Nullable String warning() {
+    return warning;
+  }
+
+  /// Returns the bytes appended since the last snapshot.
+  long writtenBytes() {
+    return writtenBytes;
+  }
+
+  void setWrittenBytes(long bytes) {
+    writtenBytes = bytes;
+  }
+
+  /// Returns whether some changes may have too few copies.
+  boolean isUnderReplicated() {
+    return underReplicated;
+  }
+
+  public void markUnderReplicated() {
+    underReplicated = true;
+  }
+
+  void clearUnderReplicated() {
+    underReplicated = false;
+  }
+
+  /// Copies a range of changes to the current replicas again, one page per round so that new
+  /// changes are not delayed. Only one call may be in progress.
+  ///
+  /// @param completeOrigins origins that already hold the range, and are skipped
+  Future<Void> recopy(long afterSeq, long upToSeq, Set<String> completeOrigins) {
+    if (!open) {
+      return Future.failedFuture(stopped());
+    }
+    if (afterSeq >= upToSeq) {
+      return Future.succeededFuture();
+    }
+    LOG.info("Re-replicating journal fromSeq={} toSeq={}", afterSeq + 1, upToSeq);
+    recopy = Promise.promise();
+    recopySkippedOrigins = completeOrigins;
+    recopiedSeq = afterSeq;
+    recopyTargetSeq = upToSeq;
+    startRoundIfIdle();
+    return recopy.future();
+  }
+
+  private void abortRecopy(Throwable cause) {
+    recopyTargetSeq = 0;
+    recopy.tryFail(cause);
+  }
+
+  private boolean isRecopying() {
+    return recopiedSeq < recopyTargetSeq;
+  }
+
+  JournalFileName newFile(boolean snapshot) {
+    return new JournalFileName(instanceId, ++fileCounter, snapshot);
+  }
+
+  /// Completes when every change committed so far is durable on the replicas.
+  public Future<Long> sync() {
+    if (!open) {
+      return Future.failedFuture(stopped());
+    }
+    Promise<Long> promise = Promise.promise();
+    nextRoundWaiters.add(promise);
+    startRoundIfIdle();
+    return promise.future();
+  }
+
+  /// Like [#sync], but fails if the loss of one node could take the changes with it unnoticed. See
+  /// [JournalPlacementPolicy#requiresTwoNodes].
+  public Future<Long> syncAcrossNodes() {
+    return sync().compose(seq -> spreadSeq >= seq ? Future.succeededFuture(seq) : spread(seq));
+  }
+
+  private Future<Long> spread(long seq) {
+    var tooFewNodes =
+        KintsugiException.of(
+            FailureCode.UNAVAILABLE,
+            "Cannot write the journal to two nodes. Start another node, or remove those that are"
+                + " lost.");
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .compose(list -> {
+          if (!JournalPlacementPolicy.requiresTwoNodes(list.origins())) {
+            return Future.succeededFuture(seq);
+          }
+          var usable = list.origins().stream().filter(JournalPlacementPolicy::isUsable).toList();
+          if (PoolTopology.countNodes(usable) < 2) {
+            throw tooFewNodes;
+          }
+          // The only other usable node may be one that failed recently.
+          penalizedUntil.clear();
+          repeatLastChange = true;
+          return sync()
+              .compose(_ ->
+                  spreadSeq >= seq
+                      ? Future.succeededFuture(seq)
+                      : Future.failedFuture(tooFewNodes));
+        });
+  }
+
+  void startRoundIfIdle() {
+    if (busy || !open || (nextRoundWaiters.isEmpty() && !isRecopying())) {
+      return;
+    }
+    busy = true;
+    currentRoundWaiters = nextRoundWaiters;
+    nextRoundWaiters = new ArrayList<>();
+    SequentialFutures.repeat(this::replicatePage)
+        .onComplete(result -> {
+          var waiters = currentRoundWaiters;
+          currentRoundWaiters = new ArrayList<>();
+          if (result.succeeded()) {
+            warning = underReplicationWarning();
+            waiters.forEach(promise -> promise.complete(durableSeq));
+          } else {
+            var failure = KintsugiException.from(result.cause());
+            warning = failure.text();
+            LOG.warn(
+                "Journal replication failed durableSeq={} error={}", durableSeq, failure.text());
+            waiters.forEach(promise -> promise.fail(failure));
+            scheduleRetry();
+          }
+          recopyNextPage()
+              .onComplete(_ -> {
+                busy = false;
+                startRoundIfIdle();
+              });
+        });
+  }
+
+  private Future<Void> recopyNextPage() {
+    if (!isRecopying()) {
+      return Future.succeededFuture();
+    }
+    return readChanges(recopiedSeq)
+        .compose(changes -> writeChanges(changes.changes(), recopySkippedOrigins))
+        .onSuccess(last -> {
+          recopiedSeq = last;
+          if (!isRecopying()) {
+            recopy.tryComplete();
+          }
+        })
+        .onFailure(this::abortRecopy)
+        .mapEmpty();
+  }
+
+  private @Nullable String underReplicationWarning() {
+    return appenders.isEmpty() || appenders.size() >= targetCopies
+        ? null
+        : "the journal is written to " + appenders.size() + " origins instead of " + targetCopies;
+  }
+
+  private void scheduleRetry() {
+    if (!retrying) {
+      retrying = true;
+      env.after(
+          RETRY_DELAY,
+          () -> {
+            retrying = false;
+            if (open) {
+              // The waiters have already been failed; this retry has no caller.
+              sync().onFailure(cause -> LOG.debug("Journal retry failed", cause));
+            }
+          });
+    }
+  }
+
+  /// Returns whether more changes are waiting.
+  private Future<Boolean> replicatePage() {
+    boolean repeating = repeatLastChange && spreadSeq < durableSeq;
+    repeatLastChange = false;
+    return readChanges(repeating ? durableSeq - 1 : durableSeq)
+        .compose(changes -> {
+          if (changes.changes().isEmpty()) {
+            // A change that has left the change log is in a replicated snapshot.
+            spreadSeq = repeating ? durableSeq : spreadSeq;
+            return Future.succeededFuture(false);
+          }
+          return writeChanges(changes.changes(), Set.of())
+              .map(last -> {
+                durableSeq = last;
+                IdlePacer.reportActivity(env);
+                return changes.more();
+              });
+        });
+  }
+
+  Future<ChangePage> readChanges(long after) {
+    return env.bus()
+        .request(
+            CatalogJournalContract.READ_CHANGES,
+            new ReadChanges(after, MAX_CHANGES_PER_RECORD, MAX_RECORD_BYTES));
+  }
+
+  /// Returns the last sequence number once the changes are durable.
+  private Future<Long> writeChanges(List<Change> changes, Set<String> skipped) {
+    return refreshParity(changes)
+        .compose(_ -> env.compute(() -> encodeRecord(changes)))
+        .compose(record -> replicate(record, skipped))
+        .map(spread -> {
+          long last = changes.getLast().seq();
+          spreadSeq = spread ? Math.max(spreadSeq, last) : spreadSeq;
+          return last;
+        });
+  }
+
+  InlineBytes encodeRecord(List<Change> changes) {
+    return InlineBytes.of(
+        new JournalRecord(
+                JournalRecord.Kind.CHANGES,
+                instanceId,
+                changes.getFirst().seq(),
+                changes.getLast().seq(),
+                changes.size(),
+                JournalBodyCodec.encodeChanges(
+                    cluster, new JournalCipher(KeyRing.of(key), cluster).encryptChanges(changes)))
+            .encode(key));
+  }
+
+  /// The journal must survive as many failures as the most redundant bucket.
+  private Future<?> refreshParity(List<Change> changes) {
+    boolean bucketsChanged =
+        changes.stream().anyMatch(change -> ChangeKind.of(change.kind()).isBucketChange());
+    return bucketsChanged
+        ? env.bus()
+            .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+            .onSuccess(state -> maxParity = Math.max(maxParity, state.maxParity()))
+        : Future.succeededFuture();
+  }
+
+  /// Returns whether the copies are spread over nodes.
+  private Future<Boolean> replicate(InlineBytes record, Set<String> skipped) {
+    CrashPoint.JOURNAL_PENDING.hit();
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .compose(list -> {
+          updateTargetCopies(list.origins());
+          dropUnusableAppenders(list.origins());
+          var write =
+              new ReplicatedWrite(
+                  record, list.origins(), skipped, new HashSet<>(), new HashSet<>());
+          return replicate(write)
+              .map(_ -> {
+                writers =
+                    write.succeeded().stream().map(JournalAppender::originId).sorted().toList();
+                if (list.origins().stream()
+                    .anyMatch(origin -> origin.billsRequests() && writers.contains(origin.id()))) {
+                  gatherUntil = env.monotonicNow().plus(BILLED_APPEND_INTERVAL);
+                }
+                return JournalPlacementPolicy.isSpread(writers, list.origins());
+              });
+        });
+  }
+
+  void updateTargetCopies(List<OriginState> origins) {
+    int before = targetCopies;
+    targetCopies = JournalPlacementPolicy.targetCopies(maxParity, origins);
+    // Additional replicas lack the earlier changes.
+    underReplicated |= targetCopies > before;
+  }
+
+  private void dropUnusableAppenders(List<OriginState> origins) {
+    var now = env.monotonicNow();
+    penalizedUntil.values().removeIf(until -> until.isBefore(now));
+    var kept = new ArrayList<JournalAppender>();
+    for (var appender : appenders) {
+      boolean usable =
+          origins.stream()
+              .anyMatch(origin ->
+                  origin.id().equals(appender.originId())
+                      && JournalPlacementPolicy.isUsable(origin)
+                      && appender.incarnation().equals(origin.incarnation()));
+      if (usable) {
+        kept.add(appender);
+      } else {
+        onAppenderLost(appender, "origin is not writable");
+      }
+    }
+    var holders = kept.stream().map(JournalAppender::originId).toList();
+    var available =
+        origins.stream().filter(origin -> !penalizedUntil.containsKey(origin.id())).toList();
+    if (JournalPlacementPolicy.isConcentrated(holders, available)) {
+      onAppenderLost(kept.removeLast(), "all replicas are on one node");
+    } else {
+      var remote = JournalPlacementPolicy.findReplaceableRemote(holders, available);
+      if (kept.removeIf(appender -> appender.originId().equals(remote))) {
+        LOG.info("Journal replica moves to a local origin from={}", remote);
+      }
+    }
+    appenders = kept;
+  }
+
+  private void onAppenderLost(JournalAppender appender, String reason) {
+    underReplicated = true;
+    LOG.warn("Journal replica dropped origin={} reason={}", appender.originId(), reason);
+  }
+
+  private record ReplicatedWrite(
+      InlineBytes record,
+      List<OriginState> origins,
+      Set<String> skipped,
+      Set<JournalAppender> succeeded,
+      Set<String> failed) {}
+
+  /// Appends a record to the target number of origins, replacing any that fail.
+  private Future<?> replicate(ReplicatedWrite write) {
+    var currentOrigins = appenders.stream().map(JournalAppender::originId).toList();
+    int missing = targetCopies - appenders.size();
+    JournalPlacementPolicy.choose(
+            write.origins(), currentOrigins, write.failed(), penalizedUntil.keySet(), missing)
+        .forEach(origin -> appenders.add(new JournalAppender(env, origin, () -> newFile(false))));
+    appenders.stream()
+        .filter(appender -> write.skipped().contains(appender.originId()))
+        .forEach(write.succeeded()::add);
+    var targets =
+        appenders.stream().filter(appender -> !write.succeeded().contains(appender)).toList();
+    if (targets.isEmpty()) {
+      return checkCopyCount(write);
+    }
+    var appends =
+        targets.stream()
+            .map(appender ->
+                appender
+                    .append(write.record())
+                    .onSuccess(write.succeeded()::add)
+                    .onFailure(
+                        cause -> onAppendFailed(write, appender, KintsugiException.from(cause))))
+            .toList();
+    return Future.join(appends)
+        .transform(_ -> {
+          writtenBytes += write.record().sizeBytes();
+          if (!write.succeeded().isEmpty()) {
+            targets.stream()
+                .filter(appender -> !write.succeeded().contains(appender))
+                .forEach(JournalAppender::reportLag);
+          }
+          return replicate(write);
+        });
+  }
+
+  private void onAppendFailed(
+      ReplicatedWrite write, JournalAppender appender, KintsugiException failure) {
+    appenders.remove(appender);
+    write.failed().add(appender.originId());
+    penalizedUntil.put(appender.originId(), env.monotonicNow().plus(FAILURE_PENALTY));
+    onAppenderLost(appender, failure.text());
+  }
+
+  /// Accepts fewer copies than the target, but at least one.
+  private Future<?> checkCopyCount(ReplicatedWrite write) {
+    int succeeded = write.succeeded().size();
+    if (succeeded == 0) {
+      return Future.failedFuture(
+          KintsugiException.of(
+              FailureCode.UNAVAILABLE,
+              "Cannot write the journal to any origin. Check origin health and free space."));
+    }
+    if (succeeded < targetCopies) {
+      underReplicated = true;
+      LOG.warn("Journal is under-replicated copies={} target={}", succeeded, targetCopies);
+    }
+    return Future.succeededFuture();
+  }
+}

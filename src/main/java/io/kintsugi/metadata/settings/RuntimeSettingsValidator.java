@@ -1,0 +1,287 @@
+package io.kintsugi.metadata.settings;
+
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeScanPolicy;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.StartSystem;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.SystemState;
+import io.kintsugi.contract.model.heal.Priority;
+import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanWindows;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.core.Pure;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Defines the default policies, merges partial updates into them and validates the result.
+@Pure
+final class RuntimeSettingsValidator {
+
+  static final Set<String> BUCKET_CLASSES =
+      Set.of("critical_buckets", "important_buckets", "standard_buckets");
+  private static final long MIN_INTERVAL_MILLIS = Duration.ofMinutes(1).toMillis();
+  private static final long MAX_INTERVAL_MILLIS = Duration.ofDays(366).toMillis();
+  private static final int MAX_WORKERS = 256;
+  private static final int MAX_WINDOWS = 24;
+
+  /// At lower rates, concurrent verifications of packs would time out.
+  private static final int MIN_THROTTLE_MBPS = 10;
+
+  private static final int MAX_THROTTLE_MBPS = 1_000_000;
+  private static final int MAX_QUEUE_SIZE = 10_000_000;
+  private static final int MAX_PRIORITY_BUCKETS = 1_000;
+  private static final String BUCKET_NAME = "\\.?[a-z0-9][a-z0-9.-]{1,62}";
+
+  record Violation(String field, String message) {}
+
+  private RuntimeSettingsValidator() {}
+
+  static Policies defaults(String systemId, Instant now) {
+    return new Policies(
+        new ScanPolicy(
+            1, ScanMode.NORMAL, Duration.ofHours(24).toMillis(), 0.1, 0, 4, false, List.of()),
+        new HealPolicy(
+            1,
+            8,
+            Duration.ofMinutes(5).toMillis(),
+            true,
+            true,
+            Map.of(
+                "critical_buckets", Priority.EMERGENCY,
+                "important_buckets", Priority.HIGH,
+                "standard_buckets", Priority.NORMAL),
+            16,
+            50_000),
+        new SystemState(1, systemId, RunState.RUNNING, now, 10_000, 1_000));
+  }
+
+  static ScanPolicy applyChange(ScanPolicy old, ChangeScanPolicy change) {
+    var maxAges = new TreeMap<>(old.maxVerificationAgeMillis());
+    maxAges.putAll(orElse(change.maxVerificationAgeMillis(), Map.of()));
+    maxAges.values().removeIf(millis -> millis == ScanPolicy.NO_MAX_AGE);
+    return new ScanPolicy(
+        old.version() + 1,
+        orElse(change.defaultScanMode(), old.defaultScanMode()),
+        orElse(change.defaultScanIntervalMillis(), old.defaultScanIntervalMillis()),
+        orElse(change.deepScanProbability(), old.deepScanProbability()),
+        orElse(change.bandwidthLimitMbps(), old.bandwidthLimitMbps()),
+        orElse(change.concurrentScanners(), old.concurrentScanners()),
+        orElse(change.skipSystemObjects(), old.skipSystemObjects()),
+        orElse(change.priorityBuckets(), old.priorityBuckets()),
+        orElse(change.scanWindows(), old.scanWindows()),
+        maxAges);
+  }
+
+  static HealPolicy applyChange(HealPolicy old, ChangeHealPolicy change) {
+    var mapping = new TreeMap<>(old.priorityMapping());
+    if (change.priorityMapping() != null) {
+      mapping.putAll(change.priorityMapping());
+    }
+    return new HealPolicy(
+        old.version() + 1,
+        orElse(change.maxConcurrentHeals(), old.maxConcurrentHeals()),
+        orElse(change.emergencyHealTimeoutMillis(), old.emergencyHealTimeoutMillis()),
+        orElse(change.autoHealEnabled(), old.autoHealEnabled()),
+        orElse(change.healVerificationRequired(), old.healVerificationRequired()),
+        mapping,
+        old.maxWorkers(),
+        old.queueCapacity(),
+        orElse(change.rebuildAfterMillis(), old.effectiveRebuildAfterMillis()),
+        orElse(change.throttleMbps(), old.effectiveThrottleMbps()),
+        orElse(change.restripePaused(), old.pausesRestripes()));
+  }
+
+  /// Returns `old` unchanged if the request has no scan settings.
+  static ScanPolicy applyStart(ScanPolicy old, StartSystem start) {
+    if (start.defaultScanMode() == null && start.scanIntervalMillis() == null) {
+      return old;
+    }
+    return applyChange(
+        old,
+        new ChangeScanPolicy(
+            null,
+            start.defaultScanMode(),
+            start.scanIntervalMillis(),
+            null,
+            null,
+            null,
+            null,
+            null));
+  }
+
+  /// Returns `old` unchanged if the request has no heal settings.
+  static HealPolicy applyStart(HealPolicy old, StartSystem start) {
+    if (start.maxWorkers() == null && start.queueCapacity() == null) {
+      return old;
+    }
+    return new HealPolicy(
+        old.version() + 1,
+        old.maxConcurrentHeals(),
+        old.emergencyHealTimeoutMillis(),
+        old.autoHealEnabled(),
+        old.healVerificationRequired(),
+        old.priorityMapping(),
+        orElse(start.maxWorkers(), old.maxWorkers()),
+        orElse(start.queueCapacity(), old.queueCapacity()),
+        old.rebuildAfterMillis(),
+        old.throttleMbps(),
+        old.restripePaused());
+  }
+
+  static SystemState applyStart(SystemState old, StartSystem start, Instant now) {
+    boolean running = old.status() == RunState.RUNNING;
+    return new SystemState(
+        old.version() + 1,
+        old.systemId(),
+        RunState.RUNNING,
+        running ? old.startedAt() : now,
+        orElse(start.eventBufferSize(), old.eventBufferSize()),
+        orElse(start.maxConcurrentOperations(), old.maxConcurrentOperations()));
+  }
+
+  static SystemState applyStop(SystemState old) {
+    return new SystemState(
+        old.version() + 1,
+        old.systemId(),
+        RunState.STOPPED,
+        old.startedAt(),
+        old.eventBufferSize(),
+        old.maxConcurrentOperations());
+  }
+
+  private static <T> T orElse(@Nullable T requested, T old) {
+    return requested == null ? old : requested;
+  }
+
+  static List<Violation> validate(ScanPolicy policy) {
+    var violations = new ArrayList<Violation>();
+
+    checkInterval(violations, "default_scan_interval", policy.defaultScanIntervalMillis());
+    double probability = policy.deepScanProbability();
+    check(
+        violations,
+        probability >= 0 && probability <= 1,
+        "deep_scan_probability",
+        "must be from 0 to 1");
+    long megabytes = policy.bandwidthLimitMbps();
+    check(
+        violations,
+        megabytes >= 0 && megabytes <= 1_000_000,
+        "bandwidth_limit_mbps",
+        "must be 0 (no limit) to 1000000");
+    checkRange(violations, "concurrent_scanners", policy.concurrentScanners(), 1, 64);
+    var buckets = policy.priorityBuckets();
+    check(
+        violations,
+        buckets.size() <= MAX_PRIORITY_BUCKETS,
+        "priority_buckets",
+        "must have at most " + MAX_PRIORITY_BUCKETS + " names");
+    for (var bucket : buckets) {
+      check(
+          violations,
+          bucket.matches(BUCKET_NAME),
+          "priority_buckets",
+          "'" + bucket + "' is not a bucket name");
+    }
+    check(
+        violations,
+        policy.scanWindows().size() <= MAX_WINDOWS,
+        "scan_windows",
+        "must have at most " + MAX_WINDOWS + " entries");
+    for (var window : policy.scanWindows()) {
+      check(
+          violations,
+          ScanWindows.isValid(window),
+          "scan_windows",
+          "'" + window + "' is not a UTC time range such as 22:00-06:00");
+    }
+    policy
+        .maxVerificationAgeMillis()
+        .forEach((bucket, millis) ->
+            check(
+                violations,
+                millis >= 1_000 && millis <= MAX_INTERVAL_MILLIS,
+                "max_verification_age." + bucket,
+                "must be from 1s to 366d, or never"));
+    return violations;
+  }
+
+  static List<Violation> validate(HealPolicy policy) {
+    var violations = new ArrayList<Violation>();
+    checkRange(violations, "max_concurrent_heals", policy.maxConcurrentHeals(), 1, MAX_WORKERS);
+    checkRange(violations, "heal.max_workers", policy.maxWorkers(), 1, MAX_WORKERS);
+    checkRange(violations, "heal.queue_capacity", policy.queueCapacity(), 1, MAX_QUEUE_SIZE);
+    checkRange(
+        violations,
+        "throttle_mbps",
+        policy.effectiveThrottleMbps(),
+        MIN_THROTTLE_MBPS,
+        MAX_THROTTLE_MBPS);
+    long timeoutMillis = policy.emergencyHealTimeoutMillis();
+    check(
+        violations,
+        timeoutMillis >= 1_000 && timeoutMillis <= Duration.ofDays(1).toMillis(),
+        "emergency_heal_timeout",
+        "must be from 1s to 24h");
+    long rebuildMillis = policy.effectiveRebuildAfterMillis();
+    check(
+        violations,
+        rebuildMillis == HealPolicy.NEVER
+            || (rebuildMillis >= 1_000 && rebuildMillis <= MAX_INTERVAL_MILLIS),
+        "rebuild_after",
+        "must be from 1s to 366d, or never");
+    for (var name : policy.priorityMapping().keySet()) {
+      check(
+          violations,
+          BUCKET_CLASSES.contains(name),
+          "priority_mapping",
+          "'" + name + "' is not one of critical_buckets, important_buckets, standard_buckets");
+    }
+    return violations;
+  }
+
+  static List<Violation> validate(SystemState system) {
+    var violations = new ArrayList<Violation>();
+    checkRange(
+        violations, "coordinator.event_buffer_size", system.eventBufferSize(), 1, MAX_QUEUE_SIZE);
+    checkRange(
+        violations,
+        "coordinator.max_concurrent_operations",
+        system.maxConcurrentOperations(),
+        1,
+        1_000_000);
+    return violations;
+  }
+
+  private static void checkInterval(List<Violation> violations, String field, long millis) {
+    check(
+        violations,
+        millis >= MIN_INTERVAL_MILLIS && millis <= MAX_INTERVAL_MILLIS,
+        field,
+        "must be from 1m to 366d");
+  }
+
+  private static void checkRange(
+      List<Violation> violations, String field, long value, long min, long max) {
+    check(
+        violations,
+        value >= min && value <= max,
+        field,
+        "must be %d to %d, not %d".formatted(min, max, value));
+  }
+
+  private static void check(
+      List<Violation> violations, boolean valid, String field, String message) {
+    if (!valid) {
+      violations.add(new Violation(field, message));
+    }
+  }
+}

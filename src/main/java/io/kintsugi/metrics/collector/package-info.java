@@ -1,5 +1,0 @@
-/// Reads metrics of the host: its CPU, memory and disk, SCST, tape hardware and mhVTL.
-@NullMarked
-package io.kintsugi.metrics.collector;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,6 +1,0 @@
-/// Collects node-wide metrics, retains 24 hours of samples, and serves queries and Prometheus
-/// scrapes.
-@NullMarked
-package io.kintsugi.metrics;
-
-import org.jspecify.annotations.NullMarked;

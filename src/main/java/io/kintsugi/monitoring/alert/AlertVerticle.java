@@ -1,0 +1,113 @@
+package io.kintsugi.monitoring.alert;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.common.lease.SingletonRunner;
+import io.kintsugi.common.sql.FeatureDatabase;
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.alert.AlertRule;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.monitoring.alert.delivery.NotificationSender;
+import io.kintsugi.monitoring.alert.event.EventDispatcher;
+import io.kintsugi.monitoring.alert.event.TargetRequestHandler;
+import io.kintsugi.monitoring.alert.rule.BuiltInRules;
+import io.kintsugi.monitoring.alert.store.AlertStore;
+import io.vertx.core.Future;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Starts alerting. Every node serves [AlertContract] and watches the database; the holder of the
+/// `alert` lease also evaluates the rules and delivers alerts and bucket events.
+public final class AlertVerticle extends FeatureVerticle<AlertVerticle.Settings> {
+  /// The settings of alerting.
+  ///
+  /// @param keyFile holds the cluster key, which encrypts channel secrets
+  /// @param cacheFile keeps the channels for use while the database is down
+  /// @param repeatMillis how often channels are reminded of an unacknowledged alert
+  public record Settings(
+      PgConnectionConfig database,
+      Path keyFile,
+      Path cacheFile,
+      long evaluationMillis,
+      long repeatMillis) {
+    public Settings(PgConnectionConfig database, Path keyFile, Path cacheFile) {
+      this(
+          database,
+          keyFile,
+          cacheFile,
+          /* evaluationMillis= */ 30_000,
+          /* repeatMillis= */ Duration.ofHours(4).toMillis());
+    }
+  }
+
+  private static final int POOL_SIZE = 4;
+
+  private record StartupFiles(
+      KeyRing keys,
+      List<AlertRule> builtInRules,
+      OutageSettingsFile cache,
+      OutageSettingsFile.@Nullable Content cached) {}
+
+  private @Nullable FeatureDatabase database;
+  private @Nullable SingletonRunner evaluation;
+  private @Nullable DatabaseOutageNotifier outageNotifier;
+
+  @Override
+  public Future<?> start() {
+    return vertx
+        .executeBlocking(() -> {
+          var keys = KeyRing.of(ClusterKey.parse(Files.readString(settings().keyFile()).strip()));
+          var cache = new OutageSettingsFile(vertx, settings().cacheFile(), keys);
+          return new StartupFiles(keys, BuiltInRules.load(), cache, cache.read());
+        })
+        .map(files -> requireNonNull(files))
+        .compose(files ->
+            FeatureDatabase.open(vertx, settings().database(), "alert", POOL_SIZE)
+                .compose(opened -> {
+                  database = opened;
+                  return start(new AlertStore(opened, files.builtInRules(), files.keys()), files);
+                }));
+  }
+
+  private Future<Void> start(AlertStore store, StartupFiles files) {
+    var env = createEnvironment();
+    var settings = settings();
+    var sender = new NotificationSender(vertx, env.clock());
+    new AlertRequestHandler(env, store).register();
+    new RuleRequestHandler(env, store).register();
+    new ChannelRequestHandler(env, store, sender).register();
+    new TargetRequestHandler(env, files.keys(), sender).register();
+    var runner =
+        new SingletonRunner(
+            env,
+            "alert",
+            term -> {
+              var dispatcher = new OutboxDispatcher(term, store, sender);
+              new AlertEvaluator(term, store, settings, dispatcher::dispatch).start();
+              dispatcher.dispatch();
+              new EventDispatcher(term, files.keys(), sender).start();
+              return Future.succeededFuture();
+            });
+    evaluation = runner;
+    var outages =
+        new DatabaseOutageNotifier(env, store, sender, files.cache(), settings, runner::isActive);
+    outageNotifier = outages;
+    return runner
+        .start()
+        .onSuccess(_ -> outages.start(files.cached()))
+        .compose(_ -> env.bus().registered());
+  }
+
+  @Override
+  public Future<?> stop() {
+    Future<?> cached = outageNotifier == null ? Future.succeededFuture() : outageNotifier.stop();
+    Future<Void> released = evaluation == null ? Future.succeededFuture() : evaluation.stop();
+    var opened = database;
+    return Future.join(cached, opened == null ? released : released.eventually(opened::close));
+  }
+}

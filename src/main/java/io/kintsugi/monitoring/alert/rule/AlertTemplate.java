@@ -1,0 +1,53 @@
+package io.kintsugi.monitoring.alert.rule;
+
+import io.kintsugi.core.Pure;
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import java.time.Duration;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/// Fills in the placeholders of a rule's title, message and action.
+@Pure
+public final class AlertTemplate {
+  private static final Pattern PLACEHOLDER = Pattern.compile("\\{(\\w+)}");
+  private static final int MAX_LENGTH = 4_096;
+
+  private AlertTemplate() {}
+
+  /// Leaves a placeholder unchanged if the series has no such label.
+  public static String render(String template, Map<String, String> labels, double value) {
+    var text =
+        PLACEHOLDER
+            .matcher(template)
+            .replaceAll(placeholder ->
+                Matcher.quoteReplacement(
+                    switch (placeholder.group(1)) {
+                      case "value" -> formatNumber(value);
+                      case "percent" -> Math.round(value * 100) + "%";
+                      case "duration" -> formatDuration(Duration.ofSeconds((long) value));
+                      default -> labels.getOrDefault(placeholder.group(1), placeholder.group());
+                    }));
+    return text.length() <= MAX_LENGTH ? text : text.substring(0, MAX_LENGTH);
+  }
+
+  private static String formatNumber(double value) {
+    return BigDecimal.valueOf(value)
+        .setScale(3, RoundingMode.HALF_UP)
+        .stripTrailingZeros()
+        .toPlainString();
+  }
+
+  private static String formatDuration(Duration duration) {
+    if (duration.toDays() >= 2) {
+      return duration.toDays() + " days";
+    }
+    if (duration.toHours() >= 2) {
+      return duration.toHours() + " hours";
+    }
+    return duration.toMinutes() >= 2
+        ? duration.toMinutes() + " minutes"
+        : duration.toSeconds() + " seconds";
+  }
+}

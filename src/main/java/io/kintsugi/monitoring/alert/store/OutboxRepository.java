@@ -1,0 +1,184 @@
+package io.kintsugi.monitoring.alert.store;
+
+import io.kintsugi.contract.alert.Alert;
+import io.kintsugi.contract.alert.AlertState;
+import io.kintsugi.monitoring.alert.delivery.Notification;
+import io.kintsugi.monitoring.alert.delivery.NotificationPlanner.PlannedNotification;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlClient;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Stores the queue of notifications, and which alerts each channel has been told about.
+public final class OutboxRepository {
+  /// Only the oldest notification of a channel is eligible, so a resolution cannot overtake the
+  /// notification that it resolves. No retry or claim lasts ten minutes unless the clock went back.
+  private static final String CLAIM =
+      """
+      UPDATE outbox
+         SET attempts = attempts + 1, claimed_until = now() + #{millis}::bigint * interval '1 ms'
+       WHERE id IN (SELECT min(o.id) FROM outbox o JOIN channel c ON c.name = o.channel
+                     WHERE o.state = 'pending' AND (c.settings ->> 'enabled')::boolean
+                     GROUP BY o.channel)
+         AND state = 'pending'
+         AND (next_attempt_at <= now() OR next_attempt_at > now() + interval '10 minutes')
+         AND (claimed_until <= now() OR claimed_until > now() + interval '10 minutes')
+      RETURNING id, attempts, notification
+      """;
+
+  private static final String RECORD_ATTEMPT =
+      """
+      UPDATE outbox
+         SET state = CASE WHEN #{error}::text IS NULL THEN 'delivered'
+                          WHEN #{retryMillis}::bigint IS NULL
+                               OR created_at < now() - interval '3 days' THEN 'failed'
+                          ELSE 'pending' END,
+             error = #{error}, attempted_at = now(), claimed_until = '-infinity',
+             next_attempt_at = now() + coalesce(#{retryMillis}, 0) * interval '1 ms'
+       WHERE id = #{id} AND attempts = #{attempts}
+      """;
+
+  /// A claimed notification.
+  ///
+  /// @param attempts the number of attempts, including this one
+  public record Delivery(long id, int attempts, Notification notification) {}
+
+  private record NotifiedRow(String channel, String alertId, Instant notifiedAt) {}
+
+  private final SqlClient client;
+
+  OutboxRepository(SqlClient client) {
+    this.client = client;
+  }
+
+  /// Queues a channel's notifications and records that it knows their alerts.
+  public Future<Void> enqueue(String channel, List<PlannedNotification> planned, Instant now) {
+    var reported = planned.stream().flatMap(entry -> entry.alerts().stream()).toList();
+    return enqueue(planned.stream().map(PlannedNotification::notification).toList())
+        .compose(_ -> markNotified(channel, reported, now));
+  }
+
+  public Future<Void> enqueue(List<Notification> notifications) {
+    return AlertRows.batch(
+        client,
+        """
+        INSERT INTO outbox (idempotency_key, channel, notification)
+        SELECT #{key}, name, #{notification} FROM channel WHERE name = #{channel}
+        ON CONFLICT (idempotency_key) DO NOTHING
+        """,
+        notifications.stream()
+            .map(notification ->
+                Map.<String, Object>of(
+                    "key", AlertRows.uuid(notification.idempotencyKey()),
+                    "channel", notification.channel(),
+                    "notification", AlertRows.document(notification)))
+            .toList());
+  }
+
+  /// Records that the channel knows the current state of these alerts.
+  public Future<Void> markNotified(String channel, List<Alert> alerts, Instant now) {
+    var firing = new ArrayList<Map<String, Object>>();
+    var resolved = new ArrayList<Map<String, Object>>();
+    for (var alert : alerts) {
+      var target = alert.state() == AlertState.RESOLVED ? resolved : firing;
+      target.add(
+          Map.of(
+              "channel",
+              channel,
+              "id",
+              AlertRows.uuid(alert.id()),
+              "now",
+              now.atOffset(ZoneOffset.UTC)));
+    }
+    return AlertRows.batch(
+            client,
+            """
+            INSERT INTO notified_alert (channel, alert_id, notified_at)
+            SELECT name, #{id}, #{now} FROM channel WHERE name = #{channel}
+            ON CONFLICT (alert_id, channel) DO UPDATE SET notified_at = excluded.notified_at
+            """,
+            firing)
+        .compose(_ ->
+            AlertRows.batch(
+                client,
+                "DELETE FROM notified_alert WHERE channel = #{channel} AND alert_id = #{id}",
+                resolved));
+  }
+
+  /// Returns when each channel was last told that an alert is firing, by channel and alert id.
+  public Future<Map<String, Map<String, Instant>>> loadNotified() {
+    return AlertRows.query(
+            client,
+            "SELECT * FROM notified_alert",
+            Map.of(),
+            row ->
+                new NotifiedRow(
+                    row.getString("channel"),
+                    row.getUUID("alert_id").toString(),
+                    AlertRows.instant(row, "notified_at")))
+        .map(rows ->
+            rows.stream()
+                .collect(
+                    Collectors.groupingBy(
+                        NotifiedRow::channel,
+                        Collectors.toMap(NotifiedRow::alertId, NotifiedRow::notifiedAt))));
+  }
+
+  /// Returns the channels that were told that the alert is firing.
+  public Future<List<String>> listNotifiedChannels(String alertId) {
+    return AlertRows.query(
+        client,
+        "SELECT channel FROM notified_alert WHERE alert_id = #{id}",
+        Map.of("id", AlertRows.uuid(alertId)),
+        row -> row.getString("channel"));
+  }
+
+  /// Claims the next due notification of each enabled channel.
+  public Future<List<Delivery>> claim(Duration duration) {
+    return AlertRows.query(
+        client,
+        CLAIM,
+        Map.of("millis", duration.toMillis()),
+        row ->
+            new Delivery(
+                row.getLong("id"),
+                row.getInteger("attempts"),
+                AlertRows.document(row, "notification", Notification.class)));
+  }
+
+  /// Records the outcome of an attempt. A notification is given up after three days.
+  ///
+  /// @param error null if it was delivered
+  /// @param retryDelay null if it must not be retried
+  public Future<?> recordAttempt(
+      Delivery delivery, @Nullable String error, @Nullable Duration retryDelay) {
+    var parameters = new HashMap<String, Object>();
+    parameters.put("id", delivery.id());
+    parameters.put("attempts", delivery.attempts());
+    parameters.put("error", error);
+    parameters.put("retryMillis", retryDelay == null ? null : retryDelay.toMillis());
+    return AlertRows.update(client, RECORD_ATTEMPT, parameters);
+  }
+
+  /// Cancels the channel's backoff.
+  public Future<?> retryNow(String channel) {
+    return AlertRows.update(
+        client,
+        "UPDATE outbox SET next_attempt_at = now() WHERE channel = #{channel} AND state = 'pending'",
+        Map.of("channel", channel));
+  }
+
+  public Future<?> purge() {
+    return AlertRows.update(
+        client,
+        "DELETE FROM outbox WHERE state <> 'pending' AND attempted_at < now() - interval '7 days'",
+        Map.of());
+  }
+}

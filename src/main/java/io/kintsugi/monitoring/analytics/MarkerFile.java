@@ -1,0 +1,35 @@
+package io.kintsugi.monitoring.analytics;
+
+import static java.util.Objects.requireNonNull;
+
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+
+/// A small file that is written once and durably. All methods block.
+record MarkerFile(Path path) {
+  boolean exists() {
+    return Files.exists(path);
+  }
+
+  /// Writes `text` unless the file has content, and returns the file's content.
+  String writeOnce(String text) throws IOException {
+    if (!exists() || Files.size(path) == 0) {
+      var directory = Files.createDirectories(requireNonNull(path.getParent()));
+      var temporary = directory.resolve(path.getFileName() + ".tmp");
+      Files.writeString(temporary, text + "\n");
+      sync(temporary);
+      Files.move(temporary, path, StandardCopyOption.ATOMIC_MOVE);
+      sync(directory);
+    }
+    return Files.readString(path).strip();
+  }
+
+  private static void sync(Path file) throws IOException {
+    try (var channel = FileChannel.open(file)) {
+      channel.force(true);
+    }
+  }
+}

@@ -1,0 +1,587 @@
+package io.kintsugi.monitoring.metrics;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.capacity.LayoutAdvisor;
+import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.health.ServiceSurvey;
+import io.kintsugi.common.job.IdlePacer;
+import io.kintsugi.common.job.JobCollector;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.ListUnconfiguredOrigins;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
+import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRows;
+import io.kintsugi.contract.maintenance.GcContract;
+import io.kintsugi.contract.maintenance.HealContract;
+import io.kintsugi.contract.maintenance.HealContract.ListHeals;
+import io.kintsugi.contract.maintenance.ScanContract;
+import io.kintsugi.contract.maintenance.ScanContract.ListScans;
+import io.kintsugi.contract.maintenance.ScanContract.VerificationStatus;
+import io.kintsugi.contract.metadata.JournalContract;
+import io.kintsugi.contract.model.heal.HealStatus;
+import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.scan.ScanState;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.model.task.SubsystemStatus;
+import io.kintsugi.contract.node.DatabaseContract;
+import io.kintsugi.contract.node.DatabaseContract.CommitMode;
+import io.kintsugi.contract.node.DatabaseContract.CompletedRepair;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
+import io.kintsugi.contract.node.DatabaseContract.GetDatabaseStatus;
+import io.kintsugi.contract.node.DatabaseContract.Standby;
+import io.kintsugi.contract.node.MemberContract.HostCondition;
+import io.kintsugi.contract.node.MemberContract.NodeInfo;
+import io.kintsugi.contract.node.MemberContract.ServiceState;
+import io.kintsugi.contract.origin.OriginCapacityContract;
+import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.contract.tree.TreeMaintenanceContract;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Computes the [ConditionGauge] values. A gauge is omitted while its source does not respond.
+///
+/// Ages derive from timestamps in the catalog, so that a restart does not resolve an alert.
+final class ConditionCollector {
+  private static final long TIMEOUT_MILLIS = 10_000;
+  private static final Duration HEAL_PROGRESS_WINDOW = Duration.ofMinutes(2);
+
+  /// The first poll reads far back to find the last deep scan; later polls only look for news.
+  private static final int INITIAL_TASKS = 1_000;
+
+  private static final int RECENT_TASKS = 20;
+
+  /// Two minutes by default, which covers the takeover of a lease.
+  private static final int UNKNOWN_JOB_POLLS = 24;
+
+  /// Settings change rarely, so they are read once a minute by default.
+  private static final int POLLS_PER_SETTINGS_POLL = 12;
+
+  private static final Map<String, RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus>>
+      STATUS_CALLS =
+          Map.of(
+              "scan", ScanContract.STATUS,
+              "heal", HealContract.STATUS,
+              "gc", GcContract.STATUS,
+              "journal", JournalContract.STATUS,
+              "tree", TreeMaintenanceContract.STATUS);
+
+  interface GaugeSink {
+    void accept(ConditionGauge gauge, Map<String, String> labels, double value);
+  }
+
+  private final RuntimeEnvironment env;
+  private final MetricsCollector collector;
+  private final IdlePacer pacer;
+  private final Duration pollInterval;
+  private final JobGauges jobs;
+  private final SettingsGauges settings;
+  private final NotificationGauges notifications;
+
+  /// The epoch stands for no failure, which must be distinguishable from missing data.
+  private final Map<String, Instant> lastFailureByTaskType = new TreeMap<>();
+
+  private Map<String, Boolean> services = Map.of();
+  private @Nullable List<OriginState> fileOrigins;
+  private @Nullable List<String> unconfiguredIds;
+
+  /// The origins that existed before `unconfiguredIds` was requested. One that leaves the
+  /// configuration between two polls must not look removed, which would resolve its alerts.
+  private List<String> earlierOriginIds = List.of();
+
+  private @Nullable List<NodeRow> nodes;
+  private List<NodeInfo> respondingNodes = List.of();
+  private @Nullable PoolCapacity pool;
+  private @Nullable FenceState fence;
+  private @Nullable DatabaseStatus database;
+  private List<CompletedRepair> databaseRepairs = List.of();
+
+  /// Null until the scan history has been read.
+  private @Nullable Instant lastDeepScan;
+
+  private @Nullable VerificationStatus verification;
+  private double healsCompleted = Double.NaN;
+  private Instant lastHealProgress = Instant.EPOCH;
+
+  ConditionCollector(RuntimeEnvironment env, MetricsCollector collector, Duration pollInterval) {
+    this.env = env;
+    this.collector = collector;
+    this.pollInterval = pollInterval;
+    pacer = new IdlePacer(env);
+    jobs = new JobGauges(pollInterval.multipliedBy(UNKNOWN_JOB_POLLS));
+    settings = new SettingsGauges(env);
+    notifications = new NotificationGauges(env);
+  }
+
+  void start() {
+    env.bus()
+        .subscribe(HealContract.EMERGENCY_TIMED_OUT, event -> recordFailure("heal", event.at()));
+    env.bus()
+        .subscribe(
+            DatabaseContract.REPAIR_REPORTED, status -> databaseRepairs = status.completed());
+    poll(this::pollServices);
+    pollSettings();
+    poll(() -> ServiceSurvey.listNodes(env).onSuccess(found -> respondingNodes = found));
+    poll(this::pollScans);
+    poll(notifications::refresh);
+    poll(() -> JobCollector.collect(env).onSuccess(reports -> jobs.update(reports, env.nanos())));
+    poll(() ->
+        request(ScanContract.GET_VERIFICATION_STATUS, new SubsystemStatus.GetStatus())
+            .onComplete(result -> verification = result.succeeded() ? result.result() : null));
+    poll(() ->
+        request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows())
+            .onComplete(
+                result -> nodes = result.succeeded() ? currentNodes(result.result()) : null));
+    poll(() ->
+        request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+            .onComplete(result -> fence = result.succeeded() ? result.result().fence() : null));
+    poll(() ->
+        request(DatabaseContract.GET_STATUS, new GetDatabaseStatus())
+            .onComplete(result -> database = result.succeeded() ? result.result().status() : null));
+    poll(() ->
+        request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace())
+            .onComplete(
+                result -> pool = result.succeeded() ? new PoolCapacity(result.result()) : null));
+    poll(this::pollHealRequests);
+    poll(this::pollUnconfiguredOrigins);
+    poll(() ->
+        request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
+            .onComplete(
+                result -> fileOrigins = result.succeeded() ? result.result().origins() : null));
+  }
+
+  private void poll(Supplier<Future<?>> source) {
+    source.get().onComplete(_ -> pacer.after(pollInterval, () -> poll(source)));
+  }
+
+  private void pollSettings() {
+    var interval = pollInterval.multipliedBy(POLLS_PER_SETTINGS_POLL);
+    settings.refresh().onComplete(_ -> env.after(interval, this::pollSettings));
+  }
+
+  private <Q extends Record, A extends Record> Future<A> request(
+      RpcMethod<Q, A> method, Q request) {
+    return env.bus().request(method, request, TIMEOUT_MILLIS);
+  }
+
+  private Future<?> pollServices() {
+    return ServiceSurvey.listAll(env)
+        .compose(this::checkServices)
+        .onComplete(result -> services = result.succeeded() ? result.result() : Map.of());
+  }
+
+  /// A service is down if it has a problem on any reachable node, or if its status says so.
+  private Future<Map<String, Boolean>> checkServices(List<ServiceState> states) {
+    var up = new TreeMap<String, Boolean>();
+    states.forEach(state -> up.merge(state.name(), state.problem() == null, Boolean::logicalAnd));
+    var checks = new ArrayList<Future<?>>();
+    for (var name : List.copyOf(up.keySet())) {
+      var call = STATUS_CALLS.get(name);
+      if (call != null) {
+        checks.add(
+            request(call, new SubsystemStatus.GetStatus())
+                .map(status -> status.status() != RunState.FAILED)
+                .otherwise(false)
+                .onSuccess(running -> up.merge(name, running, Boolean::logicalAnd)));
+      }
+    }
+    return Future.all(checks).map(up);
+  }
+
+  private Future<?> pollScans() {
+    int max = lastDeepScan == null ? INITIAL_TASKS : RECENT_TASKS;
+    return request(ScanContract.LIST_SCANS, new ListScans(null, null, max))
+        .onSuccess(list -> {
+          var deepScan = requireNonNullElse(lastDeepScan, Instant.EPOCH);
+          recordFailure("scan", Instant.EPOCH);
+          for (var scan : list.scans()) {
+            if (scan.status() == ScanState.FAILED) {
+              recordFailure("scan", scan.ended());
+            } else if (scan.mode() == ScanMode.DEEP && scan.complete()) {
+              deepScan = later(deepScan, scan.created());
+            }
+          }
+          lastDeepScan = deepScan;
+        });
+  }
+
+  private Future<?> pollHealRequests() {
+    return request(HealContract.LIST_HEALS, new ListHeals(HealStatus.FAILED, null, RECENT_TASKS))
+        .onSuccess(page -> {
+          recordFailure("heal", Instant.EPOCH);
+          page.requests().forEach(heal -> recordFailure("heal", heal.ended()));
+        });
+  }
+
+  private Future<?> pollUnconfiguredOrigins() {
+    var before = currentOriginIds().toList();
+    return request(
+            CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, new ListUnconfiguredOrigins())
+        .onComplete(result -> {
+          earlierOriginIds = before;
+          unconfiguredIds =
+              result.succeeded()
+                  ? result.result().origins().stream().map(UnconfiguredOrigin::id).toList()
+                  : null;
+        });
+  }
+
+  private Stream<String> currentOriginIds() {
+    return Stream.concat(
+        origins().stream().map(OriginState::id),
+        requireNonNullElse(unconfiguredIds, List.<String>of()).stream());
+  }
+
+  private void recordFailure(String taskType, @Nullable Instant ended) {
+    if (ended != null) {
+      lastFailureByTaskType.merge(taskType, ended, ConditionCollector::later);
+    }
+  }
+
+  private static Instant later(Instant a, Instant b) {
+    return a.isAfter(b) ? a : b;
+  }
+
+  /// Omits disabled origins, which are down on purpose.
+  private List<OriginState> origins() {
+    return allOrigins().stream().filter(origin -> !isDisabled(origin)).toList();
+  }
+
+  private static boolean isDisabled(OriginState origin) {
+    return origin.flags().contains(OriginState.DISABLED);
+  }
+
+  private List<OriginState> allOrigins() {
+    var all = new ArrayList<>(collector.origins());
+    all.addAll(requireNonNullElse(fileOrigins, List.of()));
+    return all;
+  }
+
+  /// Returns the ids of the resources that exist, by label, for the sources that respond.
+  Map<String, List<String>> resources() {
+    var resources = new HashMap<String, List<String>>();
+    boolean originsKnown = fileOrigins != null && collector.isKnown(MetricDefinition.ORIGINS);
+    if (originsKnown && unconfiguredIds != null) {
+      resources.put(
+          "origin",
+          Stream.concat(currentOriginIds(), earlierOriginIds.stream()).distinct().toList());
+    }
+    if (nodes != null) {
+      resources.put("node", nodes.stream().map(NodeRow::name).toList());
+    }
+    var nodeNames = resources.get("node");
+    if (nodeNames != null && originsKnown) {
+      var originIds = origins().stream().map(OriginState::id).toList();
+      resources.put(JobGauges.ID_LABEL, JobGauges.possibleIds(nodeNames, originIds));
+    }
+    var channels = settings.channelNames();
+    if (channels != null) {
+      resources.put("channel", channels);
+    }
+    var targets = notifications.targetNames();
+    if (targets != null) {
+      resources.put(NotificationGauges.LABEL, targets);
+    }
+    var buckets = collector.buckets();
+    if (buckets != null) {
+      resources.put("bucket", withQuota(buckets).map(Bucket::name).toList());
+      if (pool != null) {
+        resources.put(
+            "layout", pool.layouts(buckets).stream().map(room -> room.layout().label()).toList());
+      }
+    }
+    return resources;
+  }
+
+  /// Only these buckets have series, because tenants can create any number of others.
+  private static Stream<Bucket> withQuota(List<Bucket> buckets) {
+    return buckets.stream().filter(bucket -> bucket.quota().hasLimit());
+  }
+
+  private static void collectQuota(Bucket bucket, GaugeSink sink) {
+    var labels = Map.of("bucket", bucket.name());
+    var quota = bucket.quota();
+    var usage = bucket.usage();
+    sink.accept(ConditionGauge.BUCKET_QUOTA_USED_RATIO, labels, quota.usedRatio(usage));
+    sink.accept(ConditionGauge.BUCKET_USED_BYTES, labels, (double) usage.bytes());
+    sink.accept(ConditionGauge.BUCKET_USED_OBJECTS, labels, (double) usage.objects());
+    if (quota.maxBytes() != null) {
+      sink.accept(ConditionGauge.BUCKET_QUOTA_BYTES, labels, quota.maxBytes().doubleValue());
+    }
+    if (quota.maxObjects() != null) {
+      sink.accept(ConditionGauge.BUCKET_QUOTA_OBJECTS, labels, quota.maxObjects().doubleValue());
+    }
+  }
+
+  private void collectCapacity(GaugeSink sink) {
+    var buckets = collector.buckets();
+    if (pool == null || buckets == null) {
+      return;
+    }
+    for (var room : pool.layouts(buckets)) {
+      var labels = Map.of("layout", room.layout().label());
+      if (Double.isFinite(room.capacityBytes())) {
+        sink.accept(ConditionGauge.POOL_USABLE_BYTES, labels, Math.rint(room.free().usableBytes()));
+        sink.accept(ConditionGauge.POOL_CAPACITY_BYTES, labels, Math.rint(room.capacityBytes()));
+      }
+      if (!Double.isNaN(room.usedRatio())) {
+        sink.accept(ConditionGauge.POOL_USED_RATIO, labels, room.usedRatio());
+      }
+    }
+    var advisor = new LayoutAdvisor(pool, buckets, false);
+    long underprotected = buckets.stream().filter(advisor::needsAttention).count();
+    sink.accept(ConditionGauge.BUCKETS_UNDERPROTECTED, Map.of(), (double) underprotected);
+  }
+
+  void collect(GaugeSink sink) {
+    for (var origin : origins()) {
+      var labels = Map.of("origin", origin.id(), "node", nodeOf(origin));
+      sink.accept(ConditionGauge.ORIGIN_UP, labels, origin.online() ? 1 : 0);
+      sink.accept(ConditionGauge.ORIGIN_BUDGET_EXHAUSTED, labels, origin.budgetExhausted() ? 1 : 0);
+      sink.accept(ConditionGauge.ORIGIN_STALLED, labels, origin.stalled() ? 1 : 0);
+      sink.accept(ConditionGauge.ORIGIN_DEVICE_FAILING, labels, origin.deviceFailing() ? 1 : 0);
+      collectImpairments(origin, labels, sink);
+      if (origin.online()) {
+        // A missing value would keep an alert firing after the origin's limit was lifted.
+        double free =
+            origin.reportsCapacity() ? origin.freeBytes() / (double) origin.totalBytes() : 1;
+        sink.accept(ConditionGauge.ORIGIN_USED_RATIO, labels, 1 - free);
+      }
+    }
+    for (var origin : allOrigins()) {
+      var labels = Map.of("origin", origin.id(), "node", nodeOf(origin));
+      sink.accept(ConditionGauge.ORIGIN_DISABLED, labels, isDisabled(origin) ? 1 : 0);
+    }
+    for (var id : requireNonNullElse(unconfiguredIds, List.<String>of())) {
+      if (origins().stream().noneMatch(origin -> origin.id().equals(id))) {
+        sink.accept(ConditionGauge.ORIGIN_UP, Map.of("origin", id, "node", env.node()), 0);
+      }
+    }
+    withQuota(requireNonNullElse(collector.buckets(), List.of()))
+        .forEach(bucket -> collectQuota(bucket, sink));
+    collectCapacity(sink);
+    collectNodes(sink);
+    collectDatabaseRepairs(sink);
+    if (database != null) {
+      collectReplication(database, sink);
+    }
+    if (fence != null) {
+      sink.accept(ConditionGauge.CATALOG_FENCED, Map.of(), fence.isUnfenced() ? 0 : 1);
+    }
+    services.forEach(
+        (name, up) -> sink.accept(ConditionGauge.SERVICE_UP, Map.of("service", name), up ? 1 : 0));
+    lastFailureByTaskType.forEach((type, time) ->
+        sink.accept(
+            ConditionGauge.TASK_FAILURE_AGE_SECONDS, Map.of("task", type), ageSeconds(time)));
+    collectHealProgress(sink);
+    jobs.collect(sink);
+    settings.collect(sink);
+    notifications.collect(sink);
+    if (verification != null) {
+      sink.accept(ConditionGauge.VERIFICATION_AGE_RATIO, Map.of(), verification.ageRatio());
+      sink.accept(
+          ConditionGauge.VERIFICATION_BANDWIDTH_RATIO, Map.of(), verification.bandwidthRatio());
+    }
+    var durability = collector.durability();
+    if (durability != null) {
+      sink.accept(ConditionGauge.OBJECTS_DEGRADED, Map.of(), degradedObjects(durability));
+      sink.accept(
+          ConditionGauge.OBJECTS_AWAITING_UPLOAD,
+          Map.of(),
+          durability.buckets().stream()
+              .mapToDouble(bucket -> bucket.awaitingUpload().objects())
+              .sum());
+      collectVerificationAge(durability, sink);
+    }
+  }
+
+  /// A file origin, which has no incarnation, is read-only only if it is configured that way.
+  private static void collectImpairments(
+      OriginState origin, Map<String, String> labels, GaugeSink sink) {
+    boolean degraded = origin.online() && !MetricsCollector.isHealthy(origin);
+    boolean readOnly =
+        origin.incarnation() != null && origin.flags().contains(OriginState.READ_ONLY);
+    sink.accept(ConditionGauge.ORIGIN_DEGRADED, labels, degraded ? 1 : 0);
+    sink.accept(ConditionGauge.ORIGIN_READ_ONLY, labels, readOnly ? 1 : 0);
+    sink.accept(ConditionGauge.ORIGIN_SAFE_MODE, labels, origin.safeModeReason() == null ? 0 : 1);
+    // Nothing creates files on a read-only origin, and such file systems report no free inodes.
+    if (origin.online()
+        && origin.freeInodes() >= 0
+        && !origin.flags().contains(OriginState.READ_ONLY)) {
+      sink.accept(ConditionGauge.ORIGIN_FREE_INODES, labels, (double) origin.freeInodes());
+    }
+  }
+
+  /// A repair in the future was recorded under a wrong clock, and counts as that long ago.
+  private void collectDatabaseRepairs(GaugeSink sink) {
+    var ages = new HashMap<Map<String, String>, Long>();
+    for (var repair : databaseRepairs) {
+      ages.merge(
+          Map.of(
+              "cause",
+              repair.cause().label(),
+              "directory",
+              requireNonNullElse(repair.directory(), "none")),
+          Duration.between(repair.at(), env.clock().instant()).abs().toSeconds(),
+          Math::min);
+    }
+    ages.forEach((labels, age) ->
+        sink.accept(ConditionGauge.DATABASE_REBUILD_AGE_SECONDS, labels, age.doubleValue()));
+  }
+
+  /// Only a cluster needs synchronous commits. An unknown mode counts as not synchronous.
+  private void collectReplication(DatabaseStatus status, GaugeSink sink) {
+    if (env.bus().isClustered()) {
+      boolean synchronous = status.commits() == CommitMode.SYNCHRONOUS;
+      sink.accept(ConditionGauge.DATABASE_COMMITS_SYNCHRONOUS, Map.of(), synchronous ? 1 : 0);
+    }
+    var replication = status.replication();
+    if (replication == null) {
+      return;
+    }
+    boolean blocked = status.commits() == CommitMode.BLOCKED;
+    sink.accept(ConditionGauge.DATABASE_COMMITS_BLOCKED, Map.of(), blocked ? 1 : 0);
+    sink.accept(ConditionGauge.DATABASE_STANDBYS, Map.of(), replication.standbys().size());
+    sink.accept(ConditionGauge.DATABASE_STANDBYS_MISSING, Map.of(), replication.missingStandbys());
+    replication.standbys().stream()
+        .map(Standby::lagBytes)
+        .filter(Objects::nonNull)
+        .max(Long::compare)
+        .ifPresent(lag ->
+            sink.accept(ConditionGauge.DATABASE_STANDBY_LAG_BYTES, Map.of(), lag.doubleValue()));
+  }
+
+  private String nodeOf(OriginState origin) {
+    return origin.node() == null ? env.node() : origin.node();
+  }
+
+  private void collectNodes(GaugeSink sink) {
+    for (var node : requireNonNullElse(nodes, List.<NodeRow>of())) {
+      boolean up =
+          node.name().equals(env.node())
+              || (node.live() && env.bus().reachablePeers().contains(node.name()));
+      sink.accept(ConditionGauge.NODE_UP, Map.of("node", node.name()), up ? 1 : 0);
+      if (node.certificateExpires() != null) {
+        sink.accept(
+            ConditionGauge.NODE_CERTIFICATE_REMAINING_SECONDS,
+            Map.of("node", node.name()),
+            remainingSeconds(node.certificateExpires()));
+      }
+    }
+    for (var node : respondingNodes) {
+      if (node.host() != null) {
+        collectHost(node.host(), Map.of("node", node.node()), sink);
+      }
+      if (node.httpsCertificateExpires() != null) {
+        sink.accept(
+            ConditionGauge.HTTPS_CERTIFICATE_REMAINING_SECONDS,
+            Map.of("node", node.node()),
+            remainingSeconds(node.httpsCertificateExpires()));
+      }
+    }
+  }
+
+  private void collectHost(HostCondition host, Map<String, String> labels, GaugeSink sink) {
+    if (host.freeBytes() != null) {
+      sink.accept(ConditionGauge.NODE_FREE_BYTES, labels, host.freeBytes().doubleValue());
+    }
+    if (host.clockSuspect() != null) {
+      sink.accept(ConditionGauge.NODE_CLOCK_SUSPECT, labels, host.clockSuspect() ? 1 : 0);
+    }
+    if (host.databaseCertificateExpires() != null) {
+      sink.accept(
+          ConditionGauge.DATABASE_CERTIFICATE_REMAINING_SECONDS,
+          labels,
+          remainingSeconds(host.databaseCertificateExpires()));
+    }
+  }
+
+  private double remainingSeconds(Instant time) {
+    return Math.max(0, time.toEpochMilli() - env.clock().millis()) / 1_000.0;
+  }
+
+  /// Omits the former names of a node that runs alone.
+  private List<NodeRow> currentNodes(NodeRows registered) {
+    return registered.rows().stream()
+        .filter(node -> node.address() != null || node.name().equals(env.node()))
+        .toList();
+  }
+
+  private void collectHealProgress(GaugeSink sink) {
+    double completed = collector.get(MetricDefinition.HEALS_COMPLETED);
+    if (Double.isNaN(completed)) {
+      return;
+    }
+    if (completed > healsCompleted) {
+      lastHealProgress = env.clock().instant();
+    }
+    healsCompleted = completed;
+    double queued =
+        collector.get(MetricDefinition.HEALS_DUE)
+            + collector.get(MetricDefinition.HEALS_WAITING)
+            + collector.get(MetricDefinition.HEALS_RUNNING);
+    boolean stalled = queued > 0 && ageSeconds(lastHealProgress) > HEAL_PROGRESS_WINDOW.toSeconds();
+    sink.accept(ConditionGauge.HEAL_STALLED, Map.of(), stalled ? 1 : 0);
+  }
+
+  private static double degradedObjects(DurabilityReport report) {
+    double degraded = 0;
+    for (var bucket : report.buckets()) {
+      for (var entry : bucket.objectsByRedundancy().entrySet()) {
+        if (Integer.parseInt(entry.getKey()) < bucket.layout().m()) {
+          degraded += entry.getValue();
+        }
+      }
+      degraded -= bucket.awaitingUpload().otherwiseIntact();
+    }
+    return degraded;
+  }
+
+  /// Data that has never been verified is no older than its bucket or the last deep scan.
+  private void collectVerificationAge(DurabilityReport report, GaugeSink sink) {
+    var buckets = collector.buckets();
+    if (buckets == null || lastDeepScan == null) {
+      return;
+    }
+    var bucketCreationTimes =
+        buckets.stream().collect(Collectors.toMap(Bucket::name, Bucket::created));
+    // Periodic deep scans do not read remote origins, so they say nothing about those.
+    var remoteOldest = verification == null ? null : verification.remoteOldest();
+    double oldestSeconds = remoteOldest == null ? 0 : ageSeconds(remoteOldest);
+    for (var bucket : report.buckets()) {
+      if (bucket.objects() > 0) {
+        var created = bucketCreationTimes.getOrDefault(bucket.bucket(), report.computedAt());
+        var verified = requireNonNullElse(bucket.oldestVerified(), later(created, lastDeepScan));
+        oldestSeconds = Math.max(oldestSeconds, ageSeconds(verified));
+      }
+    }
+    sink.accept(ConditionGauge.VERIFICATION_AGE_SECONDS, Map.of(), oldestSeconds);
+  }
+
+  private double ageSeconds(Instant time) {
+    return Math.max(0, env.clock().millis() - time.toEpochMilli()) / 1_000.0;
+  }
+}

@@ -1,0 +1,108 @@
+package io.kintsugi.monitoring.metrics;
+
+import io.kintsugi.contract.analytics.AnalyticsContract;
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
+import io.kintsugi.contract.analytics.AnalyticsContract.GroupSummary;
+import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
+import io.kintsugi.contract.analytics.AnalyticsContract.WindowSummary;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.MultiGauge;
+import io.micrometer.core.instrument.Tags;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/// Estimates when each origin, or the pool in each layout, will be full, from a least-squares line
+/// through its hourly usage in the last week.
+final class FillForecast {
+  /// What is forecast. Its metrics start with the name, and its series are told apart by `label`.
+  enum Subject {
+    ORIGIN("origin"),
+    POOL("layout");
+
+    private final String label;
+
+    Subject(String label) {
+      this.label = label;
+    }
+
+    String metric() {
+      return prefix() + "_full_in_seconds";
+    }
+
+    private String prefix() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  /// Reported if the usage does not grow, so that an alert about it resolves.
+  static final double HORIZON_SECONDS = (double) Duration.ofDays(365).toSeconds();
+
+  private static final long HOUR_MILLIS = Duration.ofHours(1).toMillis();
+  private static final long PERIOD_MILLIS = Duration.ofDays(7).toMillis();
+
+  /// With less history, one large upload would look like a trend.
+  private static final int MIN_HOURS = 12;
+
+  private final RuntimeEnvironment env;
+  private final Subject subject;
+  private final MultiGauge gauge;
+
+  FillForecast(RuntimeEnvironment env, MeterRegistry registry, Subject subject) {
+    this.subject = subject;
+    this.env = env;
+    gauge =
+        MultiGauge.builder(MetricDefinition.PREFIX + subject.metric())
+            .description(
+                "Estimated time until the " + subject.prefix() + " is full, at most a year")
+            .register(registry);
+  }
+
+  /// Without complete history, there is no forecast.
+  void refresh() {
+    long now = env.clock().millis();
+    var filter =
+        SampleFilter.of(
+            AnalyticsContract.SYSTEM_PREFIX + subject.prefix() + "_used_ratio",
+            now - PERIOD_MILLIS,
+            now,
+            Map.of());
+    env.bus()
+        .request(
+            AnalyticsContract.AGGREGATE,
+            new AggregateQuery(filter, List.of(subject.label), HOUR_MILLIS, HOUR_MILLIS, false))
+        .map(result -> result.partial() ? List.<GroupSummary>of() : result.aggregates().groups())
+        .otherwise(List.of())
+        .onSuccess(groups -> {
+          var rows = new ArrayList<MultiGauge.Row<?>>();
+          for (var group : groups) {
+            var hours = group.windows();
+            if (hours.size() >= MIN_HOURS && hours.getLast().endMillis() > now - HOUR_MILLIS) {
+              rows.add(
+                  MultiGauge.Row.of(
+                      Tags.of(subject.label, group.labels().getOrDefault(subject.label, "")),
+                      secondsUntilFull(hours)));
+            }
+          }
+          gauge.register(rows, true);
+        });
+  }
+
+  static double secondsUntilFull(List<WindowSummary> usage) {
+    double meanTime = usage.stream().mapToLong(WindowSummary::startMillis).average().orElseThrow();
+    double covariance = 0;
+    double variance = 0;
+    for (var hour : usage) {
+      double seconds = (hour.startMillis() - meanTime) / 1_000;
+      covariance += seconds * hour.summary().average();
+      variance += seconds * seconds;
+    }
+    double free = Math.max(0, 1 - usage.getLast().summary().average());
+    return covariance > 0
+        ? Math.min(HORIZON_SECONDS, free * variance / covariance)
+        : HORIZON_SECONDS;
+  }
+}

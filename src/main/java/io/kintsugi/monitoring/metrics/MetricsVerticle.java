@@ -1,0 +1,158 @@
+package io.kintsugi.monitoring.metrics;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.kintsugi.common.job.IdlePacer;
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.metrics.MetricsContract;
+import io.kintsugi.contract.metrics.MetricsContract.ScrapeResult;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.model.task.SubsystemStatus;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.ProcessMeters;
+import io.kintsugi.monitoring.metrics.collector.HostSampler;
+import io.vertx.core.Future;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Starts metrics collection and serves Prometheus scrapes and metrics queries on the bus.
+public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Settings> {
+  /// The sources of the metrics, and how often they are read.
+  ///
+  /// @param catalogDirectory that of the embedded database, if there is one
+  public record Settings(
+      @JsonUnwrapped HostSampler.Settings host,
+      @Nullable Path catalogDirectory,
+      long pollMillis,
+      long sampleMillis,
+      long snapshotMillis,
+      long historyMillis) {
+    public Settings(HostSampler.Settings host, @Nullable Path catalogDirectory) {
+      this(
+          host,
+          catalogDirectory,
+          /* pollMillis= */ 5_000,
+          /* sampleMillis= */ SAMPLE_MILLIS,
+          /* snapshotMillis= */ 30_000,
+          /* historyMillis= */ 60_000);
+    }
+  }
+
+  private static final Logger LOG = LoggerFactory.getLogger(MetricsVerticle.class);
+  private static final long SAMPLE_MILLIS = 10_000;
+  private static final long FINAL_FLUSH_SECONDS = 2;
+
+  private @Nullable PrometheusExporter exporter;
+  private @Nullable HistoryRecorder historyRecorder;
+  private Future<?> sampling = Future.succeededFuture();
+
+  @Override
+  public Future<?> start() {
+    var env = createEnvironment();
+    var pollInterval = Duration.ofMillis(settings().pollMillis());
+    var sampleInterval = Duration.ofMillis(settings().sampleMillis());
+    var history =
+        new MetricsHistory(
+            Math.toIntExact(MetricsHistory.RETENTION.dividedBy(Duration.ofMillis(SAMPLE_MILLIS))));
+    var collector = new MetricsCollector(env, pollInterval);
+    var conditions = new ConditionCollector(env, collector, pollInterval);
+    var prometheus = new PrometheusExporter(vertx, collector, conditions);
+    exporter = prometheus;
+    var samplers = HostSampler.startAll(vertx, env, settings().host());
+    prometheus.include(samplers);
+    new SnapshotCollector(env, collector, samplers, ProcessMeters.registry(vertx))
+        .start(Duration.ofMillis(settings().snapshotMillis()));
+    var bus = env.bus();
+    bus.subscribe(MetricsContract.USAGE_COUNTED, new UsageCounters(prometheus.registry())::add);
+    bus.handle(
+        MetricsContract.SCRAPE,
+        request -> prometheus.scrape(request.componentHealth()).map(ScrapeResult::new));
+    var historyInterval = Duration.ofMillis(settings().historyMillis());
+    var recorder = new HistoryRecorder(env);
+    historyRecorder = recorder;
+    var stored = new StoredHistory(env, recorder, historyInterval);
+    var userMetrics = new UserMetrics(env);
+    var pacer = new IdlePacer(env);
+    new PeriodicJob(
+            env,
+            TaskKind.METRICS_HISTORY,
+            () ->
+                (pacer.isIdle() ? recorder.flushLazily() : recorder.flush())
+                    .onComplete(_ -> userMetrics.refreshNames()))
+        .every(historyInterval)
+        .start();
+    for (var subject : FillForecast.Subject.values()) {
+      var forecast = new FillForecast(env, prometheus.registry(), subject);
+      env.every(historyInterval.multipliedBy(5), forecast::refresh);
+    }
+    var store = new SeriesStore();
+    var series = new SeriesRequestHandler(env, conditions, store, stored, userMetrics);
+    new HistoryQueryHandler(env, store, historyInterval).register();
+    var queries =
+        new SystemQueryHandler(
+            query -> stored.query(query, collector.sample(), history),
+            userMetrics,
+            series::builtInNames);
+    bus.handle(MetricsContract.QUERY_METRICS, queries::query);
+    bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
+    collector.start();
+    conditions.start();
+    series.register();
+    pacer.every(sampleInterval, () -> sample(env, prometheus, series, recorder));
+    var directory = settings().catalogDirectory();
+    if (directory != null) {
+      collector.pollCatalogFreeSpace(
+          () -> vertx.executeBlocking(() -> Files.getFileStore(directory).getUsableSpace()));
+    }
+    env.every(sampleInterval, () -> history.add(env.clock().instant(), collector.sample()));
+    return bus.registered();
+  }
+
+  /// Records the exported series. Skips its turn while the previous one is under way, because the
+  /// samples must arrive in order.
+  private void sample(
+      RuntimeEnvironment env,
+      PrometheusExporter prometheus,
+      SeriesRequestHandler series,
+      HistoryRecorder recorder) {
+    if (sampling.isComplete()) {
+      sampling =
+          prometheus
+              .scrape(Map.of())
+              .compose(text -> env.compute(() -> ExpositionParser.parse(text)))
+              .onSuccess(samples -> {
+                series.record(samples);
+                recorder.record(samples);
+              })
+              .onFailure(cause -> LOG.warn("Metrics not sampled", cause));
+    }
+  }
+
+  private static SubsystemStatus status(RuntimeEnvironment env, MetricsCollector collector) {
+    var unavailable = collector.unavailableSources();
+    return new SubsystemStatus(
+        "metrics",
+        RunState.RUNNING,
+        env.clock().instant(),
+        unavailable.isEmpty()
+            ? null
+            : "Metrics unavailable from: " + String.join(", ", unavailable));
+  }
+
+  @Override
+  public Future<?> stop() {
+    if (exporter != null) {
+      exporter.close();
+    }
+    return historyRecorder == null
+        ? Future.succeededFuture()
+        : historyRecorder.flush().timeout(FINAL_FLUSH_SECONDS, TimeUnit.SECONDS).otherwiseEmpty();
+  }
+}

@@ -1,0 +1,115 @@
+package io.kintsugi.monitoring.metrics;
+
+import io.kintsugi.contract.metrics.MetricsContract;
+import io.kintsugi.contract.metrics.MetricsContract.AggregatedSeries;
+import io.kintsugi.contract.metrics.MetricsContract.MetricNames;
+import io.kintsugi.contract.metrics.MetricsContract.QuerySeries;
+import io.kintsugi.contract.metrics.MetricsContract.SeriesList;
+import io.kintsugi.contract.metrics.MetricsContract.SeriesSelector;
+import io.kintsugi.contract.metrics.MetricsContract.SeriesValue;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Records the exported series in a [SeriesStore] and serves the queries over them.
+final class SeriesRequestHandler {
+  private static final Logger LOG = LoggerFactory.getLogger(SeriesRequestHandler.class);
+
+  private final RuntimeEnvironment env;
+  private final ConditionCollector conditions;
+  private final SeriesStore store;
+  private final StoredHistory stored;
+  private final UserMetrics userMetrics;
+  private boolean full;
+
+  SeriesRequestHandler(
+      RuntimeEnvironment env,
+      ConditionCollector conditions,
+      SeriesStore store,
+      StoredHistory stored,
+      UserMetrics userMetrics) {
+    this.store = store;
+    this.stored = stored;
+    this.userMetrics = userMetrics;
+    this.env = env;
+    this.conditions = conditions;
+  }
+
+  void register() {
+    var bus = env.bus();
+    bus.handle(MetricsContract.LIST_METRIC_NAMES, _ -> userMetrics.refreshNames().map(this::names));
+    bus.handle(MetricsContract.QUERY_SERIES, this::query);
+    bus.handle(
+        MetricsContract.AGGREGATE_SERIES,
+        request ->
+            Future.all(request.selectors().stream().map(this::aggregate).toList())
+                .map(values ->
+                    new AggregatedSeries(
+                        values.<List<SeriesValue>>list(),
+                        conditions.resources(),
+                        request.selectors().stream()
+                            .map(SeriesSelector::metric)
+                            .distinct()
+                            .filter(metric -> !isBuiltIn(metric))
+                            .toList())));
+  }
+
+  private Future<SeriesList> query(QuerySeries query) {
+    var inMemory = store.query(query, env.clock().millis());
+    // The metric may be newer than the list of names.
+    Future<?> refreshed =
+        isBuiltIn(query.metric()) || userMetrics.contains(query.metric())
+            ? Future.succeededFuture()
+            : userMetrics.refreshNames();
+    return refreshed.compose(_ ->
+        isUserMetric(query.metric()) ? userMetrics.query(query) : stored.extend(query, inMemory));
+  }
+
+  private Future<List<SeriesValue>> aggregate(SeriesSelector selector) {
+    return isUserMetric(selector.metric())
+        ? userMetrics.aggregate(selector)
+        : Future.succeededFuture(store.aggregate(selector));
+  }
+
+  /// The node's own metrics take precedence, so that stored samples cannot affect built-in rules.
+  private boolean isUserMetric(String name) {
+    return userMetrics.contains(name) && !isBuiltIn(name);
+  }
+
+  private boolean isBuiltIn(String name) {
+    return builtInNames().test(name);
+  }
+
+  /// Matches the names that the node's own metrics have at this moment.
+  Predicate<String> builtInNames() {
+    var names = Set.copyOf(names(Set.of()).names());
+    return name -> names.contains(HistoryRecorder.withoutPrefix(name));
+  }
+
+  void record(List<MetricSample> samples) {
+    int dropped = store.add(env.clock().millis(), samples);
+    if (dropped > 0 && !full) {
+      LOG.warn(
+          "Series history is full; new series are hidden from rules and charts limit={} dropped={}",
+          SeriesStore.MAX_SERIES,
+          dropped);
+    }
+    full = dropped > 0;
+  }
+
+  /// Includes declared metrics that have no value yet.
+  private MetricNames names(Set<String> userDefined) {
+    var names = new TreeSet<>(store.names());
+    names.addAll(MetricDefinition.names());
+    names.addAll(userDefined);
+    Arrays.stream(FillForecast.Subject.values()).forEach(subject -> names.add(subject.metric()));
+    Arrays.stream(ConditionGauge.values()).map(ConditionGauge::metricName).forEach(names::add);
+    return new MetricNames(List.copyOf(names));
+  }
+}

@@ -1,0 +1,306 @@
+package io.kintsugi.monitoring.metrics;
+
+import io.kintsugi.contract.analytics.Aggregation;
+import io.kintsugi.contract.metrics.MetricHistoryContract.SampleSpan;
+import io.kintsugi.contract.metrics.MetricHistoryContract.SeriesGrouping;
+import io.kintsugi.contract.metrics.MetricsContract.QuerySeries;
+import io.kintsugi.contract.metrics.MetricsContract.Series;
+import io.kintsugi.contract.metrics.MetricsContract.SeriesList;
+import io.kintsugi.contract.metrics.MetricsContract.SeriesPoint;
+import io.kintsugi.contract.metrics.MetricsContract.SeriesSelector;
+import io.kintsugi.contract.metrics.MetricsContract.SeriesValue;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Pure;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.DoubleSummaryStatistics;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
+
+/// Keeps the recent history of every exported series in memory, for alert rules and charts.
+///
+/// Each series has one array that holds two ring buffers: the last 360 samples, and every 30th
+/// sample for the time before those. At one sample per ten seconds they cover an hour and a day, in
+/// 5 KB per series. All series share the timestamps, and NaN marks a missing sample.
+@Pure
+final class SeriesStore {
+  static final int MAX_SERIES = 10_000;
+  private static final long RETENTION_MILLIS = MetricsHistory.RETENTION.toMillis();
+  private static final int FINE_SLOTS = 360;
+  private static final int COARSE_SLOTS = 290;
+  private static final int COARSE_STEP = 30;
+  private static final long FIRST_SAMPLE_MILLIS = 10_000;
+  private static final int MAX_POINTS = 1_000;
+  static final int MAX_CHART_SERIES = 100;
+
+  private static final class StoredSeries {
+    final Map<String, String> labels;
+    final double[] values = new double[FINE_SLOTS + COARSE_SLOTS];
+    long firstSeenMillis;
+    long lastSeenMillis;
+
+    StoredSeries(Map<String, String> labels, long nowMillis) {
+      this.labels = labels;
+      firstSeenMillis = nowMillis;
+      Arrays.fill(values, Double.NaN);
+    }
+  }
+
+  private final Map<String, Map<Map<String, String>, StoredSeries>> byName = new HashMap<>();
+  private final long[] times = new long[FINE_SLOTS + COARSE_SLOTS];
+  private long sampleCount;
+  private int seriesCount;
+
+  /// Records one sample of every series, and returns the number of series that did not fit.
+  int add(long nowMillis, List<MetricSample> samples) {
+    long stepMillis = sampleCount == 0 ? 0 : nowMillis - times[fineSlot(sampleCount - 1)];
+    if (stepMillis < 0) {
+      shiftTimes(stepMillis);
+    }
+    int fine = fineSlot(sampleCount);
+    // Between coarse samples, both writes go to the fine slot.
+    int coarse = sampleCount % COARSE_STEP == 0 ? coarseSlot(sampleCount / COARSE_STEP) : fine;
+    sampleCount++;
+    times[fine] = nowMillis;
+    times[coarse] = nowMillis;
+    seriesCount = 0;
+    for (var family : byName.values()) {
+      family.values().removeIf(series -> nowMillis - series.lastSeenMillis > RETENTION_MILLIS);
+      seriesCount += family.size();
+      for (var series : family.values()) {
+        series.values[fine] = Double.NaN;
+        series.values[coarse] = Double.NaN;
+      }
+    }
+    int dropped = 0;
+    for (var sample : samples) {
+      var series = findOrCreate(sample, nowMillis);
+      if (series == null) {
+        dropped++;
+        continue;
+      }
+      series.values[fine] = sample.value();
+      series.values[coarse] = sample.value();
+      series.lastSeenMillis = nowMillis;
+    }
+    return dropped;
+  }
+
+  /// Moves the history along with a clock that went back, so that windows keep their length.
+  private void shiftTimes(long stepMillis) {
+    Arrays.setAll(times, slot -> times[slot] + stepMillis);
+    for (var family : byName.values()) {
+      for (var series : family.values()) {
+        series.firstSeenMillis += stepMillis;
+        series.lastSeenMillis += stepMillis;
+      }
+    }
+  }
+
+  private @Nullable StoredSeries findOrCreate(MetricSample sample, long nowMillis) {
+    var series = byName.getOrDefault(sample.name(), Map.of()).get(sample.labels());
+    if (series == null && seriesCount < MAX_SERIES) {
+      series = new StoredSeries(sample.labels(), nowMillis);
+      byName.computeIfAbsent(sample.name(), _ -> new LinkedHashMap<>()).put(series.labels, series);
+      seriesCount++;
+    }
+    return series;
+  }
+
+  private static int fineSlot(long sample) {
+    return (int) (sample % FINE_SLOTS);
+  }
+
+  private static int coarseSlot(long coarseSample) {
+    return FINE_SLOTS + (int) (coarseSample % COARSE_SLOTS);
+  }
+
+  /// Returns the names of all metrics seen so far, without the prefix.
+  List<String> names() {
+    return byName.keySet().stream()
+        .map(name ->
+            name.startsWith(MetricDefinition.PREFIX)
+                ? name.substring(MetricDefinition.PREFIX.length())
+                : name)
+        .toList();
+  }
+
+  private List<StoredSeries> select(String metric, Map<String, String> labels) {
+    var family =
+        byName.getOrDefault(
+            MetricDefinition.PREFIX + metric, byName.getOrDefault(metric, Map.of()));
+    return family.values().stream()
+        .filter(series -> series.labels.entrySet().containsAll(labels.entrySet()))
+        .toList();
+  }
+
+  /// Returns the slots of the samples after `startMillis`, oldest first.
+  ///
+  /// @param withBaseline whether to include the last sample before those
+  private int[] slotsSince(long startMillis, boolean withBaseline) {
+    long firstFine = Math.max(0, sampleCount - FINE_SLOTS);
+    long firstCoarse = Math.max(0, Math.ceilDiv(sampleCount, COARSE_STEP) - COARSE_SLOTS);
+    int[] slots =
+        IntStream.concat(
+                LongStream.range(firstCoarse, Math.ceilDiv(firstFine, COARSE_STEP))
+                    .mapToInt(SeriesStore::coarseSlot),
+                LongStream.range(firstFine, sampleCount).mapToInt(SeriesStore::fineSlot))
+            .toArray();
+    int from = slots.length;
+    while (from > 0 && times[slots[from - 1]] > startMillis) {
+      from--;
+    }
+    return Arrays.copyOfRange(slots, withBaseline ? Math.max(0, from - 1) : from, slots.length);
+  }
+
+  /// Aggregates the selected series that are present in the latest sample, where the window ends.
+  List<SeriesValue> aggregate(SeriesSelector selector) {
+    var result = new ArrayList<SeriesValue>();
+    if (sampleCount == 0) {
+      return result;
+    }
+    int latest = fineSlot(sampleCount - 1);
+    long startMillis = times[latest] - selector.windowMillis();
+    var aggregation = selector.aggregation();
+    int[] slots =
+        slotsSince(
+            startMillis, aggregation == Aggregation.INCREASE || aggregation == Aggregation.RATE);
+    for (var series : select(selector.metric(), selector.labels())) {
+      double value =
+          switch (aggregation) {
+            case LAST -> series.values[latest];
+            case AVG -> summarize(series, slots).getAverage();
+            case MIN -> summarize(series, slots).getMin();
+            case MAX -> summarize(series, slots).getMax();
+            case INCREASE -> increase(series, slots, false);
+            case RATE -> increase(series, slots, true);
+          };
+      if (!Double.isNaN(series.values[latest]) && Double.isFinite(value)) {
+        result.add(new SeriesValue(series.labels, value, series.firstSeenMillis > startMillis));
+      }
+    }
+    return result;
+  }
+
+  private static DoubleSummaryStatistics summarize(StoredSeries series, int[] slots) {
+    var statistics = new DoubleSummaryStatistics();
+    for (int slot : slots) {
+      if (!Double.isNaN(series.values[slot])) {
+        statistics.accept(series.values[slot]);
+      }
+    }
+    return statistics;
+  }
+
+  /// Returns NaN if there are fewer than two samples.
+  private double increase(StoredSeries series, int[] slots, boolean perSecond) {
+    double total = 0;
+    int first = -1;
+    int previous = -1;
+    for (int slot : slots) {
+      if (Double.isNaN(series.values[slot])) {
+        continue;
+      }
+      if (previous < 0) {
+        first = slot;
+      } else {
+        total += MetricsHistory.delta(series.values[previous], series.values[slot]);
+      }
+      previous = slot;
+    }
+    if (first == previous) {
+      return Double.NaN;
+    }
+    return perSecond ? total * 1_000 / (times[previous] - times[first]) : total;
+  }
+
+  SeriesList query(QuerySeries query, long nowMillis) {
+    if (query.periodMillis() < 1 || query.periodMillis() > StoredHistory.RETENTION.toMillis()) {
+      throw invalid("period", "must be from 1ms to 400d");
+    }
+    if (query.maxPoints() < 1 || query.maxPoints() > MAX_POINTS) {
+      throw invalid("points", "must be from 1 to " + MAX_POINTS);
+    }
+    int[] slots = slotsSince(nowMillis - query.periodMillis(), query.rate());
+    var selected = select(query.metric(), query.labels());
+    return new SeriesList(
+        selected.stream()
+            .limit(MAX_CHART_SERIES)
+            .map(series -> new Series(series.labels, points(series, slots, query, nowMillis)))
+            .toList(),
+        selected.size() > MAX_CHART_SERIES);
+  }
+
+  /// Divides the period into equal steps and returns the mean of each at its last sample's time.
+  private List<SeriesPoint> points(
+      StoredSeries series, int[] slots, QuerySeries query, long nowMillis) {
+    long stepMillis = Math.ceilDiv(query.periodMillis(), query.maxPoints());
+    var points = new ArrayList<SeriesPoint>();
+    long currentStep = -1;
+    var statistics = new DoubleSummaryStatistics();
+    for (int i = query.rate() ? 1 : 0; i < slots.length; i++) {
+      double value =
+          query.rate()
+              ? increase(series, new int[] {slots[i - 1], slots[i]}, true)
+              : series.values[slots[i]];
+      if (!Double.isFinite(value)) {
+        continue;
+      }
+      long step = Math.max(0, nowMillis - times[slots[i]]) / stepMillis;
+      if (step == currentStep) {
+        points.removeLast();
+      } else {
+        currentStep = step;
+        statistics = new DoubleSummaryStatistics();
+      }
+      statistics.accept(value);
+      points.add(new SeriesPoint(times[slots[i]], statistics.getAverage()));
+    }
+    return points;
+  }
+
+  /// Returns the period that the fine samples cover, or null if there are none.
+  @Nullable SampleSpan fineSpan() {
+    if (sampleCount == 0) {
+      return null;
+    }
+    long oldestMillis = times[fineSlot(Math.max(0, sampleCount - FINE_SLOTS))];
+    long coveredMillis = sampleCount <= FINE_SLOTS ? FIRST_SAMPLE_MILLIS : 0;
+    return new SampleSpan(oldestMillis - coveredMillis, times[fineSlot(sampleCount - 1)]);
+  }
+
+  /// Adds the selected samples after `startMillis` to the table.
+  void summarize(SeriesGrouping grouping, long startMillis, StepTable table) {
+    int[] slots = slotsSince(startMillis, true);
+    boolean counter = HistoryRecorder.isCounter(grouping.metric());
+    double initial = HistoryRecorder.startsAtZero(grouping.metric()) ? 0 : Double.NaN;
+    for (var series : select(grouping.metric(), grouping.labels())) {
+      var row = table.row(grouping, series.labels);
+      double previous = initial;
+      for (int i = 0; i < slots.length; i++) {
+        double value = series.values[slots[i]];
+        if (Double.isNaN(value)) {
+          continue;
+        }
+        // The node's very first sample has no predecessor, but counts the requests before it.
+        boolean first = i == 0 && times[slots[0]] == series.firstSeenMillis;
+        if ((i > 0 || first) && !(counter && Double.isNaN(previous))) {
+          long toMillis = times[slots[i]];
+          long fromMillis = first ? toMillis - FIRST_SAMPLE_MILLIS : times[slots[i - 1]];
+          row.add(fromMillis, toMillis, counter ? MetricsHistory.delta(previous, value) : value);
+        }
+        previous = value;
+      }
+    }
+  }
+
+  private static KintsugiException invalid(String field, String problem) {
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, field + " " + problem, field, problem);
+  }
+}

@@ -1,0 +1,227 @@
+package io.kintsugi.node;
+
+import io.kintsugi.common.config.CheckFinding;
+import io.kintsugi.common.config.ClusterCertificates;
+import io.kintsugi.common.config.ClusterConfig;
+import io.kintsugi.common.config.DeclaredSetup;
+import io.kintsugi.common.config.NodeConfig;
+import io.kintsugi.common.config.StartupException;
+import io.kintsugi.common.config.TlsCertificate;
+import io.kintsugi.common.config.VerticleDeploymentConfig;
+import io.kintsugi.common.filesystem.MountProbe;
+import io.kintsugi.common.sql.DataDirectoryLock;
+import io.kintsugi.common.sql.DatabaseChecker;
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.common.sql.embedded.PgBinaries;
+import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.node.cluster.PeerChecker;
+import io.kintsugi.node.cluster.StoreGuard;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// Implements `kintsugi config check`: validates the files and directories that a configuration
+/// refers to, then tests the database and the peers. It changes nothing, so it is safe beside a
+/// running node.
+public final class ConfigChecker {
+  private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
+
+  /// Bounds the tests of the database and the peers, whatever a server or resolver does.
+  private static final Duration REMOTE_TIMEOUT = Duration.ofSeconds(30);
+
+  private ConfigChecker() {}
+
+  /// Prints the findings and returns whether none is an error. Throws with the first problem of a
+  /// local file.
+  ///
+  /// @param offline skips the database and the peers
+  public static boolean run(NodeConfig config, boolean offline, PrintStream out) {
+    checkFiles(config).forEach(out::println);
+    var findings = offline ? List.<CheckFinding>of() : checkRemote(config);
+    findings.forEach(out::println);
+    long errors = findings.stream().filter(CheckFinding::isError).count();
+    out.println(errors == 0 ? "configuration is valid" : "errors found: " + errors);
+    return errors == 0;
+  }
+
+  /// Throws if a new single node can write to none of its disks, since it could not journal its
+  /// first settings. A disk that hangs is waited for later.
+  public static void requireUsableDiskAtFirstStart(NodeConfig config) {
+    if (config.cluster() != null || DataDirectoryLock.hasBeenUsed(config.dataDir())) {
+      return;
+    }
+    var problems = new ArrayList<String>();
+    for (var origin : config.shardOrigins()) {
+      if (origin.kind() != OriginKind.LOCAL) {
+        return;
+      }
+      var directory = Path.of(origin.settings().getOrDefault("path", ""));
+      var problem =
+          new MountProbe<>(() -> findWriteProblem(directory))
+              .await(PROBE_TIMEOUT)
+              .orElse(Optional.empty());
+      if (problem.isEmpty()) {
+        return;
+      }
+      problems.add("\n  " + origin.id() + ": " + problem.get());
+    }
+    if (!problems.isEmpty()) {
+      throw new StartupException("Cannot use any of the disks:" + String.join("", problems));
+    }
+  }
+
+  private static List<CheckFinding> checkRemote(NodeConfig config) {
+    var checks = new ArrayList<CompletableFuture<List<CheckFinding>>>();
+    var cluster = config.cluster();
+    if (config.postgresUri() != null) {
+      var database = PgConnectionConfig.parse(config.postgresUri());
+      checks.add(
+          start(
+              "the database",
+              () -> DatabaseChecker.check(database, expectedNodes(cluster), PROBE_TIMEOUT)));
+    }
+    if (cluster != null) {
+      var certificates = ClusterCertificates.load(cluster.certificatesDir());
+      var peers = new PeerChecker(cluster, certificates, config.httpPort(), config.tls() != null);
+      checks.add(start("the peers", peers::check));
+    }
+    return checks.stream().flatMap(check -> check.join().stream()).toList();
+  }
+
+  private static CompletableFuture<List<CheckFinding>> start(
+      String subject, Supplier<List<CheckFinding>> check) {
+    return CompletableFuture.supplyAsync(check, task -> Thread.ofPlatform().daemon().start(task))
+        .completeOnTimeout(
+            List.of(CheckFinding.error("The test of " + subject + " did not finish in time.")),
+            REMOTE_TIMEOUT.toMillis(),
+            TimeUnit.MILLISECONDS);
+  }
+
+  /// A cluster is assumed to have at least the three nodes with which it survives the loss of one.
+  private static int expectedNodes(@Nullable ClusterConfig cluster) {
+    if (cluster == null) {
+      return 1;
+    }
+    return cluster.peers() instanceof ClusterConfig.StaticPeers(var hosts)
+        ? Math.max(3, hosts.size())
+        : 3;
+  }
+
+  /// Returns a summary of the configuration, or throws with the first problem.
+  private static List<String> checkFiles(NodeConfig config) {
+    VerticleDeploymentConfig.read(config.verticlesFile());
+    StoreGuard.requireCurrentFormat(config, /* everyDisk= */ true);
+    requireWritable("data directory", config.dataDir());
+    var lines = new ArrayList<String>();
+    lines.add("data directory: " + config.dataDir());
+    lines.addAll(checkDatabase(config));
+    lines.add(
+        "listen: %s, REST port %d, S3 port %d"
+            .formatted(String.join(", ", config.hosts()), config.httpPort(), config.s3Port()));
+    lines.addAll(checkTls(config));
+    var setup = config.setup();
+    if (!setup.isEmpty()) {
+      lines.add(
+          "declared: buckets %s, users %s"
+              .formatted(
+                  setup.buckets().stream().map(DeclaredSetup.DeclaredBucket::name).toList(),
+                  setup.users().stream().map(DeclaredUser::name).toList()));
+    }
+    var origins = config.shardOrigins();
+    for (var origin : origins) {
+      if (origin.kind() == OriginKind.LOCAL) {
+        requireWritable(
+            "origin " + origin.id(), Path.of(origin.settings().getOrDefault("path", "")));
+      }
+    }
+    if (config.cluster() != null) {
+      var certificates = ClusterCertificates.load(config.cluster().certificatesDir());
+      CheckFinding.ofExpiry("The cluster certificate", certificates.summarize().expiresAt())
+          .ifPresent(warning -> lines.add(warning.toString()));
+      lines.add("cluster address: " + config.cluster().endpoint());
+      lines.addAll(LayoutReport.describeClusterNode(origins));
+    } else if (origins.isEmpty()) {
+      lines.add("warning: no disks are configured");
+    } else {
+      lines.addAll(LayoutReport.describe(origins.size(), origins));
+    }
+    lines.addAll(LayoutReport.describeMounts(config));
+    return lines;
+  }
+
+  private static List<String> checkDatabase(NodeConfig config) {
+    if (config.postgresUri() == null) {
+      PgBinaries.requireSupportedPlatform();
+      return List.of("database: embedded PostgreSQL " + PgBinaries.VERSION);
+    }
+    var database = PgConnectionConfig.parse(config.postgresUri());
+    var lines = new ArrayList<>(List.of("database: " + database));
+    var clientCertificate = database.tls().load();
+    if (clientCertificate != null) {
+      lines.addAll(checkValidity(clientCertificate));
+    }
+    if (database.isOpenToInterception()) {
+      lines.add("warning: The database server is not authenticated. Use sslmode=verify-full.");
+    }
+    return lines;
+  }
+
+  private static List<String> checkTls(NodeConfig config) {
+    var tls = config.tls();
+    if (tls == null) {
+      return List.of("tls: off");
+    }
+    if (tls.selfSigned()) {
+      return List.of("tls: self-signed certificate " + tls.certificateFile());
+    }
+    var certificate = TlsCertificate.load(tls);
+    var lines = new ArrayList<String>();
+    lines.add("tls: certificate " + tls.certificateFile() + ", expires " + certificate.expiresAt());
+    lines.addAll(checkValidity(certificate));
+    return lines;
+  }
+
+  /// Throws if the certificate is not valid now, and returns a warning if it expires soon.
+  private static List<String> checkValidity(TlsCertificate certificate) {
+    var problem = certificate.findValidityProblem(Instant.now());
+    if (problem.isPresent()) {
+      throw new StartupException(problem.get());
+    }
+    var subject = "The certificate " + certificate.source().certificateFile();
+    return CheckFinding.ofExpiry(subject, certificate.expiresAt()).stream()
+        .map(CheckFinding::toString)
+        .toList();
+  }
+
+  private static void requireWritable(String subject, Path directory) {
+    new MountProbe<>(() -> findWriteProblem(directory))
+        .await(PROBE_TIMEOUT)
+        .orElse(Optional.of(directory + " does not respond. Check its mount."))
+        .ifPresent(problem -> {
+          throw new StartupException("Cannot use " + subject + ": " + problem);
+        });
+  }
+
+  /// A missing directory is created at startup, so its nearest existing ancestor is checked.
+  private static Optional<String> findWriteProblem(Path directory) {
+    var existing = directory;
+    while (existing.getParent() != null && !Files.exists(existing)) {
+      existing = existing.getParent();
+    }
+    return Files.isDirectory(existing) && Files.isWritable(existing)
+        ? Optional.empty()
+        : Optional.of(
+            "%s is not a directory that user %s can write to"
+                .formatted(existing, System.getProperty("user.name")));
+  }
+}

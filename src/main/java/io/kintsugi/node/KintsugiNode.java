@@ -1,0 +1,433 @@
+package io.kintsugi.node;
+
+import io.kintsugi.common.config.NodeConfig;
+import io.kintsugi.common.config.StartupException;
+import io.kintsugi.common.config.TlsCertificate;
+import io.kintsugi.common.config.VerticleDeploymentConfig;
+import io.kintsugi.common.filesystem.OwnerOnlyFiles;
+import io.kintsugi.common.sql.DatabaseSetupException;
+import io.kintsugi.contract.access.AccessContract.InitialCredentials;
+import io.kintsugi.contract.metadata.JournalContract;
+import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
+import io.kintsugi.contract.node.MemberContract;
+import io.kintsugi.contract.node.MemberContract.NodeStopping;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ClosePacks;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.core.BuildVersion;
+import io.kintsugi.core.ProcessIdentity;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.VertxMessageBus;
+import io.kintsugi.core.diagnostics.ProcessMeters;
+import io.kintsugi.core.erasure.KernelSelector;
+import io.kintsugi.gateway.web.HttpServerRegistry;
+import io.kintsugi.gateway.web.TrustedProxies;
+import io.kintsugi.gateway.web.tracing.OtlpTracing;
+import io.kintsugi.node.cluster.NodeMembership;
+import io.kintsugi.node.cluster.StoreGuard;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.VertxOptions;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Manages a node's lifecycle. [#runStartPhases] and [#stop] list the phases in order.
+public final class KintsugiNode {
+  private static final Logger LOG = LoggerFactory.getLogger(KintsugiNode.class);
+  private static final Duration JOURNAL_FLUSH_TIMEOUT = Duration.ofSeconds(2);
+
+  private static final List<String> CLUSTER_VERTICLES =
+      List.of("catalog", "origin", "settings", "member");
+
+  /// What a catalog rebuild needs. None of these opens a listener.
+  private static final List<String> OFFLINE_VERTICLES = List.of("catalog", "origin", "journal");
+
+  /// These keep running while the database is replaced, so that the listeners stay open.
+  private static final List<String> DATABASE_INDEPENDENT_VERTICLES =
+      List.of("rest", "grpc", "s3", "member", "metrics", "cache", "control", "worker");
+
+  private final Vertx vertx;
+  private final VerticleDeploymentConfig verticles;
+  private final VerticleSettingsFactory factory;
+  private final NodeMembership membership;
+  private final Future<Void> cancelled;
+  private final DeploymentReporter reporter;
+  private final VerticleDeployer deployer;
+  private final TlsIdentityKeeper tlsIdentity;
+  private final ListenerCertificate certificate;
+  private volatile NodeConfig config;
+  private volatile @Nullable DatabaseSupervisor supervisor;
+
+  /// Starts Vert.x and joins the cluster, if there is one.
+  private KintsugiNode(
+      NodeConfig config,
+      VerticleDeploymentConfig verticles,
+      DatabaseLifecycle database,
+      @Nullable DatabaseReplacer replacer,
+      boolean offline,
+      Future<Void> cancelled) {
+    this.config = config;
+    this.verticles = verticles;
+    this.cancelled = cancelled;
+    var tracer =
+        OtlpTracing.createTracerFactory(
+            config.node(), BuildVersion.TEXT, new TrustedProxies(config.trustedProxies(), false));
+    membership = new NodeMembership(config, BuildVersion.TEXT, database.address(), cancelled);
+    var storeGuard = new StoreGuard(config);
+    membership.checkDatabase(storeGuard);
+    vertx = membership.startVertx(ProcessMeters.vertxBuilder().withTracer(tracer), vertxOptions());
+    var process = new ProcessIdentity(config.node(), UUID.randomUUID().toString());
+    // In a cluster, another node may run the journal.
+    boolean journaled = config.cluster() != null || verticles.names().contains("journal");
+    factory =
+        new VerticleSettingsFactory(
+            process, database, storeGuard, replacer, bus().isClustered(), journaled, offline);
+    reporter = new DeploymentReporter(vertx);
+    deployer = new VerticleDeployer(vertx, factory, reporter);
+    tlsIdentity = new TlsIdentityKeeper(config, bus());
+    Consumer<TlsCertificate> keepIdentity = tlsIdentity::onPresented;
+    certificate = new ListenerCertificate(vertx, keepIdentity.andThen(reporter::recordCertificate));
+  }
+
+  /// Starts the node and blocks until it is ready. On failure, stops whatever was started and
+  /// throws [StartupException] or the failed component's exception.
+  ///
+  /// @param cancelled aborts the startup when it completes
+  public static KintsugiNode start(NodeConfig config, Future<Void> cancelled) {
+    return startWithUsableDatabase(config, cancelled, /* offline= */ false);
+  }
+
+  /// Like [#start], but runs only what a catalog rebuild needs. The catalog stays fenced, so no
+  /// origin is initialized or written to.
+  ///
+  /// @param dryRun fails instead of setting a damaged embedded database aside
+  public static KintsugiNode startOffline(
+      NodeConfig config, Future<Void> cancelled, boolean dryRun) {
+    return dryRun
+        ? runStartPhases(config, cancelled, /* offline= */ true, null)
+        : startWithUsableDatabase(config, cancelled, /* offline= */ true);
+  }
+
+  /// Starts again with a new embedded database if the old one was the reason for a failure.
+  private static KintsugiNode startWithUsableDatabase(
+      NodeConfig config, Future<Void> cancelled, boolean offline) {
+    if (config.postgresUri() != null || (config.cluster() != null && !offline)) {
+      return runStartPhases(config, cancelled, offline, null);
+    }
+    var replacer = new DatabaseReplacer(config);
+    try {
+      return runStartPhases(config, cancelled, offline, replacer);
+    } catch (DatabaseSetupException e) {
+      replacer.replaceAfterFailedStart(e, offline);
+      return runStartPhases(config, cancelled, offline, replacer);
+    }
+  }
+
+  private static KintsugiNode runStartPhases(
+      NodeConfig config,
+      Future<Void> cancelled,
+      boolean offline,
+      @Nullable DatabaseReplacer candidate) {
+    var replacer = offline ? null : candidate;
+    var verticles = readVerticles(config, offline);
+    var key = new ClusterKeyCheck(config);
+    key.checkDisks(cancelled);
+    prepareDataDirectory(config.dataDir(), replacer);
+    var database = new DatabaseLifecycle(config);
+    KintsugiNode node = null;
+    try {
+      database.checkServer();
+      key.installSupplied();
+      database.checkIntegrity(offline, cancelled);
+      node = new KintsugiNode(config, verticles, database, replacer, offline, cancelled);
+      node.membership.checkPeers(node.vertx);
+      node.enableTls();
+      node.deployVerticles(key);
+      node.announceReady();
+      node.startBackgroundWork();
+      return node;
+    } catch (RuntimeException e) {
+      var failure = cancelled.isComplete() ? e : database.explain(e);
+      if (node == null) {
+        database.close();
+      } else {
+        node.stop();
+      }
+      throw failure;
+    }
+  }
+
+  private static VerticleDeploymentConfig readVerticles(NodeConfig config, boolean offline) {
+    var verticles = VerticleDeploymentConfig.read(config.verticlesFile());
+    var names = verticles.names();
+    if (config.cluster() != null
+        && !(names.containsAll(CLUSTER_VERTICLES) && names.getFirst().equals("catalog"))) {
+      throw new StartupException(
+          "%s must begin with catalog and include %s, which every cluster node runs"
+              .formatted(config.verticlesFile(), CLUSTER_VERTICLES));
+    }
+    return offline ? verticles.restrictTo(OFFLINE_VERTICLES) : verticles;
+  }
+
+  private static void prepareDataDirectory(Path data, @Nullable DatabaseReplacer replacer) {
+    try {
+      if (!Files.isDirectory(data)) {
+        Files.createDirectories(data);
+        // Otherwise a power cut could lose the directory, and the cluster key with it.
+        OwnerOnlyFiles.fsync(data.toAbsolutePath().getParent());
+      }
+    } catch (IOException e) {
+      throw new StartupException("Cannot create data directory " + data + ": " + e.getMessage(), e);
+    }
+    if (replacer != null) {
+      replacer.prepareStart();
+    }
+  }
+
+  private void enableTls() {
+    if (config.tls() != null && !factory.offline()) {
+      certificate.enable(TlsCertificate.load(config.tls()));
+    }
+  }
+
+  private void deployVerticles(ClusterKeyCheck key) {
+    key.warnIfExposed();
+    for (var entry : verticles.entries()) {
+      // The catalog needs no key and is deployed first, so it can show whether one existed.
+      if (!entry.name().equals("catalog")) {
+        key.generateIfMissing(deployer.isRunning("catalog") ? bus() : null);
+      }
+      deployer.deploy(entry, config, cancelled);
+      runStepAfter(entry.name(), key);
+    }
+    if (!factory.offline() && !config.setup().isEmpty() && !deployer.isRunning("access")) {
+      throw new StartupException(
+          "Declared buckets and users need the verticle access in " + config.verticlesFile());
+    }
+  }
+
+  /// Does what must precede the gateways, so that a client that waits only for the port finds its
+  /// key, and is never shown a provisional certificate needlessly.
+  private void runStepAfter(String name, ClusterKeyCheck key) {
+    if (name.equals("catalog")) {
+      key.generateIfMissing(deployer.isRunning(name) ? bus() : null);
+      membership.register(vertx, KintsugiNode::exit);
+    } else if (name.equals("origin") && deployer.isRunning(name)) {
+      key.checkOrigins(bus());
+    } else if (name.equals("journal") && !factory.offline()) {
+      tlsIdentity.start(certificate::replace);
+    } else if (name.equals("access") && !config.setup().isEmpty()) {
+      var env = VertxEnvironment.of(vertx, factory.process());
+      var applier =
+          new DeclaredSetupApplier(
+              env, config.node(), config.setup(), reporter::recordSetupProblem);
+      StartupPrerequisites.runUnlessCancelled(() -> applier.start().await(), cancelled);
+    }
+  }
+
+  private void announceReady() {
+    factory.storeGuard().watch(vertx, KintsugiNode::exit);
+    membership.markReady(vertx);
+    reporter.reportReady();
+  }
+
+  private void startBackgroundWork() {
+    var server = factory.database().embedded();
+    if (factory.replacer() != null && server != null) {
+      var started =
+          new DatabaseSupervisor(bus(), server, factory.replacer(), this::restartServices);
+      supervisor = started;
+      cancelled.onSuccess(_ -> started.requestStop());
+      started.start();
+    }
+    if (!factory.offline()) {
+      // The scalar kernel is used in the meantime.
+      KernelSelector.warmUp();
+    }
+  }
+
+  /// Stops the verticles that depend on the database's contents, runs `step` and starts them again.
+  /// If that fails, the node exits, and its next start continues the repair.
+  private synchronized void restartServices(Runnable step) {
+    try {
+      undeployVerticles(name -> !DATABASE_INDEPENDENT_VERTICLES.contains(name));
+      step.run();
+      for (var entry : verticles.entries()) {
+        if (!DATABASE_INDEPENDENT_VERTICLES.contains(entry.name())) {
+          deployer.deploy(entry, config, cancelled);
+        }
+        if (entry.name().equals("catalog")) {
+          membership.register(vertx, KintsugiNode::exit);
+        }
+      }
+      reporter.reportReady();
+    } catch (RuntimeException e) {
+      LOG.error("Cannot replace the database, exiting", e);
+      exit();
+      throw e;
+    }
+  }
+
+  /// Exiting waits for the shutdown hook, which needs the event loops.
+  private static void exit() {
+    Thread.ofPlatform().start(() -> System.exit(1));
+  }
+
+  public MessageBus bus() {
+    return new VertxMessageBus(vertx);
+  }
+
+  ListenerCertificate certificate() {
+    return certificate;
+  }
+
+  /// Writes the journaled self-signed certificate to the data directory after an offline rebuild.
+  public void restoreTlsIdentity() {
+    tlsIdentity.restoreOffline();
+  }
+
+  /// Reloads a verticle's settings, after waiting for a replacement of the database to end.
+  synchronized Future<?> reconfigure(String verticle, NodeConfig reloaded) {
+    return deployer.reload(verticle, reloaded);
+  }
+
+  /// Applies to the shutdown, and to verticles that are deployed again.
+  void setConfig(NodeConfig reloaded) {
+    config = reloaded;
+  }
+
+  /// Passes the administrator's initial or temporary credentials to `printer`, now and whenever the
+  /// fence changes. Called after startup, so that a failed start cannot lose them.
+  public void issueCredentials(Consumer<InitialCredentials> printer) {
+    if (deployer.isRunning("access")) {
+      var env = VertxEnvironment.of(vertx, factory.process());
+      new InitialCredentialRequester(env, config.node(), config.cluster() != null, printer)
+          .start()
+          .await();
+    }
+  }
+
+  /// Returns the base URL of a gateway (`rest` or `s3`), if it is deployed.
+  public Optional<String> url(String gateway) {
+    var ports = HttpServerRegistry.of(vertx).ports();
+    var scheme = config.tls() == null ? "http" : "https";
+    var listenHost = config.hosts().getFirst();
+    var host =
+        switch (listenHost) {
+          case "0.0.0.0", "::" -> "127.0.0.1";
+          default -> listenHost.contains(":") ? "[" + listenHost + "]" : listenHost;
+        };
+    return Optional.ofNullable(ports.get(gateway))
+        .map(port -> "%s://%s:%d".formatted(scheme, host, port));
+  }
+
+  /// Reports the node as not ready, gives load balancers time to notice, and then closes the
+  /// listeners and waits for the requests in progress.
+  public void drain() throws InterruptedException {
+    var shutdown = config.shutdown();
+    reporter.reportStopping();
+    bus().publish(MemberContract.NODE_STOPPING, new NodeStopping());
+    LOG.info(
+        "Draining requests delayMillis={} timeoutMillis={}",
+        shutdown.delay().toMillis(),
+        shutdown.drainTimeout().toMillis());
+    Thread.sleep(shutdown.delay());
+    try {
+      HttpServerRegistry.of(vertx)
+          .drain(shutdown.drainTimeout())
+          .await(shutdown.drainTimeout().plusSeconds(1).toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException | RuntimeException e) {
+      LOG.warn("Requests did not finish before the drain timeout cause=\"{}\"", e.toString());
+    }
+  }
+
+  /// Stops the gateways first and the database last. Each phase has a timeout.
+  public void stop() {
+    stopBackgroundWork();
+    undeployVerticles(_ -> true);
+    closeVertx();
+    factory.database().close();
+  }
+
+  private void stopBackgroundWork() {
+    tlsIdentity.stop();
+    var running = supervisor;
+    if (running != null) {
+      running.stop();
+    }
+  }
+
+  /// Stops the selected verticles in the reverse order of their start.
+  private synchronized void undeployVerticles(Predicate<String> selected) {
+    for (var name : verticles.names().reversed()) {
+      if (!selected.test(name) || !deployer.isRunning(name)) {
+        continue;
+      }
+      if (name.equals("catalog")) {
+        membership.deregister();
+      } else if (name.equals("journal") && !factory.offline()) {
+        closePacks();
+        flushJournal();
+      }
+      deployer.undeploy(name);
+    }
+  }
+
+  /// Closing the write session of a pack is a change, and the origins stop only after the journal.
+  private void closePacks() {
+    var bus = bus();
+    try {
+      bus.request(OriginContract.LIST_ORIGINS, new ListOrigins())
+          .compose(list ->
+              Future.join(
+                  list.origins().stream()
+                      .filter(origin -> config.node().equals(origin.node()))
+                      .map(origin -> OriginContract.CLOSE_PACKS.at(origin.id()))
+                      .map(method -> bus.request(method, new ClosePacks()))
+                      .toList()))
+          .await(JOURNAL_FLUSH_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException | RuntimeException e) {
+      LOG.debug("Some packs are closed only when their origins stop", e);
+    }
+  }
+
+  /// Journals what the other verticles have committed while stopping. Otherwise this database would
+  /// be a fork of one that is later rebuilt from the journal. The seal lets the next start do
+  /// without the origins that hold the journal.
+  private void flushJournal() {
+    try {
+      bus()
+          .request(JournalContract.SYNC, SyncJournal.SEALED)
+          .await(JOURNAL_FLUSH_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException | RuntimeException e) {
+      LOG.debug("The last changes are left to the next start", e);
+    }
+  }
+
+  private void closeVertx() {
+    try {
+      vertx.close().await(VerticleDeployer.STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException | RuntimeException e) {
+      LOG.warn("Vert.x did not close cleanly", e);
+    }
+  }
+
+  /// Uses one event loop per core; more would only add context switches.
+  private static VertxOptions vertxOptions() {
+    return new VertxOptions()
+        .setEventLoopPoolSize(Math.max(2, Runtime.getRuntime().availableProcessors()));
+  }
+}

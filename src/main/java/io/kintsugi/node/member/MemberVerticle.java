@@ -1,0 +1,61 @@
+package io.kintsugi.node.member;
+
+import io.kintsugi.common.job.IdlePacer;
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.catalog.CatalogClockContract;
+import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.node.ClusterContract;
+import io.kintsugi.contract.node.MemberContract;
+import io.kintsugi.core.BuildVersion;
+import io.vertx.core.Future;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// Serves the local node's deployment state and log levels, and administers the cluster's nodes.
+public final class MemberVerticle extends FeatureVerticle<MemberVerticle.Settings> {
+  /// The settings of the node's own state.
+  ///
+  /// @param databaseCertificate the client certificate whose expiry is reported
+  /// @param idleAfterMillis the time without activity after which a single node is idle
+  public record Settings(Path dataDir, @Nullable Path databaseCertificate, long idleAfterMillis) {
+    public Settings(Path dataDir, @Nullable Path databaseCertificate) {
+      this(dataDir, databaseCertificate, /* idleAfterMillis= */ 120_000);
+    }
+  }
+
+  private static final Duration CLOCK_CHECK_INTERVAL = Duration.ofSeconds(10);
+  private static final Duration REGISTER_REFRESH_INTERVAL = Duration.ofSeconds(10);
+
+  @Override
+  public Future<?> start() {
+    var env = createEnvironment();
+    var host =
+        new HostConditionMonitor(
+            vertx, env, settings().dataDir(), settings().databaseCertificate());
+    host.start();
+    var nodeInfo = new LocalNodeInfo(env, BuildVersion.TEXT, env.clock().instant(), host);
+    env.bus().handle(MemberContract.GET_NODE, nodeInfo::getNode);
+    env.bus().handle(MemberContract.GET_LOG_LEVELS, nodeInfo::getLogLevels);
+    env.bus().handle(MemberContract.SET_LOG_LEVEL, nodeInfo::setLogLevel);
+    var nodes = new NodeAdministration(env);
+    env.bus().handle(ClusterContract.LIST_NODES, nodes::list);
+    env.bus().handle(ClusterContract.DRAIN_NODE, nodes::drain);
+    env.bus().handle(ClusterContract.REMOVE_NODE, nodes::remove);
+    nodes.readRegister();
+    new IdlePacer(env).every(REGISTER_REFRESH_INTERVAL, nodes::readRegister);
+    new PeriodicJob(
+            env,
+            TaskKind.CLOCK_CHECK,
+            () -> env.bus().request(CatalogClockContract.CORRECT_TIMES, new CorrectTimes()))
+        .every(CLOCK_CHECK_INTERVAL)
+        .whenIdle(IdlePacer.IDLE_INTERVAL)
+        .start()
+        .runNow();
+    var quietTime = Duration.ofMillis(settings().idleAfterMillis());
+    new IdleDetector(env, task -> context.runOnContext(_ -> task.run()), quietTime).start();
+    return env.bus().registered();
+  }
+}

@@ -1,5 +1,0 @@
-/// Encrypts and decrypts object data on its way to and from the shards.
-@NullMarked
-package io.kintsugi.object.encryption;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// The read path: source selection, hedged reads, block verification and decoding.
-@NullMarked
-package io.kintsugi.object.read;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Configuration, caches and load reporting shared by the read and write paths.
-@NullMarked
-package io.kintsugi.object.support;
-
-import org.jspecify.annotations.NullMarked;

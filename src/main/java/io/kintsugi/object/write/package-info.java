@@ -1,5 +1,0 @@
-/// The write path: striping, erasure coding, pack batching, write quorum and commit.
-@NullMarked
-package io.kintsugi.object.write;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Parses and validates origin definitions, protects their credentials and creates their drivers.
-@NullMarked
-package io.kintsugi.origin.config;
-
-import org.jspecify.annotations.NullMarked;

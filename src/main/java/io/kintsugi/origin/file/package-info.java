@@ -1,5 +1,0 @@
-/// Lists, reads, hashes and atomically writes user files on file origins.
-@NullMarked
-package io.kintsugi.origin.file;
-
-import org.jspecify.annotations.NullMarked;

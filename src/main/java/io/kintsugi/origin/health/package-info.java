@@ -1,5 +1,0 @@
-/// Tracks the health of origins with probes, failure thresholds and circuit breakers.
-@NullMarked
-package io.kintsugi.origin.health;
-
-import org.jspecify.annotations.NullMarked;

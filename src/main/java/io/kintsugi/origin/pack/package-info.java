@@ -1,5 +1,0 @@
-/// Stores small shards as records in append-only pack files, so that many writes share one fsync.
-@NullMarked
-package io.kintsugi.origin.pack;
-
-import org.jspecify.annotations.NullMarked;

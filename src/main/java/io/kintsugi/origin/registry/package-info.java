@@ -1,5 +1,0 @@
-/// Manages the lifecycle of origins: definitions, deployment, draining and removal.
-@NullMarked
-package io.kintsugi.origin.registry;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Synchronizes user files between origins by transferring only the chunks that differ.
-@NullMarked
-package io.kintsugi.origin.sync;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,6 +1,0 @@
-/// `kintsugi cluster init`, which generates everything that the machines of a cluster need. The
-/// templates are in the resource directory of this package.
-@NullMarked
-package io.kintsugi.provision;
-
-import org.jspecify.annotations.NullMarked;

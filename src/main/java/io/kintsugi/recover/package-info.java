@@ -1,5 +1,0 @@
-/// `kintsugi recover`, which restores a node's state from its origins while no node is running.
-@NullMarked
-package io.kintsugi.recover;
-
-import org.jspecify.annotations.NullMarked;

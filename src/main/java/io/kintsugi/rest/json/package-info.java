@@ -1,5 +1,0 @@
-/// Reads and validates JSON requests, and builds the envelope and error body of responses.
-@NullMarked
-package io.kintsugi.rest.json;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Loads the OpenAPI document and validates requests against it.
-@NullMarked
-package io.kintsugi.rest.openapi;
-
-import org.jspecify.annotations.NullMarked;

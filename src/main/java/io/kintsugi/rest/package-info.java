@@ -1,5 +1,0 @@
-/// The REST gateway. It translates HTTP requests into bus calls and holds no persistent state.
-@NullMarked
-package io.kintsugi.rest;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Request, response and route types, and helpers shared by the REST resources.
-@NullMarked
-package io.kintsugi.rest.support;
-
-import org.jspecify.annotations.NullMarked;

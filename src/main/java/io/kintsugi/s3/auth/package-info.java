@@ -1,5 +1,0 @@
-/// Request authentication with AWS Signature Version 4.
-@NullMarked
-package io.kintsugi.s3.auth;
-
-import org.jspecify.annotations.NullMarked;

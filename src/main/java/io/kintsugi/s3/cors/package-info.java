@@ -1,5 +1,0 @@
-/// Cross-origin resource sharing: bucket rules, preflight requests and response headers.
-@NullMarked
-package io.kintsugi.s3.cors;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// Browser-based uploads with HTML forms (PostObject).
-@NullMarked
-package io.kintsugi.s3.form;
-
-import org.jspecify.annotations.NullMarked;

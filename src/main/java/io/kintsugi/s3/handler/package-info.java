@@ -1,5 +1,0 @@
-/// Handlers that translate S3 operations into bus requests.
-@NullMarked
-package io.kintsugi.s3.handler;
-
-import org.jspecify.annotations.NullMarked;

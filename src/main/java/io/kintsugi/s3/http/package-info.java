@@ -1,5 +1,0 @@
-/// HTTP transport for the S3 gateway: body streaming and verification, responses and idle timeouts.
-@NullMarked
-package io.kintsugi.s3.http;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/// The notification configuration of buckets, and the streams of their events.
-@NullMarked
-package io.kintsugi.s3.notification;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,6 +1,0 @@
-/// Verifies stored shards against the catalog, periodically and on demand, and queues damage for
-/// healing.
-@NullMarked
-package io.kintsugi.scan;
-
-import org.jspecify.annotations.NullMarked;

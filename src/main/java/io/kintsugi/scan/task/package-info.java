@@ -1,5 +1,0 @@
-/// The scan state machine and the tasks that verify partitions and packs.
-@NullMarked
-package io.kintsugi.scan.task;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,6 +1,0 @@
-/// Installs, starts and supervises the PostgreSQL server that a node runs when no external database
-/// is configured. The entry point is [EmbeddedPgServer].
-@NullMarked
-package io.kintsugi.sql.embedded;
-
-import org.jspecify.annotations.NullMarked;

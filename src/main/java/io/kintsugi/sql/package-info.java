@@ -1,5 +1,0 @@
-/// PostgreSQL infrastructure: connection settings, pools, migrations and the data directory lock.
-@NullMarked
-package io.kintsugi.sql;
-
-import org.jspecify.annotations.NullMarked;

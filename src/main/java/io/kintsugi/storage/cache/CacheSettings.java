@@ -1,0 +1,23 @@
+package io.kintsugi.storage.cache;
+
+import io.kintsugi.contract.model.LabeledEnum;
+import java.nio.file.Path;
+
+/// The settings of the offline cache.
+///
+/// @param limitBytes the maximum total size of the cache files
+public record CacheSettings(Path directory, Mode mode, long limitBytes) {
+  /// Selects which objects are cached.
+  public enum Mode implements LabeledEnum {
+    OFF,
+    /// Only objects with shards on remote origins.
+    REMOTE,
+    ALL
+  }
+
+  public CacheSettings {
+    if (limitBytes < 0) {
+      throw new IllegalArgumentException("limitBytes must not be negative");
+    }
+  }
+}

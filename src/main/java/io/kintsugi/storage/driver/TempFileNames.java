@@ -1,0 +1,29 @@
+package io.kintsugi.storage.driver;
+
+import java.util.HexFormat;
+import java.util.Locale;
+import java.util.concurrent.ThreadLocalRandom;
+
+/// Generates and recognizes the temporary names that files have until they are published.
+public final class TempFileNames {
+  private static final String PREFIX = ".kintsugi-";
+  private static final String SUFFIX = ".part";
+
+  private TempFileNames() {}
+
+  /// Tests the last segment of a path. A matching file may be deleted once it is older than any
+  /// write can last.
+  public static boolean isTemporary(String segment) {
+    var name = segment.toLowerCase(Locale.ROOT);
+    return name.startsWith(PREFIX) && name.endsWith(SUFFIX);
+  }
+
+  /// Returns a random temporary path in the same directory as `name`.
+  public static String newSibling(String name) {
+    var directory = name.substring(0, name.lastIndexOf('/') + 1);
+    return directory
+        + PREFIX
+        + HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong())
+        + SUFFIX;
+  }
+}

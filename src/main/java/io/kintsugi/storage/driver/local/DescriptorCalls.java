@@ -1,0 +1,172 @@
+package io.kintsugi.storage.driver.local;
+
+import static java.lang.foreign.ValueLayout.ADDRESS;
+import static java.lang.foreign.ValueLayout.JAVA_BYTE;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemoryLayout.PathElement;
+import java.lang.foreign.MemorySegment;
+import java.lang.invoke.MethodHandle;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.nio.file.Path;
+import java.util.Set;
+
+/// The Linux calls behind [PathHandle] and [SharedFileLock]. They fail with the exceptions that the
+/// JDK uses for the same errors. An `entry` is a path of which only the last segment is passed to
+/// the kernel.
+final class DescriptorCalls {
+  private static final String ARCHITECTURE = System.getProperty("os.arch");
+  private static final boolean ARM_FLAGS = Set.of("aarch64", "ppc64le").contains(ARCHITECTURE);
+
+  /// With other flag values, links would be followed silently, so other platforms are refused.
+  private static final boolean SUPPORTED =
+      System.getProperty("os.name").equals("Linux")
+          && (ARM_FLAGS || Set.of("amd64", "riscv64", "s390x").contains(ARCHITECTURE))
+          && Files.isDirectory(Path.of("/proc/self/fd"));
+
+  private static final int AT_FDCWD = -100;
+  private static final int O_DIRECTORY = ARM_FLAGS ? 040000 : 0200000;
+  private static final int O_NOFOLLOW = ARM_FLAGS ? 0100000 : 0400000;
+  private static final int O_NONBLOCK = 04000;
+  private static final int O_CLOEXEC = 02000000;
+  private static final int O_PATH = 010000000;
+
+  private static final int ENOENT = 2;
+  private static final int EINTR = 4;
+  private static final int EACCES = 13;
+  private static final int EEXIST = 17;
+  private static final int ENOTDIR = 20;
+
+  private interface Call {
+    int invoke(MemorySegment state, MemorySegment name) throws Throwable;
+  }
+
+  private DescriptorCalls() {}
+
+  static int openRoot(Path root) throws IOException {
+    if (!SUPPORTED) {
+      throw new IOException("local and nfs origins require 64-bit Linux with /proc mounted");
+    }
+    return openAt(AT_FDCWD, LocalFileNameCodec.encode(root.toString()), O_PATH | O_DIRECTORY);
+  }
+
+  static int openDirectory(int directory, Path entry) throws IOException {
+    return openAt(
+        directory, LocalFileNameCodec.encodeFileName(entry), O_PATH | O_NOFOLLOW | O_DIRECTORY);
+  }
+
+  /// Opens a link itself instead of its target.
+  static int openEntry(int directory, Path entry) throws IOException {
+    return openAt(directory, LocalFileNameCodec.encodeFileName(entry), O_PATH | O_NOFOLLOW);
+  }
+
+  static int openForReading(Path file) throws IOException {
+    return openAt(AT_FDCWD, LocalFileNameCodec.encode(file.toString()), O_NONBLOCK);
+  }
+
+  /// Calls `fcntl` with a command that takes a pointer.
+  static void control(int descriptor, int command, MemorySegment argument) throws IOException {
+    call(
+        new byte[0],
+        (state, _) -> (int) LibC.FCNTL.invokeExact(state, descriptor, command, argument));
+  }
+
+  static void createDirectory(int directory, Path entry, int mode) throws IOException {
+    call(
+        LocalFileNameCodec.encodeFileName(entry),
+        (state, name) -> (int) LibC.MKDIRAT.invokeExact(state, directory, name, mode));
+  }
+
+  private static int openAt(int directory, byte[] path, int flags) throws IOException {
+    return call(
+        path,
+        (state, name) ->
+            (int) LibC.OPENAT.invokeExact(state, directory, name, flags | O_CLOEXEC, 0));
+  }
+
+  /// Nothing is written through these descriptors, so there is no error to report.
+  static void close(int descriptor) {
+    try {
+      int _ = (int) LibC.CLOSE.invokeExact(descriptor);
+    } catch (Throwable e) {
+      throw new IllegalStateException("Failed to call close", e);
+    }
+  }
+
+  private static int call(byte[] path, Call call) throws IOException {
+    try (var arena = Arena.ofConfined()) {
+      var state = arena.allocate(Linker.Option.captureStateLayout());
+      var name = arena.allocate(path.length + 1L);
+      MemorySegment.copy(path, 0, name, JAVA_BYTE, 0, path.length);
+      while (true) {
+        int result = call.invoke(state, name);
+        if (result >= 0) {
+          return result;
+        }
+        int errno = state.get(JAVA_INT, LibC.ERRNO_OFFSET);
+        if (errno != EINTR) {
+          throw toException(name.getString(0), errno);
+        }
+      }
+    } catch (IOException e) {
+      throw e;
+    } catch (Throwable e) {
+      throw new IllegalStateException("Failed to call the C library", e);
+    }
+  }
+
+  // strerror returns a terminated string, so reading it stays in bounds.
+  @SuppressWarnings("restricted")
+  private static IOException toException(String name, int errno) throws Throwable {
+    return switch (errno) {
+      case ENOENT -> new NoSuchFileException(name);
+      case EACCES -> new AccessDeniedException(name);
+      case EEXIST -> new FileAlreadyExistsException(name);
+      case ENOTDIR -> new NotDirectoryException(name);
+      default -> {
+        var text = (MemorySegment) LibC.STRERROR.invokeExact(errno);
+        yield new FileSystemException(name, null, text.reinterpret(Integer.MAX_VALUE).getString(0));
+      }
+    };
+  }
+
+  /// Lazily initialized downcall handles.
+  private static final class LibC {
+    static final Linker.Option ERRNO = Linker.Option.captureCallState("errno");
+    static final long ERRNO_OFFSET =
+        Linker.Option.captureStateLayout().byteOffset(PathElement.groupElement("errno"));
+    static final MethodHandle OPENAT =
+        find(
+            "openat",
+            FunctionDescriptor.of(JAVA_INT, JAVA_INT, ADDRESS, JAVA_INT, JAVA_INT),
+            Linker.Option.firstVariadicArg(3),
+            ERRNO);
+    static final MethodHandle MKDIRAT =
+        find("mkdirat", FunctionDescriptor.of(JAVA_INT, JAVA_INT, ADDRESS, JAVA_INT), ERRNO);
+    static final MethodHandle FCNTL =
+        find(
+            "fcntl",
+            FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, ADDRESS),
+            Linker.Option.firstVariadicArg(2),
+            ERRNO);
+    static final MethodHandle CLOSE = find("close", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
+    static final MethodHandle STRERROR = find("strerror", FunctionDescriptor.of(ADDRESS, JAVA_INT));
+
+    // The native calls are safe only because the descriptors match the POSIX signatures.
+    @SuppressWarnings("restricted")
+    private static MethodHandle find(
+        String name, FunctionDescriptor signature, Linker.Option... options) {
+      var linker = Linker.nativeLinker();
+      return linker.downcallHandle(linker.defaultLookup().findOrThrow(name), signature, options);
+    }
+  }
+}

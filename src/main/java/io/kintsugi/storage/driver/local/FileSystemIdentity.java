@@ -1,0 +1,90 @@
+package io.kintsugi.storage.driver.local;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+
+/// Computes a stable identity for a local directory from its file system id and inode. The device
+/// number is only a fallback, because it can change on reboot or be reused by another disk.
+final class FileSystemIdentity {
+  private static final Path BY_UUID = Path.of("/dev/disk/by-uuid");
+
+  /// The symlink last found for each device. The identity is checked before most I/O, so it should
+  /// cost one `stat` and not one per disk of the machine.
+  private static final Map<Long, Path> LAST_SYMLINKS = new ConcurrentHashMap<>();
+
+  private final Map<String, Object> attributes;
+  private final long fileSystemId;
+
+  private FileSystemIdentity(Map<String, Object> attributes, long fileSystemId) {
+    this.attributes = attributes;
+    this.fileSystemId = fileSystemId;
+  }
+
+  static FileSystemIdentity of(Path directory, StatVfs statVfs) throws IOException {
+    var attributes = Files.readAttributes(directory, "unix:dev,ino,fileKey");
+    return new FileSystemIdentity(attributes, statVfs.fileSystemId(directory));
+  }
+
+  String key() throws IOException {
+    return key(Optional.empty());
+  }
+
+  /// @param fallback the key to use if the file system has no stable id
+  String key(Optional<String> fallback) throws IOException {
+    long device = attributes.get("dev") instanceof Long number ? number : 0;
+    return stableId(fileSystemId, device, BY_UUID)
+        .map(name -> "fs=" + name + ",ino=" + attributes.get("ino"))
+        .or(() -> fallback)
+        .orElse(String.valueOf(attributes.get("fileKey")));
+  }
+
+  String inode() {
+    return String.valueOf(attributes.get("ino"));
+  }
+
+  /// Returns an id that survives reboots, if the file system has one.
+  ///
+  /// @param fileSystemId `f_fsid`; some file systems, such as XFS and FAT, report the device number
+  ///   here
+  /// @param byUuid a directory of symlinks from file system UUIDs to devices
+  static Optional<String> stableId(long fileSystemId, long device, Path byUuid) throws IOException {
+    if (fileSystemId == 0 || fileSystemId == StatVfs.UNKNOWN) {
+      return Optional.empty();
+    }
+    return fileSystemId == device
+        ? findUuid(device, byUuid)
+        : Optional.of(Long.toHexString(fileSystemId));
+  }
+
+  private static Optional<String> findUuid(long device, Path byUuid) throws IOException {
+    var last = LAST_SYMLINKS.get(device);
+    if (last != null && last.startsWith(byUuid) && pointsTo(last, device)) {
+      return Optional.of(String.valueOf(last.getFileName()));
+    }
+    try (var symlinks = Files.newDirectoryStream(byUuid)) {
+      for (var symlink : symlinks) {
+        if (pointsTo(symlink, device)) {
+          LAST_SYMLINKS.put(device, symlink);
+          return Optional.of(String.valueOf(symlink.getFileName()));
+        }
+      }
+      return Optional.empty();
+    } catch (NoSuchFileException _) {
+      return Optional.empty();
+    }
+  }
+
+  private static boolean pointsTo(Path symlink, long device) throws IOException {
+    try {
+      return Files.getAttribute(symlink, "unix:rdev") instanceof Long number && number == device;
+    } catch (NoSuchFileException _) {
+      // The device was just removed.
+      return false;
+    }
+  }
+}

@@ -1,0 +1,98 @@
+package io.kintsugi.storage.driver.local;
+
+import io.kintsugi.common.filesystem.MountTable;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.support.ErrnoMapper;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/// A [StorageDriver] for a mounted file system such as NFS. It checks the mount before every
+/// access, so that the empty directory under a lost mount is never mistaken for the origin. Calls
+/// may hang while the server is down.
+public final class MountedDriver extends LocalDriver {
+  private final @Nullable Path mountPoint;
+
+  public MountedDriver(MountSettings settings) {
+    super(settings.path());
+    var point = settings.mountPoint();
+    mountPoint = point == null ? null : point.toAbsolutePath().normalize();
+  }
+
+  /// Not cached, because the mount can disappear at any time.
+  @Override
+  void requireMounted(String name) throws DriverException {
+    if (mountPoint != null && !ErrnoMapper.callIo(name, () -> MountTable.isMounted(mountPoint))) {
+      throw new DriverException(
+          new DriverError.Disconnected(name, "nothing is mounted at " + mountPoint));
+    }
+  }
+
+  /// The server controls the part of the root's path below the mount point, and could make it a
+  /// link to a directory of this machine.
+  @Override
+  void requireAllowed(Path realPath) throws IOException, DriverException {
+    if (mountPoint != null && root().startsWith(mountPoint) && !realPath.startsWith(mountPoint)) {
+      throw new DriverException(
+          new DriverError.Misconfigured("", "a link leads out of the mount at " + mountPoint));
+    }
+    super.requireAllowed(realPath);
+  }
+
+  /// Network mounts have no stable id or device number, so the mount source identifies them.
+  @Override
+  String identityKey(FileSystemIdentity identity) throws IOException {
+    return identity.key(
+        mountPoint == null
+            ? Optional.empty()
+            : MountTable.mountsAt(mountPoint).stream()
+                .filter(mount -> !mount.type().equals("autofs"))
+                .findFirst()
+                .map(mount -> mount.type() + " " + mount.source() + " " + mount.root())
+                .map(source ->
+                    // FUSE assigns inode numbers in lookup order, so they are not stable.
+                    source.startsWith("fuse")
+                        ? "mount=" + source + ",path=" + mountPoint.relativize(root())
+                        : "mount=" + source + ",ino=" + identity.inode()));
+  }
+
+  /// Does not use direct I/O, whose support and semantics depend on the server.
+  @Override
+  boolean supportsDirectIo() {
+    return false;
+  }
+
+  /// Requires NFS 4.2. On other mounts the kernel would read the data and write it back.
+  @Override
+  public RangeCopySupport rangeCopySupport() throws DriverException {
+    boolean serverCopies =
+        mountPoint != null
+            && ErrnoMapper.callIo("", () -> MountTable.mountsAt(mountPoint)).stream()
+                .anyMatch(MountTable.Mount::supportsServerSideCopy);
+    return serverCopies
+        ? LocalFileAssembler.RANGE_COPY
+        : new RangeCopySupport.Unsupported("server-side range copies require an NFS 4.2 mount");
+  }
+
+  /// Some servers report times in whole seconds.
+  @Override
+  public Duration timestampGranularity() {
+    return Duration.ofSeconds(2);
+  }
+
+  /// Server clocks differ, and some mounts renumber inodes on every mount.
+  @Override
+  boolean supportsTags() {
+    return false;
+  }
+
+  /// Unsupported, because inotify does not see changes made by other clients.
+  @Override
+  public @Nullable WatchHandle watch(String directory, Consumer<Change> listener) {
+    return null;
+  }
+}

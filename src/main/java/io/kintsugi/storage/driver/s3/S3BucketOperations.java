@@ -1,0 +1,365 @@
+package io.kintsugi.storage.driver.s3;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kintsugi.common.s3client.BlockingFutures;
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3ClientResponse;
+import io.kintsugi.common.s3client.S3DriverSettings;
+import io.kintsugi.common.s3client.S3HttpClient;
+import io.kintsugi.common.s3client.S3RequestBody;
+import io.kintsugi.common.s3client.S3ResponseParser;
+import io.kintsugi.core.MemoryBudgets;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.support.PathValidator;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpMethod;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Blocking S3 operations on one bucket prefix. Maps names to keys, waits for [S3HttpClient] and
+/// converts failures to [DriverException].
+final class S3BucketOperations {
+  /// A hidden object that keeps an empty directory in existence. In the root it also holds the
+  /// root's identity.
+  static final String DIRECTORY_MARKER = ".kintsugi";
+
+  static final int NOT_IMPLEMENTED = 501;
+  static final int MAX_KEY_BYTES = 1024;
+
+  /// The lowest throughput assumed for server-side copies and multipart completion.
+  private static final long SERVER_BYTES_PER_SECOND = 10_000_000;
+
+  /// Added to blocking waits so that the HTTP client's own timeout fires first.
+  private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(1);
+
+  private static final long UPLOAD_PERMIT_TIMEOUT_MILLIS = 2_000;
+
+  private static final int MAX_PENDING_ABORTS = 10_000;
+
+  private static final Logger LOG = LoggerFactory.getLogger(S3BucketOperations.class);
+
+  private interface BodyParser<T> {
+    T parse(Buffer body) throws IOException;
+  }
+
+  private final S3DriverSettings settings;
+  private final S3HttpClient client;
+  private final S3ErrorMapper errorMapper;
+
+  /// Streaming transfers hold a connection for as long as their caller takes. They are limited so
+  /// that connections remain for short requests.
+  private final Semaphore uploadPermits;
+
+  private final Semaphore downloadPermits;
+
+  /// Assumed until the server rejects a range copy.
+  private volatile boolean rangeCopySupported = true;
+
+  /// Multipart uploads whose abort failed: upload id to file name.
+  private final Map<String, String> pendingAborts = new ConcurrentHashMap<>();
+
+  /// When a NotFound error was last returned.
+  private volatile long lastNotFoundNanos = System.nanoTime();
+
+  S3BucketOperations(S3DriverSettings settings, S3HttpClient client) {
+    this.settings = settings;
+    this.client = client;
+    errorMapper = new S3ErrorMapper(settings);
+    uploadPermits = new Semaphore(settings.connections() / 2);
+    downloadPermits = new Semaphore(settings.connections() / 4);
+  }
+
+  S3DriverSettings settings() {
+    return settings;
+  }
+
+  S3HttpClient client() {
+    return client;
+  }
+
+  Semaphore downloadPermits() {
+    return downloadPermits;
+  }
+
+  boolean noNotFoundSince(long nanos) {
+    return lastNotFoundNanos - nanos <= 0;
+  }
+
+  boolean supportsRangeCopy() {
+    return rangeCopySupported;
+  }
+
+  void disableRangeCopy() {
+    rangeCopySupported = false;
+  }
+
+  /// Validates a file name and returns its object key.
+  String key(String name) throws DriverException {
+    PathValidator.validate(name);
+    var key = settings.prefix() + name;
+    if (key.getBytes(UTF_8).length > MAX_KEY_BYTES) {
+      throw new DriverException(new DriverError.InvalidName(name, "too long for an S3 key"));
+    }
+    return key;
+  }
+
+  /// Returns the key prefix of a directory's contents.
+  String directoryKey(String directory) throws DriverException {
+    return directory.isEmpty() ? settings.prefix() : key(directory) + "/";
+  }
+
+  String markerKey(String directory) throws DriverException {
+    return directoryKey(directory) + DIRECTORY_MARKER;
+  }
+
+  void requireOpen(String name) throws DriverException {
+    if (client.isClosed()) {
+      throw new DriverException(new DriverError.Disconnected(name, "the driver is closed"));
+    }
+  }
+
+  /// Sends a request and returns the response, whatever its status.
+  S3ClientResponse send(String name, S3ClientRequest request) throws DriverException {
+    return send(name, request, S3HttpClient.MAX_RESPONSE_BYTES, settings.timeout());
+  }
+
+  S3ClientResponse send(String name, S3ClientRequest request, int maxBytes, Duration timeout)
+      throws DriverException {
+    try {
+      return BlockingFutures.await(
+          client.send(request, maxBytes, timeout), timeout.plus(TIMEOUT_MARGIN));
+    } catch (Exception e) {
+      throw mapTransportFailure(name, e);
+    }
+  }
+
+  /// Sends a request whose response body has at most `bytes` bytes.
+  S3ClientResponse sendRangeRequest(String name, S3ClientRequest request, int bytes)
+      throws DriverException {
+    try {
+      return BlockingFutures.await(
+          client.sendRange(request, bytes), settings.timeout().plus(TIMEOUT_MARGIN));
+    } catch (Exception e) {
+      throw mapTransportFailure(name, e);
+    }
+  }
+
+  /// Fails if a response says that its body starts elsewhere than at `position`.
+  static void requireRangeStart(String name, S3ClientResponse response, long position)
+      throws DriverException {
+    var range = response.header("content-range");
+    if (response.status() == 206
+        && !range.isEmpty()
+        && !range.startsWith("bytes " + position + "-")) {
+      throw new DriverException(
+          new DriverError.Io(name, "the server returned another range than requested"));
+    }
+  }
+
+  /// Sends a request for a page of objects or uploads.
+  S3ClientResponse sendListRequest(String name, S3ClientRequest request) throws DriverException {
+    return send(name, request, S3HttpClient.MAX_LISTING_BYTES, settings.timeout());
+  }
+
+  /// Returns the size of a part that must be buffered. It follows from the size of the object,
+  /// which another origin may have reported.
+  static int requireBufferable(String name, long partBytes) throws DriverException {
+    if (partBytes > MemoryBudgets.PROCESS.maxUploadPartBytes()) {
+      throw new DriverException(
+          new DriverError.Io(name, "the object's parts are too large for this node's heap"));
+    }
+    return (int) partBytes;
+  }
+
+  S3ClientResponse execute(String name, S3ClientRequest request) throws DriverException {
+    return requireSuccess(name, send(name, request));
+  }
+
+  /// Like [#send], with the timeout extended for the amount of data the server must process.
+  S3ClientResponse sendLongRunning(String name, S3ClientRequest request, long sizeBytes)
+      throws DriverException {
+    var timeout = settings.timeout().plusSeconds(sizeBytes / SERVER_BYTES_PER_SECOND);
+    return send(name, request, S3HttpClient.MAX_RESPONSE_BYTES, timeout);
+  }
+
+  S3ClientResponse requireSuccess(String name, S3ClientResponse response) throws DriverException {
+    if (!response.isSuccess()) {
+      throw mapErrorResponse(name, response);
+    }
+    return response;
+  }
+
+  /// Requires a successful response with an ETag. One without it comes from an intermediary, such
+  /// as a firewall that serves a block page with status 200.
+  S3ClientResponse requireStored(String name, S3ClientResponse response) throws DriverException {
+    var etag = requireSuccess(name, response).etag();
+    if (etag.isEmpty() || etag.length() > S3ResponseParser.MAX_ID_CHARS) {
+      throw unexpectedResponse(name);
+    }
+    return response;
+  }
+
+  /// Returns the ETag from a CompleteMultipartUpload response.
+  String parseCompletedEtag(String name, S3ClientResponse response) throws DriverException {
+    try {
+      return S3ResponseParser.parseElement(requireSuccess(name, response).body(), "ETag");
+    } catch (IOException e) {
+      throw unexpectedResponse(name);
+    }
+  }
+
+  private static DriverException unexpectedResponse(String name) {
+    return new DriverException(
+        new DriverError.Io(
+            name, "the response did not come from an S3 server; check for a proxy or firewall"));
+  }
+
+  DriverException mapErrorResponse(String name, S3ClientResponse response) {
+    var exception = errorMapper.fromResponse(name, response);
+    if (exception.error() instanceof DriverError.NotFound) {
+      lastNotFoundNanos = System.nanoTime();
+    }
+    return exception;
+  }
+
+  DriverException mapTransportFailure(String name, Exception cause) {
+    if (cause instanceof InterruptedException) {
+      Thread.currentThread().interrupt();
+    }
+    return client.isClosed()
+        ? new DriverException(new DriverError.Disconnected(name, "the driver is closed"), cause)
+        : errorMapper.fromTransportFailure(name, cause);
+  }
+
+  S3ClientResponse head(String name) throws DriverException {
+    var response = send(name, S3ClientRequest.of(HttpMethod.HEAD, key(name)));
+    // Some servers have no ETag for files added outside S3, but all report Last-Modified.
+    if (response.isSuccess()
+        && response.etag().isEmpty()
+        && response.header("last-modified").isEmpty()) {
+      throw unexpectedResponse(name);
+    }
+    return response;
+  }
+
+  /// Sends a DELETE request, for which 404 also counts as success.
+  void delete(String name, S3ClientRequest request) throws DriverException {
+    var response = send(name, request);
+    if (!response.isNotFound()) {
+      requireSuccess(name, response);
+    }
+  }
+
+  boolean isFile(String name) throws DriverException {
+    var response = head(name);
+    if (response.isNotFound()) {
+      return false;
+    }
+    requireSuccess(name, response);
+    return true;
+  }
+
+  /// Returns whether the directory contains any key, including its marker.
+  boolean hasKeys(String directory) throws DriverException {
+    var listing = list(directory, Map.of("prefix", directoryKey(directory), "max-keys", "1"));
+    return !listing.items().isEmpty() || !listing.prefixes().isEmpty();
+  }
+
+  S3ResponseParser.Listing list(String directory, Map<String, String> params)
+      throws DriverException {
+    var request =
+        S3ClientRequest.of(HttpMethod.GET, "")
+            .withQuery("list-type", "2")
+            .withQuery("encoding-type", "url")
+            .withQuery(params);
+    var response = requireSuccess(directory, sendListRequest(directory, request));
+    var listing = parse(directory, response, S3ResponseParser::parseListing);
+    if (listing.token() != null && listing.token().equals(params.get("continuation-token"))) {
+      throw new DriverException(
+          new DriverError.Io(directory, "the server repeats its continuation token"));
+    }
+    return listing;
+  }
+
+  S3ResponseParser.UploadListing parseUploads(String name, S3ClientResponse response)
+      throws DriverException {
+    return parse(name, response, S3ResponseParser::parseUploads);
+  }
+
+  String parseElement(String name, S3ClientResponse response, String element)
+      throws DriverException {
+    return parse(name, response, body -> S3ResponseParser.parseElement(body, element));
+  }
+
+  private static <T> T parse(String name, S3ClientResponse response, BodyParser<T> parser)
+      throws DriverException {
+    try {
+      return parser.parse(response.body());
+    } catch (IOException e) {
+      throw new DriverException(new DriverError.Io(name, String.valueOf(e.getMessage())), e);
+    }
+  }
+
+  /// Aborts a multipart upload without throwing. Leftover parts are invisible but billed, so
+  /// failures are queued for [#retryPendingAborts].
+  void abortUpload(String name, String uploadId) {
+    try {
+      delete(
+          name, S3ClientRequest.of(HttpMethod.DELETE, key(name)).withQuery("uploadId", uploadId));
+      pendingAborts.remove(uploadId);
+    } catch (DriverException e) {
+      LOG.debug("Failed to abort multipart upload error={}", e.error().describe());
+      if (pendingAborts.size() < MAX_PENDING_ABORTS) {
+        pendingAborts.put(uploadId, name);
+      }
+    }
+  }
+
+  /// Returns the number of uploads that were aborted successfully.
+  int retryPendingAborts() {
+    var pending = Map.copyOf(pendingAborts);
+    pending.forEach((uploadId, name) -> abortUpload(name, uploadId));
+    return (int)
+        pending.keySet().stream().filter(uploadId -> !pendingAborts.containsKey(uploadId)).count();
+  }
+
+  /// Starts a streaming upload. Fails with [DriverError.Throttled] if too many are in progress.
+  S3RequestBody startUpload(String name, S3ClientRequest request) throws DriverException {
+    boolean acquired = false;
+    try {
+      acquired = uploadPermits.tryAcquire(UPLOAD_PERMIT_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+      if (!acquired) {
+        throw new DriverException(new DriverError.Throttled(name));
+      }
+      var upload = S3RequestBody.await(client.upload(request), settings.timeout());
+      upload.onComplete(uploadPermits::release);
+      return upload;
+    } catch (Exception e) {
+      if (acquired) {
+        uploadPermits.release();
+      }
+      throw mapTransportFailure(name, e);
+    }
+  }
+
+  /// Returns whether the ETag shows that the server stored different bytes. ETags that are not a
+  /// plaintext MD5, as with SSE-KMS or SSE-C, are not compared.
+  static boolean isEtagMismatch(S3ClientResponse response, byte[] md5) {
+    var tag = response.etag().replace("\"", "");
+    boolean encrypted =
+        response.header("x-amz-server-side-encryption").startsWith("aws:kms")
+            || !response.header("x-amz-server-side-encryption-customer-algorithm").isEmpty();
+    return tag.matches("[0-9a-fA-F]{32}")
+        && !encrypted
+        && !tag.equalsIgnoreCase(HexFormat.of().formatHex(md5));
+  }
+}

@@ -1,0 +1,173 @@
+package io.kintsugi.storage.driver.s3;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.support.PathValidator;
+import io.vertx.core.http.HttpMethod;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/// Emulates a root and directories on S3 with marker objects. Their existence is cached so that
+/// most writes need no extra request.
+final class S3DirectoryEmulator {
+  /// A deleted root may go unnoticed for this long.
+  private static final Duration ROOT_CACHE_TTL = Duration.ofSeconds(2);
+
+  private static final int MAX_CACHED_DIRECTORIES = 20_000;
+
+  private final S3BucketOperations bucket;
+
+  /// Directories known to exist under the cached root. Stale entries are harmless: a removed
+  /// directory was empty and reappears with its first key.
+  private final Set<String> knownDirectories = ConcurrentHashMap.newKeySet();
+
+  /// Directories whose marker this driver created. Cleared when full.
+  private final Set<String> createdDirectories = ConcurrentHashMap.newKeySet();
+
+  private volatile @Nullable CachedRoot cachedRoot;
+
+  private record CachedRoot(String identity, long requestNanos, long responseNanos) {}
+
+  S3DirectoryEmulator(S3BucketOperations bucket) {
+    this.bucket = bucket;
+  }
+
+  /// Returns the root's identity, or fails with [DriverError.NotFound]. The cache is bypassed after
+  /// any NotFound error, since a missing root could be its cause.
+  String identity() throws DriverException {
+    bucket.requireOpen("");
+    var cached = cachedRoot;
+    if (cached != null
+        && System.nanoTime() - cached.requestNanos() < ROOT_CACHE_TTL.toNanos()
+        && bucket.noNotFoundSince(cached.responseNanos())) {
+      return cached.identity();
+    }
+    var identity = refreshRoot();
+    if (identity == null) {
+      throw new DriverException(new DriverError.NotFound(""));
+    }
+    return identity;
+  }
+
+  /// Checks bucket access and reads the root's identity. Returns null if there is no root.
+  @Nullable String refreshRoot() throws DriverException {
+    var requestNanos = System.nanoTime();
+    requireBucket();
+    var identity = fetchRootIdentity();
+    var previous = cachedRoot;
+    if (identity == null || previous == null || !previous.identity().equals(identity)) {
+      knownDirectories.clear();
+    }
+    cachedRoot =
+        identity == null ? null : new CachedRoot(identity, requestNanos, System.nanoTime());
+    return identity;
+  }
+
+  private void requireBucket() throws DriverException {
+    var response = bucket.send("", S3ClientRequest.of(HttpMethod.HEAD, ""));
+    var description = "bucket " + bucket.settings().bucket();
+    switch (response.status()) {
+      case 404 ->
+          throw new DriverException(
+              new DriverError.Misconfigured("", description + " does not exist"));
+      case 400, 401, 403 ->
+          throw new DriverException(
+              new DriverError.Misconfigured(
+                  "",
+                  "access to " + description + " was denied; check the credentials and region"));
+      default -> bucket.requireSuccess("", response);
+    }
+  }
+
+  private @Nullable String fetchRootIdentity() throws DriverException {
+    var response = bucket.send("", S3ClientRequest.of(HttpMethod.GET, bucket.markerKey("")));
+    if (!response.isNotFound()) {
+      return bucket.requireSuccess("", response).body().toString(UTF_8);
+    }
+    // A prefix populated by other applications is a valid root without a marker.
+    var settings = bucket.settings();
+    return bucket.hasKeys("") ? settings.bucket() + "/" + settings.prefix() : null;
+  }
+
+  void invalidate() {
+    cachedRoot = null;
+    knownDirectories.clear();
+  }
+
+  /// Fails with [DriverError.NotFound] for `name` if the directory does not exist.
+  void requireExists(String directory, String name) throws DriverException {
+    identity();
+    if (!directory.isEmpty() && !exists(directory)) {
+      throw new DriverException(new DriverError.NotFound(name));
+    }
+  }
+
+  boolean exists(String directory) throws DriverException {
+    return knownDirectories.contains(directory) || refresh(directory);
+  }
+
+  /// Asks the server whether a directory other than the root exists.
+  boolean refresh(String directory) throws DriverException {
+    boolean exists = bucket.hasKeys(directory);
+    if (exists) {
+      cache(directory);
+    } else {
+      knownDirectories.remove(directory);
+    }
+    return exists;
+  }
+
+  private void cache(String directory) {
+    if (knownDirectories.size() >= MAX_CACHED_DIRECTORIES) {
+      knownDirectories.clear();
+    }
+    knownDirectories.add(directory);
+  }
+
+  /// Creates a directory whose parent exists. Idempotent.
+  void create(String directory) throws DriverException {
+    bucket.key(directory);
+    requireExists(PathValidator.parent(directory), directory);
+    if (exists(directory)) {
+      return;
+    }
+    if (bucket.isFile(directory)) {
+      throw new DriverException(new DriverError.AlreadyExists(directory));
+    }
+    bucket.execute(
+        directory,
+        S3ClientRequest.of(HttpMethod.PUT, bucket.markerKey(directory)).withBody(new byte[0]));
+    cache(directory);
+    if (createdDirectories.size() >= MAX_CACHED_DIRECTORIES) {
+      createdDirectories.clear();
+    }
+    createdDirectories.add(directory);
+  }
+
+  /// Drops a directory from the caches and returns whether this driver created its marker.
+  boolean evict(String directory) {
+    knownDirectories.remove(directory);
+    return createdDirectories.remove(directory);
+  }
+
+  /// Creates a file's parent directory if necessary, but no further ancestors.
+  void createParent(String name) throws DriverException {
+    var directory = PathValidator.parent(name);
+    if (directory.isEmpty()) {
+      identity();
+    } else if (knownDirectories.contains(directory)) {
+      identity();
+      // identity() clears the cache if the root has changed.
+      if (!knownDirectories.contains(directory)) {
+        create(directory);
+      }
+    } else {
+      create(directory);
+    }
+  }
+}

@@ -1,0 +1,115 @@
+package io.kintsugi.storage.driver.s3;
+
+import io.kintsugi.common.s3client.S3ClientResponse;
+import io.kintsugi.common.s3client.S3DriverSettings;
+import io.kintsugi.common.s3client.S3ResponseParser;
+import io.kintsugi.common.s3client.S3ResponseParser.ErrorDocument;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.vertx.core.VertxException;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.nio.channels.ClosedChannelException;
+import java.util.Set;
+import java.util.concurrent.TimeoutException;
+import javax.net.ssl.SSLException;
+
+/// Maps S3 error responses and transport failures to [DriverError], with credentials redacted.
+public final class S3ErrorMapper {
+  private static final Set<String> MISCONFIGURED =
+      Set.of(
+          "InvalidAccessKeyId",
+          "SignatureDoesNotMatch",
+          "AuthorizationHeaderMalformed",
+          "RequestTimeTooSkewed",
+          "ExpiredToken",
+          "InvalidToken",
+          "InvalidSecurity",
+          "AccountProblem",
+          "NoSuchBucket",
+          "InvalidBucketName",
+          "PermanentRedirect",
+          "TemporaryRedirect",
+          "IllegalLocationConstraintException");
+  private static final Set<String> NO_SPACE =
+      Set.of(
+          "QuotaExceeded",
+          "InsufficientStorage",
+          "InsufficientCapacity",
+          "StorageFull",
+          "XMinioStorageFull",
+          "XMinioAdminBucketQuotaExceeded",
+          "NotEnoughDiskSpace");
+  private static final Set<String> THROTTLED =
+      Set.of(
+          "SlowDown",
+          "TooManyRequests",
+          "RequestLimitExceeded",
+          "Throttling",
+          "BandwidthLimitExceeded");
+
+  private final S3DriverSettings settings;
+
+  public S3ErrorMapper(S3DriverSettings settings) {
+    this.settings = settings;
+  }
+
+  public DriverException fromResponse(String name, S3ClientResponse response) {
+    return new DriverException(
+        classify(name, response.status(), S3ResponseParser.parseError(response.body())));
+  }
+
+  public DriverError classify(String name, int status, ErrorDocument errorBody) {
+    var code = errorBody.code();
+    if (MISCONFIGURED.contains(code)) {
+      return new DriverError.Misconfigured(name, describe(status, errorBody));
+    }
+    if (NO_SPACE.contains(code) || status == 507) {
+      return new DriverError.NoSpace(name);
+    }
+    if (THROTTLED.contains(code) || status == 429) {
+      return new DriverError.Throttled(name);
+    }
+    return switch (status) {
+      case 301, 302, 307, 308, 401 ->
+          new DriverError.Misconfigured(name, describe(status, errorBody));
+      case 403 -> new DriverError.AccessDenied(name);
+      case 404 -> new DriverError.NotFound(name);
+      case 405 -> new DriverError.ReadOnly(name);
+      case 412 -> new DriverError.AlreadyExists(name);
+      case 408, 504 -> new DriverError.Timeout(name);
+      case 502 -> new DriverError.Disconnected(name, describe(status, errorBody));
+      // A response to HEAD has no body and therefore no SlowDown code.
+      case 503 -> new DriverError.Throttled(name);
+      default -> new DriverError.Io(name, describe(status, errorBody));
+    };
+  }
+
+  private String describe(int status, ErrorDocument errorBody) {
+    var code = errorBody.code().isEmpty() ? "" : ", " + errorBody.code();
+    var message = errorBody.message().isEmpty() ? "" : ": " + errorBody.message();
+    var text = "the server returned HTTP " + status + code + message;
+    return settings.sanitize(text);
+  }
+
+  public DriverException fromTransportFailure(String name, Throwable cause) {
+    return cause instanceof DriverException mapped
+        ? mapped
+        : new DriverException(classify(name, cause), cause);
+  }
+
+  private DriverError classify(String name, Throwable cause) {
+    var message =
+        cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();
+    var text = settings.sanitize(message);
+    return switch (cause) {
+      case TimeoutException _ -> new DriverError.Timeout(name);
+      case ConnectException _ when text.contains("timed out") -> new DriverError.Timeout(name);
+      case SSLException _ when !text.contains("closed") ->
+          new DriverError.Misconfigured(name, text);
+      case ClosedChannelException _, VertxException _, IOException _ ->
+          new DriverError.Disconnected(name, text);
+      default -> new DriverError.Io(name, text);
+    };
+  }
+}

@@ -1,0 +1,307 @@
+package io.kintsugi.storage.driver.s3;
+
+import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3ClientResponse;
+import io.kintsugi.common.s3client.S3DriverSettings;
+import io.kintsugi.common.s3client.S3RequestBody;
+import io.kintsugi.contract.origin.UserFileAttributes;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver;
+import io.vertx.core.http.HttpMethod;
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.function.ObjLongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/// Uploads an object, which appears atomically on flush or, when replacing, on publish. Closing
+/// earlier aborts the upload.
+///
+/// Large bodies of known length are streamed. Others are buffered one part at a time.
+final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
+  private static final int STREAMING_THRESHOLD_BYTES = 1 << 20;
+  static final int MAX_PARTS = 10_000;
+
+  private static final String SHA256_HEADER = "x-amz-checksum-sha256";
+
+  private final S3BucketOperations bucket;
+  private final String name;
+  private final String key;
+  private final long sizeBytes;
+  private final WriteMode mode;
+  private final ObjLongConsumer<String> onStored;
+  private final boolean streamed;
+  private final long partBytes;
+  private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
+  private final List<String> partEtags = new ArrayList<>();
+  private final MessageDigest md5 = Digests.newDigest("MD5");
+  private Map<String, String> metadata = Map.of();
+  private @Nullable String uploadId;
+  private @Nullable S3RequestBody upload;
+  private long partRemainingBytes;
+  private long writtenBytes;
+  private String etag = "";
+  private boolean committed;
+  private boolean finished;
+
+  /// How the object is committed.
+  enum WriteMode {
+    /// The server rejects the write if the key exists.
+    CREATE_ONLY,
+    UNCONDITIONAL,
+    /// Committed by publish rather than by flush.
+    ON_PUBLISH
+  }
+
+  /// @param onStored receives the object's ETag and size in bytes once it is committed
+  S3ObjectWriter(
+      S3BucketOperations bucket,
+      String name,
+      long sizeBytes,
+      WriteMode mode,
+      ObjLongConsumer<String> onStored)
+      throws DriverException {
+    this.bucket = bucket;
+    this.name = name;
+    this.sizeBytes = sizeBytes;
+    this.mode = mode;
+    this.onStored = onStored;
+    key = bucket.key(name);
+    var settings = bucket.settings();
+    streamed = sizeBytes > STREAMING_THRESHOLD_BYTES && !settings.requiresBuffering();
+    partBytes = choosePartBytes(settings);
+  }
+
+  /// A single streamed PUT commits with its last byte, so it cannot be used when the caller decides
+  /// later whether to publish.
+  private boolean isSinglePut(S3DriverSettings settings) {
+    return streamed && mode != WriteMode.ON_PUBLISH && sizeBytes <= settings.multipartBytes();
+  }
+
+  /// Returns the bytes per request: the whole object for a single PUT, otherwise one part.
+  private long choosePartBytes(S3DriverSettings settings) throws DriverException {
+    if (isSinglePut(settings)) {
+      return sizeBytes;
+    }
+    long minBytes = Math.ceilDiv(Math.max(0, sizeBytes), MAX_PARTS);
+    return streamed
+        ? Math.max(minBytes, settings.multipartBytes())
+        : Math.max(S3BucketOperations.requireBufferable(name, minBytes), settings.partBytes());
+  }
+
+  @Override
+  public void setAttributes(UserFileAttributes attributes) {
+    metadata = attributes.extended();
+  }
+
+  @Override
+  public void write(ByteBuffer bytes) throws DriverException {
+    if (finished) {
+      throw new DriverException(new DriverError.Io(name, "the upload is already finished"));
+    }
+    if (sizeBytes >= 0 && writtenBytes + bytes.remaining() > sizeBytes) {
+      throw new DriverException(new DriverError.Io(name, "more bytes written than declared"));
+    }
+    try {
+      while (bytes.hasRemaining()) {
+        int length = streamed ? writeStreamed(bytes) : writeBuffered(bytes);
+        writtenBytes += length;
+      }
+    } catch (DriverException e) {
+      abort();
+      throw e;
+    }
+  }
+
+  private int writeStreamed(ByteBuffer bytes) throws DriverException {
+    var body = upload;
+    if (body == null) {
+      partRemainingBytes = Math.min(partBytes, sizeBytes - writtenBytes);
+      body =
+          bucket.startUpload(
+              name, putRequest(partEtags.size() + 1).withStreamedBody(partRemainingBytes));
+      upload = body;
+    }
+    int length = (int) Math.min(partRemainingBytes, bytes.remaining());
+    var chunk = bytes.slice(bytes.position(), length);
+    md5.update(chunk.duplicate());
+    try {
+      body.write(chunk);
+    } catch (Exception e) {
+      throw bucket.mapTransportFailure(name, e);
+    }
+    bytes.position(bytes.position() + length);
+    partRemainingBytes -= length;
+    if (partRemainingBytes == 0 && uploadId != null) {
+      partEtags.add(verifyStored(finishStream()).etag());
+    }
+    return length;
+  }
+
+  private S3ClientResponse finishStream() throws DriverException {
+    var body = upload;
+    if (body == null) {
+      throw new IllegalStateException("No upload is in progress");
+    }
+    try {
+      return body.finish();
+    } catch (Exception e) {
+      body.abort();
+      throw bucket.mapTransportFailure(name, e);
+    } finally {
+      upload = null;
+    }
+  }
+
+  private int writeBuffered(ByteBuffer bytes) throws DriverException {
+    if (buffer.size() == partBytes) {
+      partEtags.add(sendBuffered(partEtags.size() + 1).etag());
+    }
+    int length = (int) Math.min(partBytes - buffer.size(), bytes.remaining());
+    var copy = new byte[length];
+    bytes.get(copy);
+    buffer.writeBytes(copy);
+    return length;
+  }
+
+  private S3ClientResponse sendBuffered(int part) throws DriverException {
+    var bytes = buffer.toByteArray();
+    buffer.reset();
+    md5.update(bytes);
+    return verifyStored(bucket.send(name, attachBody(putRequest(part), bytes)));
+  }
+
+  private S3ClientRequest attachBody(S3ClientRequest request, byte[] bytes) {
+    var withBody = request.withBody(bytes);
+    return bucket.settings().checksums() == S3DriverSettings.ChecksumMode.ALWAYS
+        ? withBody.withHeader(
+            SHA256_HEADER,
+            Base64.getEncoder().encodeToString(S3ClientRequest.digest("SHA-256", bytes)))
+        : withBody;
+  }
+
+  /// @param part the 1-based part number, or 0 for the whole object
+  private S3ClientRequest putRequest(int part) throws DriverException {
+    boolean singlePut = part == 0 || isSinglePut(bucket.settings());
+    if (singlePut) {
+      return withPrecondition(S3ClientRequest.of(HttpMethod.PUT, key).withHeaders(metadata));
+    }
+    if (part > MAX_PARTS) {
+      throw new DriverException(
+          new DriverError.Io(name, "the object exceeds the S3 limit of 10,000 parts"));
+    }
+    if (uploadId == null) {
+      var createRequest =
+          S3ClientRequest.of(HttpMethod.POST, key).withQuery("uploads", "").withHeaders(metadata);
+      if (bucket.settings().checksums() == S3DriverSettings.ChecksumMode.ALWAYS) {
+        createRequest = createRequest.withHeader("x-amz-checksum-algorithm", "SHA256");
+      }
+      uploadId = bucket.parseElement(name, bucket.execute(name, createRequest), "UploadId");
+    }
+    return S3ClientRequest.of(HttpMethod.PUT, key)
+        .withQuery("partNumber", Integer.toString(part))
+        .withQuery("uploadId", uploadId);
+  }
+
+  private S3ClientRequest withPrecondition(S3ClientRequest request) {
+    return mode == WriteMode.CREATE_ONLY ? request.withHeader("if-none-match", "*") : request;
+  }
+
+  /// Checks the response's ETag against the MD5 of the bytes sent since the previous call.
+  private S3ClientResponse verifyStored(S3ClientResponse response) throws DriverException {
+    var digest = md5.digest();
+    bucket.requireStored(name, response);
+    if (S3BucketOperations.isEtagMismatch(response, digest)) {
+      throw new DriverException(
+          new DriverError.Io(name, "the ETag does not match the uploaded data"));
+    }
+    return response;
+  }
+
+  /// Has no effect when replacing, because S3 cannot make an unpublished object durable.
+  @Override
+  public void flush() throws DriverException {
+    if (mode != WriteMode.ON_PUBLISH) {
+      publish();
+    }
+  }
+
+  @Override
+  public void publish() throws DriverException {
+    if (committed) {
+      return;
+    }
+    if (finished) {
+      throw new DriverException(new DriverError.Io(name, "the upload was aborted"));
+    }
+    if (sizeBytes >= 0 && writtenBytes != sizeBytes) {
+      abort();
+      throw new DriverException(new DriverError.Io(name, "fewer bytes written than declared"));
+    }
+    try {
+      commit();
+      finished = true;
+      committed = true;
+      onStored.accept(etag, writtenBytes);
+    } catch (DriverException e) {
+      abort();
+      throw e;
+    }
+  }
+
+  private void commit() throws DriverException {
+    if (upload != null) {
+      etag = verifyStored(finishStream()).etag();
+    } else if (uploadId == null) {
+      etag = sendBuffered(0).etag();
+    } else {
+      if (buffer.size() > 0) {
+        partEtags.add(sendBuffered(partEtags.size() + 1).etag());
+      }
+      completeMultipart(uploadId);
+    }
+  }
+
+  private void completeMultipart(String id) throws DriverException {
+    var request = S3ClientRequest.completeUpload(key, id, partEtags);
+    var response = bucket.sendLongRunning(name, withPrecondition(request), writtenBytes);
+    if (mode == WriteMode.CREATE_ONLY && response.status() == 501) {
+      response = bucket.sendLongRunning(name, request, writtenBytes);
+    }
+    etag = bucket.parseCompletedEtag(name, response);
+    uploadId = null;
+  }
+
+  /// Returns the committed object's ETag, or an empty string.
+  String etag() {
+    return etag;
+  }
+
+  @Override
+  public void close() {
+    if (!finished) {
+      abort();
+    }
+  }
+
+  /// Aborts the upload on a best-effort basis.
+  private void abort() {
+    finished = true;
+    if (upload != null) {
+      upload.abort();
+      upload = null;
+    }
+    buffer.reset();
+    var id = uploadId;
+    if (id != null) {
+      uploadId = null;
+      bucket.abortUpload(name, id);
+    }
+  }
+}

@@ -1,0 +1,487 @@
+package io.kintsugi.storage.driver.sftp;
+
+import io.kintsugi.contract.origin.UserFileAttributes;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.SecretFileReader;
+import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.TempFileNames;
+import io.kintsugi.storage.driver.support.AtomicFileWriter;
+import io.kintsugi.storage.driver.support.ConnectionPool;
+import io.kintsugi.storage.driver.support.NameCollector;
+import io.kintsugi.storage.driver.support.OperationBudget;
+import io.kintsugi.storage.driver.support.PathValidator;
+import io.kintsugi.storage.driver.support.ReadAheadBuffer;
+import io.kintsugi.storage.driver.support.RemoteValues;
+import io.kintsugi.storage.driver.support.SequentialFileWriter;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Semaphore;
+import java.util.function.Predicate;
+import org.apache.sshd.sftp.client.SftpClient.CloseableHandle;
+import org.apache.sshd.sftp.client.SftpClient.OpenMode;
+import org.jspecify.annotations.Nullable;
+
+/// A [StorageDriver] for a directory on an SSH server, using SFTP version 3 and the OpenSSH
+/// extensions where available.
+///
+/// SFTP cannot fsync a directory, so new entries become durable only when the server's file system
+/// writes them back. A file lost that way is healed like any other. [#limitations] lists the
+/// missing extensions.
+public final class SftpDriver implements StorageDriver {
+  private static final Set<OpenMode> CREATE_NEW =
+      EnumSet.of(OpenMode.Create, OpenMode.Exclusive, OpenMode.Write);
+
+  private final SftpSettings settings;
+  private final SftpConnectionFactory connectionFactory;
+  private final ConnectionPool<SftpConnection> pool;
+  private final Semaphore readAheadPermits = new Semaphore(ReadAheadBuffer.MAX_STREAMS);
+
+  public SftpDriver(SftpSettings settings) {
+    this.settings = settings;
+    connectionFactory = new SftpConnectionFactory(settings);
+    pool = new ConnectionPool<>(settings.pool(), connectionFactory);
+  }
+
+  @Override
+  public void readKeysWith(SecretFileReader reader) {
+    connectionFactory.readKeysWith(reader);
+  }
+
+  private interface Operation<T> {
+    T call(SftpConnection connection) throws IOException, DriverException;
+  }
+
+  /// Runs an operation that may be retried on a new connection.
+  private <T> T callIdempotent(String name, Operation<T> operation) throws DriverException {
+    return pool.run(name, true, connection -> callMapped(name, connection, operation));
+  }
+
+  private <T> T callOnce(String name, Operation<T> operation) throws DriverException {
+    return pool.run(name, false, connection -> callMapped(name, connection, operation));
+  }
+
+  private <T> T callMapped(String name, SftpConnection connection, Operation<T> operation)
+      throws DriverException {
+    validate(name);
+    try {
+      return operation.call(connection);
+    } catch (IOException e) {
+      pool.requireOpen(name);
+      throw SftpErrorMapper.toException(name, e);
+    } catch (IllegalStateException e) {
+      // Apache SSHD throws this while the client is closing.
+      throw new DriverException(new DriverError.Disconnected(name, "closed"), e);
+    } catch (RuntimeException e) {
+      throw SftpErrorMapper.toException(name, SftpErrorMapper.malformed(e));
+    }
+  }
+
+  /// A server on Windows also takes a backslash for a separator.
+  private static void validate(String name) throws DriverException {
+    PathValidator.validate(name);
+    if (("/" + name + "/").replace('\\', '/').contains("/../")) {
+      throw new DriverException(new DriverError.InvalidName(name, "could lead out of the root"));
+    }
+  }
+
+  private String path(String name) {
+    var root = settings.root().isEmpty() ? "." : settings.root();
+    return name.isEmpty() ? root : root + "/" + name;
+  }
+
+  @Override
+  public Identity identity() throws DriverException {
+    return callIdempotent(
+        "",
+        connection -> {
+          if (!connection.sftp().stat(path("")).isDirectory()) {
+            throw new DriverException(new DriverError.Io("", "not a directory"));
+          }
+          return RemoteValues.identity(
+              settings.host()
+                  + ":"
+                  + settings.port()
+                  + connection.sftp().canonicalPath(path(""))
+                  + "#"
+                  + diskSpace(connection).fileSystemId());
+        });
+  }
+
+  private SftpDiskSpace diskSpace(SftpConnection connection) throws IOException {
+    return SftpDiskSpace.query(connection, path(""));
+  }
+
+  @Override
+  public void createRoot() throws DriverException {
+    callOnce(
+        "",
+        connection -> {
+          SftpDirectoryLister.createDirectories(connection.sftp(), path(""));
+          return true;
+        });
+  }
+
+  @Override
+  public List<String> list(String directory) throws DriverException {
+    return list(directory, _ -> true);
+  }
+
+  @Override
+  public List<String> list(String directory, Predicate<String> filter) throws DriverException {
+    return callIdempotent(
+        directory,
+        connection -> {
+          var budget = new OperationBudget(directory);
+          var collector = new NameCollector(budget, filter);
+          SftpDirectoryLister.forEachEntry(
+              connection.sftp(), path(directory), budget, entry -> collector.add(entry.name()));
+          return collector.names();
+        });
+  }
+
+  @Override
+  public Entry stat(String name) throws DriverException {
+    return callIdempotent(
+        name,
+        connection ->
+            SftpDirectoryLister.toStatEntry(
+                name,
+                name.isEmpty()
+                    ? connection.sftp().stat(path(""))
+                    : connection.sftp().lstat(path(name))));
+  }
+
+  @Override
+  public @Nullable String readLink(String name) throws DriverException {
+    return callIdempotent(
+            name,
+            connection ->
+                connection.sftp().lstat(path(name)).isSymbolicLink()
+                    ? Optional.of(connection.sftp().readLink(path(name)))
+                    : Optional.<String>empty())
+        .orElse(null);
+  }
+
+  @Override
+  public Page list(String directory, String after, int limit) throws DriverException {
+    return callIdempotent(
+        directory,
+        connection ->
+            SftpDirectoryLister.listPage(
+                connection.sftp(), path(directory), new OperationBudget(directory), after, limit));
+  }
+
+  @Override
+  public void createDirectory(String directory) throws DriverException {
+    callIdempotent(
+        directory,
+        connection -> {
+          SftpDirectoryLister.createDirectory(connection.sftp(), path(directory));
+          return true;
+        });
+  }
+
+  @Override
+  public void createPrivateDirectory(String directory) throws DriverException {
+    callIdempotent(
+        directory,
+        connection -> {
+          SftpDirectoryLister.createPrivateDirectory(connection, path(directory));
+          return true;
+        });
+  }
+
+  @Override
+  public void removeDirectory(String directory) throws DriverException {
+    callIdempotent(
+        directory,
+        connection -> SftpDirectoryLister.removeDirectory(connection.sftp(), path(directory)));
+  }
+
+  @Override
+  public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
+    return new SequentialFileWriter(create(name));
+  }
+
+  @Override
+  public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
+    var tempName = TempFileNames.newSibling(name);
+    var file = create(tempName);
+    return new AtomicFileWriter(this, tempName, file, () -> replace(tempName, name));
+  }
+
+  @Override
+  public ReplaceHandle createPrivateReplacing(String name, long sizeBytes) throws DriverException {
+    var tempName = TempFileNames.newSibling(name);
+    return new AtomicFileWriter(
+        this, tempName, createPrivate(tempName), () -> replace(tempName, name));
+  }
+
+  @Override
+  public @Nullable UserFileAttributes readAttributes(String name) throws DriverException {
+    return SftpFileAttributes.from(
+        callIdempotent(name, connection -> connection.sftp().lstat(path(name))));
+  }
+
+  @Override
+  public void writeAttributes(String name, UserFileAttributes attributes) throws DriverException {
+    callIdempotent(
+        name,
+        connection -> {
+          SftpFileAttributes.write(connection.sftp(), path(name), attributes);
+          return true;
+        });
+  }
+
+  @Override
+  public RangeCopySupport rangeCopySupport() throws DriverException {
+    return callIdempotent("", SftpFileAssembler::rangeCopySupport);
+  }
+
+  @Override
+  public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
+      throws DriverException {
+    var tempName = TempFileNames.newSibling(name);
+    return SftpFileAssembler.begin(
+        this, name, tempName, createPrivate(tempName), base == null ? null : path(base));
+  }
+
+  @Override
+  public boolean canAppend() {
+    return true;
+  }
+
+  @Override
+  public AppendHandle createAppending(String name) throws DriverException {
+    return create(name);
+  }
+
+  private SftpFile create(String name) throws DriverException {
+    return create(name, connection -> connection.sftp().open(path(name), CREATE_NEW));
+  }
+
+  private SftpFile create(String name, Operation<CloseableHandle> creation) throws DriverException {
+    return open(name, false, connection -> openNew(connection, name, creation));
+  }
+
+  /// The mode is part of the request, because a later change would not affect open descriptors.
+  private SftpFile createPrivate(String name) throws DriverException {
+    return create(name, connection -> connection.raw().createPrivateFile(path(name)));
+  }
+
+  private CloseableHandle openNew(
+      SftpConnection connection, String name, Operation<CloseableHandle> creation)
+      throws IOException, DriverException {
+    try {
+      return creation.call(connection);
+    } catch (IOException e) {
+      var error = SftpErrorMapper.classify(name, e);
+      if (error instanceof DriverError.NotFound && !PathValidator.parent(name).isEmpty()) {
+        SftpDirectoryLister.createDirectory(connection.sftp(), path(PathValidator.parent(name)));
+        return creation.call(connection);
+      }
+      if (error instanceof DriverError.Io
+          && SftpDirectoryLister.statOrNull(connection.sftp(), path(name)) != null) {
+        throw new DriverException(new DriverError.AlreadyExists(name), e);
+      }
+      throw new DriverException(diagnose(connection, name, error), e);
+    }
+  }
+
+  /// Opens a file that holds its connection lease until it is closed.
+  private SftpFile open(String name, boolean idempotent, Operation<CloseableHandle> operation)
+      throws DriverException {
+    return pool.open(
+        name,
+        idempotent,
+        lease ->
+            new SftpFile(
+                name,
+                lease,
+                callMapped(name, lease.connection(), operation),
+                settings.pool().timeout(),
+                this::diagnose));
+  }
+
+  private DriverError diagnose(String name, DriverError error) {
+    try {
+      return callIdempotent(name, connection -> diagnose(connection, name, error));
+    } catch (DriverException e) {
+      return error;
+    }
+  }
+
+  /// Refines a generic error: OpenSSH reports both a full and a read-only disk as `Failure`.
+  private DriverError diagnose(SftpConnection connection, String name, DriverError error)
+      throws IOException {
+    if (!(error instanceof DriverError.Io)) {
+      return error;
+    }
+    var space = diskSpace(connection);
+    if (space.isReadOnly()) {
+      return new DriverError.ReadOnly(name);
+    }
+    return space.isFull() ? new DriverError.NoSpace(name) : error;
+  }
+
+  @Override
+  public ReadHandle openRead(String name) throws DriverException {
+    return open(
+            name, true, connection -> connection.sftp().open(path(name), EnumSet.of(OpenMode.Read)))
+        .newReader(readAheadPermits);
+  }
+
+  @Override
+  public long sizeOf(String name) throws DriverException {
+    return RemoteValues.requireSize(
+        name, callIdempotent(name, connection -> connection.sftp().stat(path(name)).getSize()));
+  }
+
+  @Override
+  public void flushFile(String name) throws DriverException {
+    callIdempotent(
+        name,
+        connection -> {
+          try (var handle = connection.sftp().open(path(name), EnumSet.of(OpenMode.Read))) {
+            if (connection.fsync() != null) {
+              connection.fsync().fsync(handle);
+            }
+          }
+          return true;
+        });
+  }
+
+  /// SFTP has no directory fsync, so this only checks that the directory exists.
+  @Override
+  public void flushDirectory(String directory) throws DriverException {
+    callIdempotent(directory, connection -> connection.sftp().stat(path(directory)));
+  }
+
+  @Override
+  public void createSmall(String name, byte[] content) throws DriverException {
+    try (var file = createNew(name, content.length)) {
+      file.write(ByteBuffer.wrap(content));
+      file.flush();
+    }
+  }
+
+  @Override
+  public void rewriteSmall(String name, byte[] content) throws DriverException {
+    var truncate = EnumSet.of(OpenMode.Write, OpenMode.Truncate);
+    var file = open(name, false, connection -> connection.sftp().open(path(name), truncate));
+    try (var writer = new SequentialFileWriter(file)) {
+      writer.write(ByteBuffer.wrap(content));
+      writer.flush();
+    }
+  }
+
+  @Override
+  public void remove(String name) throws DriverException {
+    callIdempotent(
+        name,
+        connection -> {
+          try {
+            connection.sftp().remove(path(name));
+          } catch (IOException e) {
+            if (!(SftpErrorMapper.classify(name, e) instanceof DriverError.NotFound)) {
+              throw e;
+            }
+          }
+          return true;
+        });
+  }
+
+  /// Uses the standard SFTP rename, which never overwrites.
+  @Override
+  public void move(String from, String to) throws DriverException {
+    validate(to);
+    callOnce(
+        from,
+        connection -> {
+          if (SftpDirectoryLister.statOrNull(connection.sftp(), path(to)) != null) {
+            throw new DriverException(new DriverError.AlreadyExists(to));
+          }
+          connection.sftp().lstat(path(from));
+          var directory = PathValidator.parent(to);
+          if (!directory.isEmpty()) {
+            SftpDirectoryLister.createDirectory(connection.sftp(), path(directory));
+          }
+          connection.sftp().rename(path(from), path(to));
+          return true;
+        });
+  }
+
+  /// Atomically renames a temporary file over `name`.
+  void replace(String tempName, String name) throws DriverException {
+    callOnce(
+        name,
+        connection -> {
+          var existing = SftpDirectoryLister.statOrNull(connection.sftp(), path(name));
+          if (existing != null && existing.isDirectory()) {
+            throw new DriverException(new DriverError.AlreadyExists(name));
+          }
+
+          if (connection.posixRename() != null) {
+            connection.posixRename().posixRename(path(tempName), path(name));
+          } else if (existing == null) {
+            connection.sftp().rename(path(tempName), path(name));
+          } else {
+            throw new DriverException(
+                new DriverError.Misconfigured(name, "the server cannot replace files atomically"));
+          }
+          return true;
+        });
+  }
+
+  @Override
+  public Space space() throws DriverException {
+    return callIdempotent("", connection -> diskSpace(connection).space());
+  }
+
+  @Override
+  public boolean isWritable(String directory) throws DriverException {
+    return callIdempotent(
+        directory,
+        connection -> {
+          var existing = SftpDirectoryLister.statOrNull(connection.sftp(), path(directory));
+          return existing != null && existing.isDirectory() && !diskSpace(connection).isReadOnly();
+        });
+  }
+
+  @Override
+  public List<String> limitations() throws DriverException {
+    return callIdempotent(
+        "",
+        connection -> {
+          var limitations = new ArrayList<String>();
+          limitations.add("SFTP cannot flush directories");
+          if (connection.fsync() == null) {
+            limitations.add("the server does not offer fsync@openssh.com: files cannot be flushed");
+          }
+          if (connection.posixRename() == null) {
+            limitations.add(
+                "the server does not offer posix-rename@openssh.com: files cannot be replaced");
+          }
+          if (connection.statVfs() == null) {
+            limitations.add("the server does not offer statvfs@openssh.com: capacity is unknown");
+          }
+          return limitations;
+        });
+  }
+
+  public int connectionCount() {
+    return pool.size();
+  }
+
+  @Override
+  public void close() {
+    pool.close();
+    connectionFactory.close();
+  }
+}

@@ -1,0 +1,138 @@
+package io.kintsugi.storage.driver.sftp;
+
+import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXF_CREAT;
+import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXF_EXCL;
+import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXF_WRITE;
+import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXP_MKDIR;
+import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXP_OPEN;
+
+import io.kintsugi.core.Secret;
+import io.kintsugi.core.UntrustedText;
+import java.io.IOException;
+import java.net.SocketTimeoutException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.sshd.client.session.ClientSession;
+import org.apache.sshd.common.util.buffer.Buffer;
+import org.apache.sshd.common.util.buffer.ByteArrayBuffer;
+import org.apache.sshd.sftp.client.SftpErrorDataHandler;
+import org.apache.sshd.sftp.client.SftpVersionSelector;
+import org.apache.sshd.sftp.client.impl.DefaultCloseableHandle;
+import org.apache.sshd.sftp.client.impl.DefaultSftpClient;
+import org.apache.sshd.sftp.client.impl.DefaultSftpClientFactory;
+import org.apache.sshd.sftp.client.impl.SftpStatus;
+import org.apache.sshd.sftp.common.SftpException;
+import org.jspecify.annotations.Nullable;
+
+/// Creates SFTP clients with a per-response timeout. The default client waits for the whole session
+/// idle timeout. They also limit the responses that wait in memory, and clean up error texts.
+final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
+  private final Duration timeout;
+  private final @Nullable Secret password;
+
+  TimeoutSftpClientFactory(Duration timeout, @Nullable Secret password) {
+    this.timeout = timeout;
+    this.password = password;
+  }
+
+  @Override
+  protected DefaultSftpClient createDefaultSftpClient(
+      ClientSession session, SftpVersionSelector selector, SftpErrorDataHandler errors)
+      throws IOException {
+    return new Client(session, selector, errors, timeout, password);
+  }
+
+  /// Can also create private files and directories, for which the default client has no parameter.
+  static final class Client extends DefaultSftpClient {
+    /// Only a listing needs a response that is larger than a read, and a thread waits for each.
+    private static final int MAX_LARGE_RESPONSES = 16;
+
+    private static final int HEADER_BYTES = 1024;
+
+    /// The position of the request id in a response, after its length and type.
+    private static final int ID_OFFSET = 5;
+
+    private final Duration timeout;
+    private final @Nullable Secret password;
+
+    /// The ids of the large responses that have not been collected.
+    private final Set<Integer> largeResponses;
+
+    private volatile int chunkBytes;
+
+    Client(
+        ClientSession session,
+        SftpVersionSelector selector,
+        SftpErrorDataHandler errors,
+        Duration timeout,
+        @Nullable Secret password)
+        throws IOException {
+      // Assigned first, because the superclass constructor already talks to the server.
+      this.timeout = timeout;
+      this.password = password;
+      largeResponses = ConcurrentHashMap.newKeySet();
+      super(session, selector, errors);
+    }
+
+    /// Sets the most data that a read asks for.
+    void setChunkBytes(int bytes) {
+      chunkBytes = bytes;
+    }
+
+    @Override
+    protected void process(Buffer response) throws IOException {
+      if (response.available() > chunkBytes + HEADER_BYTES) {
+        largeResponses.add(ByteBuffer.wrap(response.array()).getInt(response.rpos() + ID_OFFSET));
+        if (largeResponses.size() > MAX_LARGE_RESPONSES) {
+          getClientSession().close(true);
+          throw new IOException("the server's responses are larger than requested");
+        }
+      }
+      super.process(response);
+    }
+
+    @Override
+    public @Nullable Buffer receive(int id, Duration maxWait) throws IOException {
+      try {
+        return super.receive(id, maxWait);
+      } finally {
+        largeResponses.remove(id);
+      }
+    }
+
+    @Override
+    protected void throwStatusException(int command, int id, SftpStatus status) throws IOException {
+      throw statusException(status.getStatusCode(), String.valueOf(status.getMessage()));
+    }
+
+    SftpException statusException(int status, String message) {
+      return new SftpException(status, UntrustedText.sanitize(message, password));
+    }
+
+    /// Creates a new file with mode 0600 and opens it for writing.
+    CloseableHandle createPrivateFile(String path) throws IOException {
+      var request = putReferencedName(SSH_FXP_OPEN, new ByteArrayBuffer(), path, 0);
+      request.putInt(SSH_FXF_WRITE | SSH_FXF_CREAT | SSH_FXF_EXCL);
+      writeAttributes(SSH_FXP_OPEN, request, new Attributes().perms(0600));
+      return new DefaultCloseableHandle(this, path, checkHandle(SSH_FXP_OPEN, request));
+    }
+
+    /// Creates a directory with mode 0700.
+    void createPrivateDirectory(String path) throws IOException {
+      var request = putReferencedName(SSH_FXP_MKDIR, new ByteArrayBuffer(), path, 0);
+      writeAttributes(SSH_FXP_MKDIR, request, new Attributes().perms(0700));
+      checkCommandStatus(SSH_FXP_MKDIR, request);
+    }
+
+    @Override
+    public Buffer receive(int id) throws IOException {
+      var response = receive(id, timeout);
+      if (response == null) {
+        throw new SocketTimeoutException("SFTP request timed out");
+      }
+      return response;
+    }
+  }
+}

@@ -1,0 +1,187 @@
+package io.kintsugi.storage.driver.smb;
+
+import com.hierynomus.mserref.NtStatus;
+import com.hierynomus.mssmb2.SMB2Dialect;
+import com.hierynomus.mssmb2.SMBApiException;
+import com.hierynomus.smbj.SMBClient;
+import com.hierynomus.smbj.SmbConfig;
+import com.hierynomus.smbj.auth.AuthenticationContext;
+import com.hierynomus.smbj.paths.PathResolver;
+import com.hierynomus.smbj.session.SMB2GuestSigningRequiredException;
+import com.hierynomus.smbj.share.DiskShare;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.support.Closeables;
+import io.kintsugi.storage.driver.support.ConnectionPool;
+import io.kintsugi.storage.driver.support.Deadline;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import javax.net.SocketFactory;
+import org.jspecify.annotations.Nullable;
+
+/// Opens authenticated connections to one share. Only SMB 3 is offered, because it protects the
+/// negotiation of signing and encryption against downgrades.
+final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection> {
+  private final SmbSettings settings;
+
+  SmbConnectionFactory(SmbSettings settings) {
+    this.settings = settings;
+  }
+
+  /// Creates one client per connection, because an SMBJ client shares a single connection per host.
+  private SMBClient newClient(TimeoutSocketFactory sockets, SmbResponseValidator validator) {
+    return new SMBClient(
+        SmbConfig.builder()
+            .withDialects(SMB2Dialect.SMB_3_1_1, SMB2Dialect.SMB_3_0_2, SMB2Dialect.SMB_3_0)
+            .withMultiProtocolNegotiate(false)
+            .withDfsEnabled(false)
+            .withSigningEnabled(true)
+            .withSigningRequired(true)
+            .withEncryptData(settings.encrypt())
+            .withSecurityProvider(new SmbSecurityProvider(validator))
+            .withTransportLayerFactory(
+                new ValidatingTransportFactory(validator, sockets::closeSocket))
+            .withBufferSize(SmbResponseValidator.MAX_PAYLOAD_BYTES)
+            .withTimeout(settings.pool().timeout().toMillis(), TimeUnit.MILLISECONDS)
+            .withSoTimeout(0)
+            .withSocketFactory(sockets)
+            .build());
+  }
+
+  @Override
+  public SmbConnection connect(Deadline deadline) throws DriverException {
+    var sockets = new TimeoutSocketFactory(deadline.remaining(), settings.pool().timeout());
+    var validator = new SmbResponseValidator();
+    var client = newClient(sockets, validator);
+    try {
+      var connection = client.connect(settings.host(), settings.port());
+      // SMBJ would silently continue without encryption.
+      if (settings.encrypt() && !connection.getConnectionContext().supportsEncryption()) {
+        throw new DriverException(
+            new DriverError.Misconfigured(
+                "", "encrypt is set, but the server does not offer encryption"));
+      }
+      var session =
+          connection.authenticate(
+              new AuthenticationContext(
+                  settings.user(),
+                  settings.password().reveal().toCharArray(),
+                  settings.domain() == null ? "" : settings.domain()));
+      if (session.isGuest() || session.isAnonymous()) {
+        throw new SMB2GuestSigningRequiredException();
+      }
+      validator.onAuthenticated(session.getSessionId());
+      if (session.connectShare(settings.share()) instanceof DiskShare share) {
+        // The default resolver follows symbolic links, even in a loop or out of the root.
+        var withoutLinks =
+            new DiskShare(share.getSmbPath(), share.getTreeConnect(), PathResolver.LOCAL);
+        return new SmbConnection(sockets.socket(), client, connection, withoutLinks);
+      }
+      throw new DriverException(new DriverError.Misconfigured("", "the share is not a disk share"));
+    } catch (IOException | RuntimeException e) {
+      sockets.closeSocket();
+      throw connectFailure(e);
+    } catch (DriverException e) {
+      sockets.closeSocket();
+      throw e;
+    }
+  }
+
+  /// Treats access denied during setup as misconfiguration, since a retry cannot succeed.
+  private static DriverException connectFailure(Exception cause) {
+    if (cause instanceof SMB2GuestSigningRequiredException) {
+      return new DriverException(
+          new DriverError.Misconfigured(
+              "", "the server granted only guest access; check the user name"));
+    }
+    if (cause instanceof SMBApiException e && e.getStatus() == NtStatus.STATUS_NOT_SUPPORTED) {
+      return new DriverException(
+          new DriverError.Misconfigured("", "the server does not support SMB 3"), cause);
+    }
+    var error = SmbErrorMapper.classify("", cause);
+    return new DriverException(
+        error instanceof DriverError.AccessDenied
+            ? new DriverError.Misconfigured("", "the user is denied access to the share")
+            : error,
+        cause);
+  }
+
+  @Override
+  public boolean isUsable(SmbConnection connection) {
+    return connection.isUsable();
+  }
+
+  /// Creates the connection's socket with connect and write timeouts.
+  private static final class TimeoutSocketFactory extends SocketFactory {
+    private final Duration connectTimeout;
+    private final Duration writeTimeout;
+    private volatile @Nullable Socket createdSocket;
+
+    TimeoutSocketFactory(Duration connectTimeout, Duration writeTimeout) {
+      this.connectTimeout = connectTimeout;
+      this.writeTimeout = writeTimeout;
+    }
+
+    Socket socket() {
+      return Objects.requireNonNull(createdSocket);
+    }
+
+    /// SMBJ does not close the socket after every failure. Closing it also ends the reader thread.
+    void closeSocket() {
+      var socket = createdSocket;
+      if (socket != null) {
+        Closeables.closeQuietly(socket);
+      }
+    }
+
+    @Override
+    public Socket createSocket(String host, int port) throws IOException {
+      return connect(new InetSocketAddress(host, port), null);
+    }
+
+    @Override
+    public Socket createSocket(String host, int port, InetAddress localHost, int localPort)
+        throws IOException {
+      return connect(
+          new InetSocketAddress(host, port), new InetSocketAddress(localHost, localPort));
+    }
+
+    @Override
+    public Socket createSocket(InetAddress host, int port) throws IOException {
+      return connect(new InetSocketAddress(host, port), null);
+    }
+
+    @Override
+    public Socket createSocket(
+        InetAddress address, int port, InetAddress localAddress, int localPort) throws IOException {
+      return connect(
+          new InetSocketAddress(address, port), new InetSocketAddress(localAddress, localPort));
+    }
+
+    private Socket connect(InetSocketAddress address, @Nullable InetSocketAddress local)
+        throws IOException {
+      if (address.isUnresolved()) {
+        throw new UnknownHostException(address.getHostString());
+      }
+      var socket = new WriteTimeoutSocket(writeTimeout);
+      try {
+        if (local != null) {
+          socket.bind(local);
+        }
+        socket.setTcpNoDelay(true);
+        socket.connect(address, Math.clamp(connectTimeout.toMillis(), 1, Integer.MAX_VALUE));
+        createdSocket = socket;
+        return socket;
+      } catch (IOException e) {
+        socket.close();
+        throw e;
+      }
+    }
+  }
+}

@@ -1,0 +1,482 @@
+package io.kintsugi.storage.driver.smb;
+
+import static com.hierynomus.mssmb2.SMB2CreateDisposition.FILE_CREATE;
+import static com.hierynomus.mssmb2.SMB2CreateDisposition.FILE_OPEN;
+import static com.hierynomus.mssmb2.SMB2CreateDisposition.FILE_OVERWRITE;
+
+import com.hierynomus.msdtyp.AccessMask;
+import com.hierynomus.msfscc.fileinformation.FileAllInformation;
+import com.hierynomus.mssmb2.SMB2CreateDisposition;
+import com.hierynomus.smbj.share.DiskShare;
+import com.hierynomus.smbj.share.File;
+import io.kintsugi.contract.origin.UserFileAttributes;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.TempFileNames;
+import io.kintsugi.storage.driver.support.AtomicFileWriter;
+import io.kintsugi.storage.driver.support.BlockingBackoff;
+import io.kintsugi.storage.driver.support.ConnectionPool;
+import io.kintsugi.storage.driver.support.NameCollector;
+import io.kintsugi.storage.driver.support.OperationBudget;
+import io.kintsugi.storage.driver.support.PathValidator;
+import io.kintsugi.storage.driver.support.ReadAheadBuffer;
+import io.kintsugi.storage.driver.support.RemoteValues;
+import io.kintsugi.storage.driver.support.SequentialFileWriter;
+import java.nio.ByteBuffer;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// A [StorageDriver] for a directory on an SMB 3 share.
+///
+/// SMB cannot replace a file that is open elsewhere, so publishing retries until the timeout and
+/// then fails with [DriverError.AccessDenied]. On case-insensitive servers a file is accessible
+/// only under its listed spelling, and conflicting names are rejected.
+public final class SmbDriver implements StorageDriver {
+  private static final int NAME_LOCK_STRIPES = 64;
+
+  private final SmbSettings settings;
+  private final ConnectionPool<SmbConnection> pool;
+  private final Semaphore readAheadPermits = new Semaphore(ReadAheadBuffer.MAX_STREAMS);
+
+  /// Keeps lookups of a name from overlapping this driver's renames onto it, because Samba can then
+  /// report the file as missing. A lock is held for one lookup or rename, and only with a
+  /// connection lease.
+  private final List<ReentrantReadWriteLock> nameLocks =
+      Stream.generate(ReentrantReadWriteLock::new).limit(NAME_LOCK_STRIPES).toList();
+
+  public SmbDriver(SmbSettings settings) {
+    this.settings = settings;
+    pool = new ConnectionPool<>(settings.pool(), new SmbConnectionFactory(settings));
+  }
+
+  private interface Operation<T> {
+    T call(DiskShare share) throws DriverException;
+  }
+
+  private ReentrantReadWriteLock lockFor(String name) {
+    return nameLocks.get(Math.floorMod(name.hashCode(), NAME_LOCK_STRIPES));
+  }
+
+  private <T> Operation<T> excludingRename(String name, Operation<T> lookup) {
+    return share -> {
+      var lock = lockFor(name).readLock();
+      lock.lock();
+      try {
+        return lookup.call(share);
+      } finally {
+        lock.unlock();
+      }
+    };
+  }
+
+  private FileAllInformation lookUp(String name) throws DriverException {
+    return callIdempotent(
+        name, excludingRename(name, share -> SmbEntryLookup.stat(share, path(name), name)));
+  }
+
+  /// Runs an operation that may be retried on a new connection.
+  private <T> T callIdempotent(String name, Operation<T> operation) throws DriverException {
+    return pool.run(name, true, connection -> callMapped(name, connection, operation));
+  }
+
+  private <T> T callOnce(String name, Operation<T> operation) throws DriverException {
+    return pool.run(name, false, connection -> callMapped(name, connection, operation));
+  }
+
+  private <T> T callMapped(String name, SmbConnection connection, Operation<T> operation)
+      throws DriverException {
+    try {
+      return operation.call(connection.share());
+    } catch (RuntimeException e) {
+      pool.requireOpen(name);
+      throw SmbErrorMapper.toException(name, e);
+    }
+  }
+
+  String path(String name) throws DriverException {
+    return SmbPaths.toSharePath(settings.root(), name);
+  }
+
+  @Override
+  public Identity identity() throws DriverException {
+    return callIdempotent(
+        "",
+        share -> {
+          var info = share.getFileInformation(path(""));
+          if (!info.getStandardInformation().isDirectory()) {
+            throw new DriverException(new DriverError.Io("", "not a directory"));
+          }
+          return new Identity(
+              settings.host()
+                  + ":"
+                  + settings.port()
+                  + "/"
+                  + settings.share()
+                  + "#"
+                  + share.getVolumeInfo().getVolumeSerialNumber()
+                  + "#"
+                  + info.getInternalInformation().getIndexNumber());
+        });
+  }
+
+  @Override
+  public void createRoot() throws DriverException {
+    callOnce(
+        "",
+        share -> {
+          var prefix = new StringBuilder();
+          for (var segment : settings.root().split("/", -1)) {
+            prefix.append(prefix.isEmpty() ? "" : "\\").append(segment);
+            if (!segment.isEmpty()) {
+              SmbDirectoryLister.createDirectory(share, prefix.toString());
+            }
+          }
+          return true;
+        });
+  }
+
+  @Override
+  public List<String> list(String directory) throws DriverException {
+    return list(directory, _ -> true);
+  }
+
+  @Override
+  public List<String> list(String directory, Predicate<String> filter) throws DriverException {
+    return callIdempotent(
+        directory,
+        share -> {
+          var budget = new OperationBudget(directory);
+          var collector = new NameCollector(budget, filter);
+          SmbDirectoryLister.forEachEntry(
+              share, path(directory), directory, budget, entry -> collector.add(entry.name()));
+          return collector.names();
+        });
+  }
+
+  @Override
+  public Page list(String directory, String after, int limit) throws DriverException {
+    return callIdempotent(
+        directory,
+        share -> SmbDirectoryLister.listPage(share, path(directory), directory, after, limit));
+  }
+
+  @Override
+  public Entry stat(String name) throws DriverException {
+    return SmbDirectoryLister.toEntry(PathValidator.fileName(name), lookUp(name));
+  }
+
+  /// Fails with [DriverError.CaseConflict] if the name differs from an existing one only in case.
+  void requireNoConflict(String name) throws DriverException {
+    callIdempotent(
+        name,
+        share -> {
+          SmbEntryLookup.requireNoConflict(share, path(name), name);
+          return true;
+        });
+  }
+
+  @Override
+  public void createDirectory(String directory) throws DriverException {
+    callIdempotent(
+        directory,
+        share -> {
+          SmbEntryLookup.createDirectory(share, path(directory), directory);
+          return true;
+        });
+  }
+
+  @Override
+  public void removeDirectory(String directory) throws DriverException {
+    callIdempotent(
+        directory,
+        share -> {
+          share.rmdir(path(directory), false);
+          return true;
+        });
+  }
+
+  @Override
+  public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
+    return new SequentialFileWriter(create(name));
+  }
+
+  @Override
+  public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
+    requireNoConflict(name);
+    var tempName = TempFileNames.newSibling(name);
+    var file = create(tempName);
+    return new AtomicFileWriter(this, tempName, file, () -> replace(file, name));
+  }
+
+  @Override
+  public @Nullable UserFileAttributes readAttributes(String name) throws DriverException {
+    return callIdempotent(name, share -> SmbFileAttributes.read(share, path(name))).orElse(null);
+  }
+
+  @Override
+  public void writeAttributes(String name, UserFileAttributes attributes) throws DriverException {
+    callIdempotent(
+        name,
+        share -> {
+          SmbFileAttributes.write(share, path(name), attributes);
+          return true;
+        });
+  }
+
+  @Override
+  public RangeCopySupport rangeCopySupport() {
+    return SmbFileAssembler.RANGE_COPY;
+  }
+
+  @Override
+  public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
+      throws DriverException {
+    return SmbFileAssembler.begin(this, name, base);
+  }
+
+  SmbFile open(String name, Set<AccessMask> access, SMB2CreateDisposition disposition)
+      throws DriverException {
+    return open(name, false, share -> openFile(share, name, access, disposition));
+  }
+
+  @Override
+  public boolean canAppend() {
+    return true;
+  }
+
+  @Override
+  public AppendHandle createAppending(String name) throws DriverException {
+    return create(name);
+  }
+
+  private SmbFile create(String name) throws DriverException {
+    var access = EnumSet.of(AccessMask.GENERIC_WRITE, AccessMask.DELETE);
+    return createFile(name, access);
+  }
+
+  SmbFile createFile(String name, Set<AccessMask> access) throws DriverException {
+    return open(
+        name,
+        false,
+        share -> {
+          try {
+            return openFile(share, name, access, FILE_CREATE);
+          } catch (RuntimeException e) {
+            var directory = PathValidator.parent(name);
+            if (directory.isEmpty()
+                || !(SmbErrorMapper.classify(name, e) instanceof DriverError.NotFound)) {
+              throw e;
+            }
+            SmbEntryLookup.createDirectory(share, path(directory), directory);
+            return openFile(share, name, access, FILE_CREATE);
+          }
+        });
+  }
+
+  private File openFile(
+      DiskShare share, String name, Set<AccessMask> access, SMB2CreateDisposition disposition)
+      throws DriverException {
+    return SmbEntryLookup.open(share, path(name), name, access, disposition);
+  }
+
+  /// Opens a file that holds its connection lease until it is closed.
+  private SmbFile open(String name, boolean idempotent, Operation<File> operation)
+      throws DriverException {
+    return pool.open(
+        name,
+        idempotent,
+        lease ->
+            new SmbFile(
+                name,
+                lease,
+                callMapped(name, lease.connection(), excludingRename(name, operation)),
+                settings.pool().timeout()));
+  }
+
+  @Override
+  public ReadHandle openRead(String name) throws DriverException {
+    return open(
+            name,
+            true,
+            share -> openFile(share, name, EnumSet.of(AccessMask.GENERIC_READ), FILE_OPEN))
+        .newReader(readAheadPermits);
+  }
+
+  @Override
+  public long sizeOf(String name) throws DriverException {
+    return RemoteValues.requireSize(name, lookUp(name).getStandardInformation().getEndOfFile());
+  }
+
+  @Override
+  public void flushFile(String name) throws DriverException {
+    var file =
+        open(
+            name,
+            true,
+            share -> openFile(share, name, EnumSet.of(AccessMask.GENERIC_WRITE), FILE_OPEN));
+    try (file) {
+      file.flush();
+    }
+  }
+
+  /// Samba can flush directories. Other servers reject the request, which is ignored.
+  @Override
+  public void flushDirectory(String directory) throws DriverException {
+    callIdempotent(
+        directory,
+        share -> {
+          try (var handle =
+              SmbDirectoryLister.open(
+                  share, path(directory), EnumSet.of(AccessMask.FILE_ADD_FILE))) {
+            handle.flush();
+          } catch (RuntimeException e) {
+            var error = SmbErrorMapper.classify(directory, e);
+            if (!(error instanceof DriverError.Io)
+                && !(error instanceof DriverError.AccessDenied)) {
+              throw e;
+            }
+          }
+          return true;
+        });
+  }
+
+  @Override
+  public void createSmall(String name, byte[] content) throws DriverException {
+    try (var file = createNew(name, content.length)) {
+      file.write(ByteBuffer.wrap(content));
+      file.flush();
+    }
+    flushDirectory(PathValidator.parent(name));
+  }
+
+  @Override
+  public void rewriteSmall(String name, byte[] content) throws DriverException {
+    // Check first, because opening truncates the file.
+    requireNoConflict(name);
+    var access = EnumSet.of(AccessMask.GENERIC_WRITE);
+    try (var file = new SequentialFileWriter(open(name, access, FILE_OVERWRITE))) {
+      file.write(ByteBuffer.wrap(content));
+      file.flush();
+    }
+  }
+
+  @Override
+  public void remove(String name) throws DriverException {
+    callIdempotent(
+        name,
+        share -> {
+          try (var file = openFile(share, name, EnumSet.of(AccessMask.DELETE), FILE_OPEN)) {
+            file.deleteOnClose();
+          } catch (RuntimeException | DriverException e) {
+            if (!(SmbErrorMapper.classify(name, e) instanceof DriverError.NotFound)) {
+              throw e;
+            }
+          }
+          return true;
+        });
+  }
+
+  @Override
+  public void move(String from, String to) throws DriverException {
+    callOnce(
+        from,
+        share -> {
+          var target = path(to);
+          var access = EnumSet.of(AccessMask.DELETE);
+          try (var file = openFile(share, from, access, FILE_OPEN)) {
+            var directory = PathValidator.parent(to);
+            if (!directory.isEmpty()) {
+              SmbEntryLookup.createDirectory(share, path(directory), directory);
+            }
+            file.rename(target, false);
+          }
+          return true;
+        });
+  }
+
+  /// Atomically renames an open file over `name`, retrying while the target is open elsewhere.
+  void replace(SmbFile file, String name) throws DriverException {
+    var target = path(name);
+    requireNoConflict(name);
+    var backoff = new BlockingBackoff(name, settings.pool().timeout());
+    while (true) {
+      try {
+        file.perform(open -> {
+          var lock = lockFor(name).writeLock();
+          lock.lock();
+          try {
+            open.rename(target, true);
+          } finally {
+            lock.unlock();
+          }
+          return true;
+        });
+        return;
+      } catch (DriverException e) {
+        if (!(e.error() instanceof DriverError.AccessDenied)
+            && !(e.error() instanceof DriverError.AlreadyExists)) {
+          throw e;
+        }
+        if (isDirectory(name)) {
+          throw new DriverException(new DriverError.AlreadyExists(name), e);
+        }
+        if (!backoff.pause()) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private boolean isDirectory(String name) throws DriverException {
+    try {
+      return stat(name).kind() == Kind.DIRECTORY;
+    } catch (DriverException e) {
+      if (e.error() instanceof DriverError.NotFound) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  @Override
+  public Space space() throws DriverException {
+    return callIdempotent(
+        "",
+        share -> {
+          share.getFileInformation(path(""));
+          var info = share.getShareInformation();
+          return RemoteValues.space(info.getTotalSpace(), info.getCallerFreeSpace(), -1);
+        });
+  }
+
+  @Override
+  public boolean isWritable(String directory) throws DriverException {
+    return callIdempotent(
+        directory,
+        share -> {
+          try (var handle =
+              SmbDirectoryLister.open(
+                  share, path(directory), EnumSet.of(AccessMask.FILE_ADD_FILE))) {
+            return handle != null;
+          } catch (RuntimeException e) {
+            return switch (SmbErrorMapper.classify(directory, e)) {
+              case DriverError.NotFound _, DriverError.AccessDenied _, DriverError.ReadOnly _ ->
+                  false;
+              default -> throw e;
+            };
+          }
+        });
+  }
+
+  @Override
+  public void close() {
+    pool.close();
+  }
+}

@@ -1,0 +1,23 @@
+package io.kintsugi.storage.driver.smb;
+
+import io.kintsugi.core.Secret;
+import io.kintsugi.storage.driver.support.ConnectionPoolSettings;
+import org.jspecify.annotations.Nullable;
+
+/// Settings for an [SmbDriver].
+///
+/// @param root the directory within the share; `""` for the whole share
+/// @param domain null for none
+/// @param encrypt true to use encryption even if the server does not require it
+public record SmbSettings(
+    String host,
+    int port,
+    String share,
+    String root,
+    String user,
+    @Nullable String domain,
+    Secret password,
+    boolean encrypt,
+    ConnectionPoolSettings pool) {
+  public static final int DEFAULT_PORT = 445;
+}

@@ -1,0 +1,42 @@
+package io.kintsugi.storage.importer;
+
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// One bucket in one attempt at a pass.
+///
+/// @param encrypts whether the bucket here encrypts by default
+/// @param locks whether the bucket here has Object Lock
+record BucketContext(
+    PassContext pass, String name, SourceBucket source, boolean encrypts, boolean locks) {
+
+  void report(
+      ImportIssueCode code, @Nullable String key, @Nullable String versionId, String message) {
+    pass.tally().report(code, name, key, versionId, message);
+  }
+
+  /// Runs an operation on one version, with retries. Returns the issue that it ended with, after
+  /// reporting it, or else empty. Fails if the cause is not confined to the version.
+  Future<Optional<ImportIssueCode>> attempt(
+      String key, @Nullable String versionId, Supplier<Future<?>> operation) {
+    return pass.retry(() -> operation.get().map(Optional.<ImportIssueCode>empty()))
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          var code = ImportFailures.issueOf(failure);
+          if (code == null) {
+            return Future.failedFuture(cause);
+          }
+          // The version is to blame only if the source still works.
+          Future<?> working =
+              code == ImportIssueCode.UNREADABLE ? source.probe() : Future.succeededFuture();
+          return working.map(_ -> {
+            report(code, key, versionId, failure.text());
+            return Optional.of(code);
+          });
+        });
+  }
+}

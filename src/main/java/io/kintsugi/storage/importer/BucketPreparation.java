@@ -1,0 +1,302 @@
+package io.kintsugi.storage.importer;
+
+import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
+import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.BucketClaim;
+import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
+import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.ImportContract.ImportStep;
+import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionRule;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/// Claims and creates a bucket, and brings its settings up to date before any object is copied.
+///
+/// The claim remembers each setting as it was last imported. One that differs from that was changed
+/// here, and is left alone.
+final class BucketPreparation {
+  private static final String LIFECYCLE = BucketDocumentKind.LIFECYCLE.storedName();
+
+  /// Would expose, hide or expire the objects that a bucket had before, so a merge skips them.
+  private static final Map<String, String> KEPT_BY_MERGE =
+      Map.of(
+          BucketDocumentKind.POLICY.storedName(),
+          "-",
+          BucketDocumentKind.PUBLIC_ACCESS_BLOCK.storedName(),
+          "-",
+          LIFECYCLE,
+          "-");
+
+  private final PassContext pass;
+  private final String name;
+  private final SourceBucket source;
+  private final Map<String, String> local = new HashMap<>();
+  private final Map<String, String> imported = new HashMap<>();
+  private final List<Map.Entry<ImportIssueCode, String>> issues = new ArrayList<>();
+  private @Nullable Bucket bucket;
+  private @Nullable BucketClaim claim;
+
+  BucketPreparation(PassContext pass, String name, SourceBucket source) {
+    this.pass = pass;
+    this.name = name;
+    this.source = source;
+  }
+
+  /// @param reports false if an earlier attempt at this pass has reported the bucket's issues
+  Future<BucketContext> run(boolean reports) {
+    return new SourceSettingsReader(pass, name, source)
+        .read()
+        .compose(settings -> {
+          settings.notes().forEach(note -> issues.add(Map.entry(ImportIssueCode.SETTING, note)));
+          return load()
+              .compose(_ -> claimAndCreate())
+              .compose(_ ->
+                  SequentialFutures.forEach(List.copyOf(settings.texts().entrySet()), this::apply));
+        })
+        .compose(_ -> saveClaim())
+        .compose(_ -> abortLeftoverUploads())
+        .map(_ -> {
+          var context =
+              new BucketContext(
+                  pass,
+                  name,
+                  source,
+                  has(BucketDocumentKind.ENCRYPTION),
+                  has(BucketDocumentKind.OBJECT_LOCK));
+          if (reports) {
+            issues.forEach(issue -> context.report(issue.getKey(), null, null, issue.getValue()));
+          }
+          return context;
+        });
+  }
+
+  private boolean has(BucketDocumentKind kind) {
+    return !local.getOrDefault(kind.storedName(), "").isEmpty();
+  }
+
+  private Future<Void> load() {
+    return pass.request(CatalogImportContract.LIST_BUCKET_CLAIMS, new ListBucketClaims(name))
+        .onSuccess(found -> claim = found.claims().stream().findFirst().orElse(null))
+        .compose(_ -> pass.request(CatalogContract.GET_BUCKET, new GetBucket(name)))
+        .compose(
+            this::loadSettings,
+            cause ->
+                KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                    ? Future.succeededFuture()
+                    : Future.failedFuture(cause));
+  }
+
+  private Future<Void> loadSettings(Bucket found) {
+    bucket = found;
+    local.put(SourceSettingsReader.VERSIONING, requireNonNullElse(found.versioning(), ""));
+    return pass.request(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments(name))
+        .onSuccess(stored ->
+            stored.documents().forEach((kind, text) -> local.put(kind.storedName(), text)))
+        .compose(
+            _ -> pass.request(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(name)))
+        .onSuccess(policy ->
+            local.put(LIFECYCLE, new SourceSettingsReader.LifecycleRules(policy.rules()).encode()))
+        .mapEmpty();
+  }
+
+  private Future<Void> claimAndCreate() {
+    boolean own = claim != null && claim.importId().equals(pass.row().id());
+    if (claim != null && !own && !claim.cancelled()) {
+      throw conflict(
+          "The bucket belongs to " + claim.importId() + ". Finish or cancel that first.");
+    }
+    if (bucket == null) {
+      if (pass.kind() == ImportStep.VERIFY) {
+        throw ImportFailures.issue(ImportIssueCode.DIFFERENT, "The bucket is missing here.");
+      }
+      return pass.writes() ? create() : Future.succeededFuture();
+    }
+    // A claim without a time is left by a crash right after the bucket was created.
+    boolean same =
+        claim != null
+            && (claim.bucketCreated() == null
+                ? bucket.usage().objects() == 0
+                : bucket.created().equals(claim.bucketCreated()));
+    if (!(own && same) && !pass.row().source().merge()) {
+      throw conflict("A bucket of this name exists here. Only an import with merge may add to it.");
+    }
+    if (claim != null && same) {
+      imported.putAll(claim.settings());
+    } else if (bucket.usage().objects() > 0) {
+      imported.putAll(KEPT_BY_MERGE);
+    }
+    return saveClaim();
+  }
+
+  /// Claims the name first, so that a bucket that the import has created is never taken for
+  /// another.
+  private Future<Void> create() {
+    return saveClaim()
+        .compose(_ ->
+            pass.request(CatalogContract.CREATE_BUCKET, new CreateBucket(name, null, null, null)))
+        .recover(cause ->
+            Future.failedFuture(
+                KintsugiException.from(cause).is(FailureCode.CONFLICT)
+                    ? conflict(KintsugiException.from(cause).text())
+                    : cause))
+        .compose(created -> {
+          bucket = created;
+          return saveClaim();
+        });
+  }
+
+  private Future<Void> saveClaim() {
+    var next =
+        new BucketClaim(
+            name, pass.row().id(), bucket == null ? null : bucket.created(), imported, false);
+    if (!pass.writes() || next.equals(claim)) {
+      return Future.succeededFuture();
+    }
+    claim = next;
+    return pass.request(
+            CatalogImportContract.SAVE_BUCKET_CLAIM, new SaveBucketClaim(next, pass.env().epoch()))
+        .mapEmpty();
+  }
+
+  private Future<?> apply(Map.Entry<String, String> setting) {
+    var subject = setting.getKey();
+    var wanted = digest(setting.getValue());
+    var current = digest(local.getOrDefault(subject, ""));
+    if (wanted.equals(current)) {
+      if (!"-".equals(imported.get(subject))) {
+        imported.put(subject, wanted);
+      }
+    } else if (!current.equals(imported.getOrDefault(subject, ""))) {
+      var message = subject + ": The one of the bucket here differs, and was kept.";
+      issues.add(Map.entry(ImportIssueCode.SETTING, message));
+    } else if (pass.kind() == ImportStep.VERIFY) {
+      issues.add(Map.entry(ImportIssueCode.DIFFERENT, subject + ": It differs from the source's."));
+    } else if (pass.writes()) {
+      return write(subject, setting.getValue())
+          .recover(cause -> {
+            var failure = KintsugiException.from(cause);
+            return Future.failedFuture(
+                failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.INVALID_REQUEST)
+                    ? ImportFailures.issue(ImportIssueCode.REFUSED, subject + ": " + failure.text())
+                    : cause);
+          })
+          .onSuccess(_ -> {
+            local.put(subject, setting.getValue());
+            imported.put(subject, wanted);
+          });
+    }
+    return Future.succeededFuture();
+  }
+
+  private Future<?> write(String subject, String text) {
+    if (subject.equals(SourceSettingsReader.VERSIONING)) {
+      return pass.request(
+          CatalogContract.UPDATE_BUCKET,
+          new UpdateBucket(name, null, null, null, null, null, text));
+    }
+    if (subject.equals(LIFECYCLE)) {
+      var rules =
+          text.isEmpty()
+              ? List.<RetentionRule>of()
+              : JsonCodec.decode(text, SourceSettingsReader.LifecycleRules.class).rules();
+      return pass.request(
+          RetentionContract.CHANGE_RETENTION_POLICY, ChangeRetentionPolicy.ofBucket(name, rules));
+    }
+    return pass.request(
+        CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+        new SetBucketDocument(
+            name, BucketDocumentKind.ofStoredName(subject), text.isEmpty() ? null : text));
+  }
+
+  /// Ignores the order within JSON, which MinIO changes from one response to the next.
+  private static String digest(String text) {
+    if (text.isEmpty()) {
+      return "";
+    }
+    return Digests.sha256Hex(text.startsWith("{") ? canonical(new JsonObject(text)) : text);
+  }
+
+  private static String canonical(@Nullable Object json) {
+    return switch (json) {
+      case JsonObject object ->
+          object.fieldNames().stream()
+              .sorted()
+              .map(field -> field + ":" + canonical(object.getValue(field)))
+              .collect(Collectors.joining(",", "{", "}"));
+      case JsonArray array ->
+          IntStream.range(0, array.size())
+              .mapToObj(i -> canonical(array.getValue(i)))
+              .sorted()
+              .collect(Collectors.joining(",", "[", "]"));
+      case null, default -> JsonArray.of(String.valueOf(json)).encode();
+    };
+  }
+
+  /// Frees the parts that an interrupted attempt has left.
+  private Future<Void> abortLeftoverUploads() {
+    return pass.writes() ? abortUploads(pass.env(), name) : Future.succeededFuture();
+  }
+
+  static Future<Void> abortUploads(RuntimeEnvironment env, String bucket) {
+    var next = new AtomicReference<>(new ListUploads(bucket, "", null, null, 1_000));
+    return SequentialFutures.repeat(() ->
+        env.bus()
+            .request(CatalogMultipartContract.LIST_UPLOADS, requireNonNull(next.get()))
+            .compose(page -> {
+              if (page.truncated()) {
+                var last = page.uploads().getLast();
+                next.set(new ListUploads(bucket, "", last.key(), last.uploadId(), 1_000));
+              }
+              var own =
+                  page.uploads().stream()
+                      .filter(upload -> ImportAttributes.isImported(upload.info().attributes()))
+                      .toList();
+              return SequentialFutures.forEach(
+                      own,
+                      upload ->
+                          env.bus()
+                              .request(
+                                  CatalogMultipartContract.ABORT_UPLOAD,
+                                  new AbortUpload(bucket, upload.key(), upload.uploadId())))
+                  .map(page.truncated());
+            }));
+  }
+
+  private static KintsugiException conflict(String message) {
+    return ImportFailures.issue(ImportIssueCode.CONFLICT, message);
+  }
+}

@@ -1,0 +1,191 @@
+package io.kintsugi.storage.importer;
+
+import io.kintsugi.common.key.Utf8Order;
+import io.kintsugi.common.throttle.TaskLimiter;
+import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.GetKeyHistories;
+import io.kintsugi.contract.importer.CatalogImportContract.KeyHistories;
+import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
+import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.ImportContract.ImportStep;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
+import io.vertx.core.Future;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Visits every key of a bucket that exists at the source or here, one page of the listing at a
+/// time.
+final class BucketWalker {
+  private static final int CONCURRENT_KEYS = 32;
+  private static final int PAGE_KEYS = 1_000;
+  private static final int MAX_PLANS = 3;
+
+  /// A source that has lost its disks may look like one whose objects were all deleted.
+  private static final int MAX_KEYS_DELETED_BY_EMPTY_SOURCE = 100;
+
+  private final BucketContext bucket;
+  private final PassContext pass;
+  private final int bucketsDone;
+  private final String startKey;
+  private final HistoryAssembler assembler;
+  private Future<SourceDocuments.ListingPage> nextPage;
+
+  /// Every key up to this one is done.
+  private String cursor;
+
+  /// @param startKey the key to continue after, or empty
+  BucketWalker(BucketContext bucket, int bucketsDone, String startKey) {
+    this.bucket = bucket;
+    this.bucketsDone = bucketsDone;
+    this.startKey = startKey;
+    pass = bucket.pass();
+    assembler = new HistoryAssembler(startKey);
+    cursor = startKey;
+    nextPage = list(null);
+  }
+
+  private Future<SourceDocuments.ListingPage> list(@Nullable Map<String, String> next) {
+    return pass.retry(() -> bucket.source().listPage(startKey, next));
+  }
+
+  Future<Void> run() {
+    return SequentialFutures.repeat(() -> nextPage.compose(this::visitPage));
+  }
+
+  private Future<Boolean> visitPage(SourceDocuments.ListingPage page) {
+    var histories = new LinkedHashMap<String, List<SourceVersion>>();
+    var listed = new HashSet<String>();
+    var last = cursor;
+    for (var history : assembler.add(page)) {
+      var key = history.key();
+      if (key.indexOf('\0') >= 0) {
+        bucket.report(ImportIssueCode.REFUSED, key, null, "A key must not contain NUL.");
+        continue;
+      }
+      if (history.tooLong()) {
+        reportTooLong(key);
+      } else {
+        histories.put(key, history.versions());
+      }
+      listed.add(key);
+      last = Utf8Order.compare(key, last) > 0 ? key : last;
+    }
+    boolean more = page.next() != null;
+    if (more) {
+      nextPage = list(page.next());
+    }
+    var through = last;
+    boolean empty = !more && through.isEmpty();
+    return visitUnlisted(listed, more ? through : null, empty)
+        .compose(_ -> visitKeys(List.copyOf(histories.keySet()), histories))
+        .compose(_ -> {
+          cursor = through;
+          return more
+              ? pass.advance(bucketsDone, bucket.name(), cursor).map(true)
+              : Future.succeededFuture(false);
+        });
+  }
+
+  /// Visits the keys in the range of a page that exist only here.
+  private Future<Void> visitUnlisted(Set<String> listed, @Nullable String through, boolean empty) {
+    String[] after = {cursor};
+    return SequentialFutures.repeat(() ->
+        pass.retry(() ->
+                pass.request(
+                    CatalogImportContract.LIST_KEYS,
+                    new ListKeys(bucket.name(), after[0], through, PAGE_KEYS)))
+            .compose(page -> {
+              var keys = page.keys();
+              if (keys.isEmpty()) {
+                return Future.succeededFuture(false);
+              }
+              if (empty && keys.size() > MAX_KEYS_DELETED_BY_EMPTY_SOURCE) {
+                bucket.report(
+                    ImportIssueCode.CONFLICT,
+                    null,
+                    null,
+                    "The bucket is empty at the source but not here. Nothing was deleted.");
+                return Future.succeededFuture(false);
+              }
+              after[0] = keys.getLast();
+              var unlisted = keys.stream().filter(key -> !listed.contains(key)).toList();
+              return visitKeys(unlisted, Map.of()).map(keys.size() == PAGE_KEYS);
+            }));
+  }
+
+  private Future<Void> visitKeys(List<String> keys, Map<String, List<SourceVersion>> source) {
+    if (keys.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    if (keys.size() > PAGE_KEYS) {
+      return visitHalves(keys, source);
+    }
+    return loadHistories(keys)
+        .compose(found -> {
+          if (found.tooMany()) {
+            return visitHalves(keys, source);
+          }
+          var local = found.versions().stream().collect(Collectors.groupingBy(LocalVersion::key));
+          return TaskLimiter.forEach(
+              keys,
+              CONCURRENT_KEYS,
+              key -> {
+                var versions = source.getOrDefault(key, List.of());
+                return visitKey(key, versions, local.getOrDefault(key, List.of()), 1)
+                    .onSuccess(_ -> versions.forEach(pass.tally()::countExamined));
+              });
+        });
+  }
+
+  private Future<Void> visitHalves(List<String> keys, Map<String, List<SourceVersion>> source) {
+    if (keys.size() == 1) {
+      reportTooLong(keys.getFirst());
+      return Future.succeededFuture();
+    }
+    return SequentialFutures.forEach(
+        SequentialFutures.partition(keys, Math.ceilDiv(keys.size(), 2)),
+        half -> visitKeys(half, source));
+  }
+
+  private void reportTooLong(String key) {
+    var message = "The key has more than " + CatalogImportContract.MAX_VERSIONS + " versions.";
+    bucket.report(ImportIssueCode.REFUSED, key, null, message);
+  }
+
+  private Future<KeyHistories> loadHistories(List<String> keys) {
+    return pass.retry(() ->
+        pass.request(
+            CatalogImportContract.GET_KEY_HISTORIES, new GetKeyHistories(bucket.name(), keys)));
+  }
+
+  /// Starts over if the key has changed here, which includes a commit whose response was lost.
+  private Future<Void> visitKey(
+      String key, List<SourceVersion> source, List<LocalVersion> local, int plan) {
+    pass.requireActive();
+    pass.recordProgress();
+    Future<?> visited =
+        pass.kind() == ImportStep.VERIFY
+            ? new KeyVerifier(bucket, key, source, local).run()
+            : new KeySynchronizer(bucket, key, source, local).run();
+    return visited
+        .<Void>mapEmpty()
+        .recover(cause -> {
+          if (!ImportFailures.isOutdatedPlan(KintsugiException.from(cause))) {
+            return Future.failedFuture(cause);
+          }
+          if (plan == MAX_PLANS) {
+            bucket.report(ImportIssueCode.CONFLICT, key, null, "The key keeps changing here.");
+            return Future.succeededFuture();
+          }
+          return loadHistories(List.of(key))
+              .compose(found -> visitKey(key, source, found.versions(), plan + 1));
+        });
+  }
+}

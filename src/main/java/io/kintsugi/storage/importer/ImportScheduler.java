@@ -1,0 +1,326 @@
+package io.kintsugi.storage.importer;
+
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
+import io.kintsugi.contract.importer.CatalogImportContract.ImportRows;
+import io.kintsugi.contract.importer.CatalogImportContract.ListImportRows;
+import io.kintsugi.contract.importer.CatalogImportContract.SaveImportProgress;
+import io.kintsugi.contract.importer.CatalogImportContract.SaveImportRow;
+import io.kintsugi.contract.importer.ImportContract.ImportAction;
+import io.kintsugi.contract.importer.ImportContract.ImportState;
+import io.kintsugi.contract.importer.ImportContract.ImportStatus;
+import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.model.task.TaskState;
+import io.kintsugi.contract.model.task.TaskSummary;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.Schedules;
+import io.kintsugi.core.UntrustedText;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Runs the passes of all imports, one at a time, on the node that holds the lease.
+///
+/// The rows in the catalog are the only state that matters: another node, or this one after a
+/// restart, continues from them. Each run of the job is one attempt at one pass.
+final class ImportScheduler {
+  private static final Logger LOG = LoggerFactory.getLogger(ImportScheduler.class);
+  private static final Duration POLL = Duration.ofMinutes(1);
+  private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(5);
+  private static final int ATTEMPTS_UNTIL_FAILING = 3;
+
+  /// Why the last attempts at an import's pass were interrupted.
+  private record Interruption(String reason, int attempts, long retryNanos) {}
+
+  private final LeaseTerm term;
+  private final SourceConnector connector;
+  private final Duration retryDelay;
+  private final PeriodicJob job;
+
+  /// Orders the changes to the rows.
+  private final KeyedSerialExecutor changes = new KeyedSerialExecutor();
+
+  private final Map<String, Interruption> interruptions = new HashMap<>();
+
+  /// The rows as last read or written, without their progress, for the list of tasks.
+  private final Map<String, ImportRow> known = new LinkedHashMap<>();
+
+  private @Nullable PassContext active;
+  private Future<?> activeEnded = Future.succeededFuture();
+  private Duration nextDelay;
+
+  ImportScheduler(LeaseTerm term, SourceConnector connector, Duration retryDelay) {
+    this.term = term;
+    this.connector = connector;
+    this.retryDelay = retryDelay;
+    nextDelay = retryDelay;
+    job = new PeriodicJob(term, TaskKind.IMPORT, this::runNext);
+  }
+
+  void start() {
+    term.onEnd(() -> {
+      if (active != null) {
+        active.stop();
+      }
+    });
+    job.firstAfter(Duration.ofMillis(1))
+        .pausing(() -> nextDelay)
+        .withParts(this::summarize)
+        .start();
+  }
+
+  /// Runs a change while no other one runs.
+  <T> Future<T> exclusively(Supplier<Future<T>> change) {
+    return changes.submit(change);
+  }
+
+  Future<List<ImportRow>> load(@Nullable String id) {
+    return term.bus()
+        .request(CatalogImportContract.LIST_IMPORT_ROWS, new ListImportRows(id))
+        .map(ImportRows::rows);
+  }
+
+  Future<ImportRow> save(ImportRow row) {
+    return term.bus()
+        .request(CatalogImportContract.SAVE_IMPORT_ROW, new SaveImportRow(row, term.epoch()))
+        .onSuccess(_ -> remember(row))
+        .map(row);
+  }
+
+  private void remember(ImportRow row) {
+    known.put(row.id(), ImportTransitions.withSettings(row, row.pace(), null, null));
+  }
+
+  /// Looks for work at once, and without waiting for the import's next attempt.
+  void wake(String id) {
+    interruptions.remove(id);
+    job.runAgain();
+  }
+
+  private @Nullable PassContext activeOf(String id) {
+    return active != null && active.row().id().equals(id) ? active : null;
+  }
+
+  /// Stops the import's pass if it is running, and returns the row with the position to resume
+  /// from.
+  ImportRow stop(ImportRow row) {
+    var pass = activeOf(row.id());
+    if (pass == null) {
+      return row;
+    }
+    pass.stop();
+    return ImportTransitions.withProgress(row, JsonCodec.encodeToString(pass.tally().checkpoint()));
+  }
+
+  /// Completes when a stopped pass of the import can write no more.
+  Future<?> awaitStopped(String id) {
+    var pass = activeOf(id);
+    return pass != null && pass.isStopped() ? activeEnded : Future.succeededFuture();
+  }
+
+  void setBytesPerSecond(String id, long limit) {
+    var pass = activeOf(id);
+    if (pass != null) {
+      pass.setBytesPerSecond(limit);
+    }
+  }
+
+  private Future<?> runNext() {
+    nextDelay = retryDelay;
+    return exclusively(() -> load(null).compose(this::begin))
+        .compose(begun -> begun.isEmpty() ? Future.succeededFuture() : run(begun.get()));
+  }
+
+  /// Begins the pass of the oldest import that is due, or sets the delay until one is.
+  private Future<Optional<PassContext>> begin(List<ImportRow> rows) {
+    known.clear();
+    rows.forEach(this::remember);
+    interruptions.keySet().retainAll(known.keySet());
+    var next = rows.stream().min(Comparator.comparing(this::timeUntilDue)).orElse(null);
+    var delay = next == null ? POLL : timeUntilDue(next);
+    if (next == null || delay.isPositive()) {
+      nextDelay = delay.plusMillis(1);
+      return Future.succeededFuture(Optional.empty());
+    }
+    var running =
+        next.state() == ImportState.RUNNING
+            ? Future.succeededFuture(next)
+            : save(ImportTransitions.apply(next, ImportAction.SYNC));
+    return running.map(row -> {
+      var saved = reportOf(row);
+      var start =
+          saved != null && saved.number() == row.pass() && saved.ended() == null
+              ? saved
+              : PassTally.newReport(row.pass(), row.steps().getFirst(), term.clock().instant());
+      var pass = new PassContext(term, row, start, job.monitor()::recordProgress);
+      active = pass;
+      return Optional.of(pass);
+    });
+  }
+
+  private Duration timeUntilDue(ImportRow row) {
+    var delay = POLL;
+    if (row.state() == ImportState.RUNNING) {
+      var interruption = interruptions.get(row.id());
+      delay = Duration.ofNanos(interruption == null ? 0 : interruption.retryNanos() - term.nanos());
+    } else if (row.state() == ImportState.IDLE && row.pace().intervalMillis() > 0) {
+      var report = reportOf(row);
+      var now = term.clock().instant();
+      var ended = report == null ? null : report.ended();
+      delay =
+          ended == null || Schedules.isInFuture(ended, now)
+              ? Duration.ZERO
+              : Duration.between(now, ended.plusMillis(row.pace().intervalMillis()));
+    }
+    return delay.isNegative() ? Duration.ZERO : Collections.min(List.of(delay, POLL));
+  }
+
+  private static @Nullable PassReport reportOf(ImportRow row) {
+    var progress = row.progress();
+    return progress == null ? null : JsonCodec.decode(progress, PassReport.class);
+  }
+
+  private Future<?> run(PassContext pass) {
+    var start = pass.tally().checkpoint();
+    var attempt = new ImportPass(pass, connector).run();
+    activeEnded = attempt.otherwiseEmpty();
+    return attempt
+        .transform(_ ->
+            exclusively(() ->
+                pass.isStopped()
+                    ? Future.<Void>succeededFuture()
+                    : load(pass.row().id())
+                        .compose(rows ->
+                            attempt.succeeded()
+                                ? complete(rows.getFirst(), attempt.result())
+                                : interrupt(rows.getFirst(), pass, start, attempt.cause()))))
+        .andThen(outcome -> {
+          active = null;
+          nextDelay = outcome.succeeded() ? Duration.ofMillis(1) : retryDelay;
+        });
+  }
+
+  private Future<Void> complete(ImportRow row, PassReport report) {
+    interruptions.remove(row.id());
+    LOG.info(
+        "Import pass ended import={} kind={} counts={}",
+        row.id(),
+        report.kind().label(),
+        report.counts());
+    var next = ImportTransitions.afterPass(row, report);
+    return save(ImportTransitions.withProgress(next, JsonCodec.encodeToString(report))).mapEmpty();
+  }
+
+  private Future<Void> interrupt(
+      ImportRow row, PassContext pass, PassReport start, Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    var checkpoint = pass.tally().checkpoint();
+    var progress = JsonCodec.encodeToString(checkpoint);
+    if (!RetryPolicy.isRetryable(failure)) {
+      LOG.warn(
+          "Import failed import={} error=\"{}\"", row.id(), failure.text(), failure.getCause());
+      interruptions.remove(row.id());
+      var failed = ImportTransitions.fail(row, UntrustedText.sanitize(failure.text()));
+      return save(ImportTransitions.withProgress(failed, progress)).mapEmpty();
+    }
+    var previous = interruptions.get(row.id());
+    int attempts =
+        previous == null || !checkpoint.counts().equals(start.counts())
+            ? 1
+            : previous.attempts() + 1;
+    var delay = RetryPolicy.exponentialDelay(retryDelay, attempts - 1, MAX_RETRY_DELAY);
+    interruptions.put(
+        row.id(), new Interruption(failure.text(), attempts, term.nanos() + delay.toNanos()));
+    LOG.warn(
+        "Import interrupted import={} attempts={} error=\"{}\"",
+        row.id(),
+        attempts,
+        failure.text());
+    return term.bus()
+        .request(
+            CatalogImportContract.SAVE_IMPORT_PROGRESS,
+            new SaveImportProgress(row.id(), progress, term.epoch()))
+        .mapEmpty();
+  }
+
+  ImportStatus statusOf(ImportRow row) {
+    var pass = activeOf(row.id());
+    boolean running = row.state() == ImportState.RUNNING;
+    var interruption = running ? interruptions.get(row.id()) : null;
+    var reason = row.error();
+    if (interruption != null && pass == null) {
+      reason = interruption.reason();
+    } else if (running && pass == null && active != null) {
+      reason = "It waits for the pass of " + active.row().id() + ".";
+    }
+    return new ImportStatus(
+        row.id(),
+        row.source(),
+        row.pace(),
+        row.state(),
+        row.steps(),
+        reason,
+        interruption == null || pass != null ? 0 : interruption.attempts(),
+        row.created(),
+        running && pass != null && pass.row().pass() == row.pass()
+            ? pass.tally().live()
+            : reportOf(row));
+  }
+
+  private List<TaskSummary> summarize() {
+    return known.values().stream()
+        .filter(row -> !row.state().isEnded())
+        .map(row -> summarize(statusOf(row)))
+        .toList();
+  }
+
+  private TaskSummary summarize(ImportStatus status) {
+    var interruption = interruptions.get(status.id());
+    int attempts = interruption == null ? 0 : interruption.attempts();
+    var state =
+        switch (status.state()) {
+          case PAUSED -> TaskState.PAUSED;
+          case FAILED -> TaskState.FAILING;
+          case RUNNING -> {
+            if (status.failedAttempts() >= ATTEMPTS_UNTIL_FAILING) {
+              yield TaskState.FAILING;
+            }
+            yield activeOf(status.id()) == null ? TaskState.WAITING : TaskState.RUNNING;
+          }
+          default -> TaskState.WAITING;
+        };
+    var reason =
+        status.reason() == null && status.state() == ImportState.IDLE
+            ? "for the next pass, or to be finished"
+            : status.reason();
+    var pass = status.pass();
+    var task =
+        TaskSummary.of(TaskKind.IMPORT, status.source().endpoint(), state, reason)
+            .withId(status.id())
+            .withNode(term.node())
+            .withProgress(
+                pass == null
+                    ? null
+                    : new TaskSummary.Progress(pass.counts().versions(), null, "versions", null));
+    // Only a task with runs raises the alert for failing jobs.
+    return state == TaskState.FAILING
+        ? task.withRuns(new TaskSummary.Runs(null, null, reason, Math.max(1, attempts)))
+        : task;
+  }
+}

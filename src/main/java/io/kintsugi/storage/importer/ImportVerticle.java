@@ -1,0 +1,54 @@
+package io.kintsugi.storage.importer;
+
+import io.kintsugi.common.lease.SingletonRunner;
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.importer.ImportContract;
+import io.kintsugi.core.format.KeyRing;
+import io.vertx.core.Future;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// Runs imports on one node of the cluster.
+public final class ImportVerticle extends FeatureVerticle<ImportVerticle.Settings> {
+  /// The settings of imports.
+  ///
+  /// @param keyFile holds the cluster key, which encrypts the credentials of the sources
+  /// @param sourceTimeoutMillis how long a source may stall
+  /// @param retryMillis the delay after the first interruption of a pass, which then doubles
+  public record Settings(Path keyFile, long sourceTimeoutMillis, long retryMillis) {
+    public Settings(Path keyFile) {
+      this(keyFile, /* sourceTimeoutMillis= */ 30_000, /* retryMillis= */ 5_000);
+    }
+  }
+
+  private @Nullable SingletonRunner runner;
+
+  @Override
+  public Future<?> start() {
+    var env = createEnvironment();
+    var timeout = Duration.ofMillis(settings().sourceTimeoutMillis());
+    var retryDelay = Duration.ofMillis(settings().retryMillis());
+    return readClusterKey(settings().keyFile())
+        .compose(key -> {
+          var connector = new SourceConnector(context, env.clock(), KeyRing.of(key), timeout);
+          runner =
+              new SingletonRunner(
+                  env,
+                  ImportContract.LEASE,
+                  term -> {
+                    var scheduler = new ImportScheduler(term, connector, retryDelay);
+                    new ImportRequestHandler(term, connector, scheduler).register();
+                    scheduler.start();
+                    return Future.succeededFuture();
+                  });
+          return runner.start();
+        })
+        .compose(_ -> env.bus().registered());
+  }
+
+  @Override
+  public Future<?> stop() {
+    return runner == null ? Future.succeededFuture() : runner.stop();
+  }
+}

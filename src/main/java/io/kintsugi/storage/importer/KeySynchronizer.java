@@ -1,0 +1,258 @@
+package io.kintsugi.storage.importer;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.IntStream;
+
+/// Brings one key up to date with the source. In a dry run it only counts the changes.
+///
+/// It changes only versions that were imported from this source and that no client has changed
+/// since, and adds nothing to a key that a client has written.
+final class KeySynchronizer {
+  private final BucketContext bucket;
+  private final PassContext pass;
+  private final String key;
+  private final KeyComparison comparison;
+
+  /// The internal ids of the versions here, oldest first.
+  private final List<String> localIds;
+
+  private final List<LocalVersion> obsolete;
+
+  /// False once a copy could not be compared with its original, which may then be gone.
+  private boolean originalsAvailable = true;
+
+  private boolean blocked;
+  private int copyFrom;
+
+  KeySynchronizer(
+      BucketContext bucket, String key, List<SourceVersion> source, List<LocalVersion> local) {
+    this.bucket = bucket;
+    this.key = key;
+    pass = bucket.pass();
+    comparison = KeyComparison.of(source, local, pass.sourceId());
+    localIds = new ArrayList<>(local.stream().map(LocalVersion::versionId).toList());
+    obsolete = new ArrayList<>(comparison.obsolete());
+  }
+
+  /// Deletes last, so that a key is not absent while it is being replaced.
+  Future<?> run() {
+    return SequentialFutures.forEach(comparison.source(), this::updateAttributes)
+        .compose(_ -> addMissing().mapEmpty())
+        .compose(_ -> SequentialFutures.forEach(List.copyOf(obsolete), this::deleteIfGone));
+  }
+
+  private Future<?> updateAttributes(SourceVersion version) {
+    var copy = comparison.copyOf(version);
+    if (copy == null || version.isMarker()) {
+      return Future.succeededFuture();
+    }
+    return bucket
+        .attempt(
+            key,
+            version.id(),
+            () ->
+                new VersionTransfer(bucket, version)
+                    .describe()
+                    .compose(metadata -> updateAttributes(copy, metadata).mapEmpty()))
+        .onSuccess(issue -> originalsAvailable &= issue.isEmpty());
+  }
+
+  private Future<?> updateAttributes(LocalVersion copy, SourceMetadata metadata) {
+    var state = ImportAttributes.stateOf(metadata.attributes());
+    if (state.equals(copy.importedState())) {
+      return Future.succeededFuture();
+    }
+    if (copy.isChangedByClient() && !state.equals(copy.state())) {
+      throw conflict("Its tags or lock were changed both here and at the source.");
+    }
+    var values = new HashMap<>(metadata.attributes());
+    values.put(ImportAttributes.STATE, state);
+    var request =
+        new UpdateVersionAttributes(
+            bucket.name(), key, copy.versionId(), ImportAttributes.MUTABLE, values, true);
+    Future<?> updated =
+        pass.writes()
+            ? pass.request(CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES, request)
+            : Future.succeededFuture();
+    return updated.onSuccess(_ -> pass.tally().countUpdated());
+  }
+
+  private Future<?> addMissing() {
+    if (comparison.isComplete()) {
+      return Future.succeededFuture();
+    }
+    if (!comparison.foreign().isEmpty()) {
+      bucket.report(
+          ImportIssueCode.CONFLICT,
+          key,
+          null,
+          "The key was written here, so the source's other versions are not imported.");
+      return Future.succeededFuture();
+    }
+    var source = comparison.source();
+    copyFrom = Math.min(comparison.firstMisplaced(), comparison.appendFrom());
+    return SequentialFutures.forEach(IntStream.range(0, copyFrom).boxed().toList(), this::checkGap)
+        .compose(_ -> removeLaterCopies().mapEmpty())
+        .compose(
+            _ -> SequentialFutures.forEach(source.subList(copyFrom, source.size()), this::append));
+  }
+
+  /// Versions can only be appended. To fill a gap, the later ones are copied again, but only once
+  /// the missing one has proved to be readable.
+  private Future<?> checkGap(int index) {
+    var version = comparison.source().get(index);
+    if (index >= copyFrom || comparison.copyOf(version) != null) {
+      return Future.succeededFuture();
+    }
+    return bucket
+        .attempt(key, version.id(), () -> requireIntact(version))
+        .onSuccess(issue -> copyFrom = issue.isEmpty() ? index : copyFrom);
+  }
+
+  private Future<?> requireIntact(SourceVersion version) {
+    return pass.writes() ? new VersionTransfer(bucket, version).requireIntact() : inspect(version);
+  }
+
+  private Future<?> inspect(SourceVersion version) {
+    return version.isMarker()
+        ? Future.succeededFuture()
+        : new VersionTransfer(bucket, version).describe();
+  }
+
+  private Future<?> removeLaterCopies() {
+    var later =
+        comparison.source().stream()
+            .skip(copyFrom)
+            .map(comparison::copyOf)
+            .filter(Objects::nonNull)
+            .toList();
+    if (later.isEmpty()
+        || (originalsAvailable
+            && later.stream().noneMatch(copy -> copy.locked() || copy.isChangedByClient()))) {
+      return SequentialFutures.forEach(later, this::delete);
+    }
+    bucket.report(
+        ImportIssueCode.CONFLICT,
+        key,
+        comparison.source().get(copyFrom).id(),
+        "It belongs before versions that are locked or were changed, and cannot be inserted.");
+    copyFrom = comparison.appendFrom();
+    return Future.succeededFuture();
+  }
+
+  private Future<?> append(SourceVersion version) {
+    if (blocked) {
+      return Future.succeededFuture();
+    }
+    return bucket
+        .attempt(key, version.id(), () -> replaceOrAppend(version))
+        .onSuccess(issue -> {
+          if (issue.isEmpty()) {
+            pass.tally().countCopied(version);
+          } else if (bucket.locks() && issue.get() != ImportIssueCode.CUSTOMER_KEY) {
+            // Later versions may be locked, and the gap before them could then never be filled.
+            blocked = issue.get() != ImportIssueCode.CHANGED;
+          }
+        });
+  }
+
+  /// The commit itself replaces a null version, except under Object Lock.
+  private Future<?> replaceOrAppend(SourceVersion version) {
+    var old =
+        obsolete.stream()
+            .filter(local -> version.id().equals(local.importedId()))
+            .findFirst()
+            .orElse(null);
+    if (old == null) {
+      return copy(version);
+    }
+    requireUnchanged(old);
+    if (version.id().equals(SourceVersion.NULL_ID) && !bucket.locks()) {
+      return copy(version).onSuccess(_ -> forget(old));
+    }
+    return requireIntact(version)
+        .compose(_ -> delete(old).mapEmpty())
+        .compose(_ -> copy(version).mapEmpty());
+  }
+
+  private Future<?> copy(SourceVersion version) {
+    if (!pass.writes()) {
+      return inspect(version);
+    }
+    return new VersionTransfer(bucket, version)
+        .copy(localIds.isEmpty() ? null : localIds.getLast())
+        .onSuccess(localIds::add);
+  }
+
+  /// A listing may be incomplete, so the source must confirm each deletion.
+  private Future<?> deleteIfGone(LocalVersion version) {
+    var id = requireNonNull(version.importedId());
+    if (blocked || comparison.source().stream().anyMatch(listed -> listed.id().equals(id))) {
+      return Future.succeededFuture();
+    }
+    return bucket.attempt(
+        key,
+        id,
+        () ->
+            bucket
+                .source()
+                .isDeleted(key, id)
+                .compose(deleted -> {
+                  if (!deleted) {
+                    throw ImportFailures.issue(
+                        ImportIssueCode.CHANGED, "The source did not list it, but still has it.");
+                  }
+                  requireUnchanged(version);
+                  return delete(version).onSuccess(_ -> pass.tally().countDeleted()).mapEmpty();
+                }));
+  }
+
+  private static void requireUnchanged(LocalVersion version) {
+    if (version.isChangedByClient()) {
+      throw conflict("It is gone from the source, but its tags or lock were changed here.");
+    }
+  }
+
+  /// Bypasses a governance retention, as whoever deleted the original must have.
+  private Future<?> delete(LocalVersion version) {
+    if (!pass.writes()) {
+      return Future.succeededFuture();
+    }
+    var entry = new DeleteKey(key, version.versionId(), WritePrecondition.NONE, true);
+    return pass.request(
+            CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket.name(), List.of(entry)))
+        .map(result -> {
+          if (result.keys().getFirst().failedCode() != null) {
+            throw conflict("It is gone from the source, but Object Lock protects it here.");
+          }
+          forget(version);
+          return result;
+        });
+  }
+
+  private void forget(LocalVersion version) {
+    localIds.remove(version.versionId());
+    obsolete.remove(version);
+  }
+
+  private static KintsugiException conflict(String message) {
+    return ImportFailures.issue(ImportIssueCode.CONFLICT, message);
+  }
+}

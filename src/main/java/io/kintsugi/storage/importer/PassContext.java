@@ -1,0 +1,158 @@
+package io.kintsugi.storage.importer;
+
+import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.common.throttle.TaskLimiter;
+import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
+import io.kintsugi.contract.importer.CatalogImportContract.SaveImportProgress;
+import io.kintsugi.contract.importer.ImportContract.ImportStep;
+import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.core.ByteRateLimiter;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// The state that all parts of one attempt at a pass share.
+final class PassContext {
+  private static final Duration CHECKPOINT_INTERVAL = Duration.ofSeconds(5);
+
+  /// Each holds a stream window and the write path's buffers.
+  private static final int LARGE_TRANSFERS = 6;
+
+  private static final long LARGE_BYTES = 1 << 20;
+
+  private final LeaseTerm term;
+  private final ImportRow row;
+  private final ImportStep kind;
+  private final String sourceId;
+  private final PassTally tally;
+  private final Runnable onProgress;
+  private final ByteRateLimiter bandwidth;
+  private final TaskLimiter largeTransfers = new TaskLimiter(LARGE_TRANSFERS);
+  private final Set<Runnable> stopActions = new HashSet<>();
+  private long bytesPerSecond;
+  private long savedNanos;
+  private boolean stopped;
+
+  PassContext(LeaseTerm term, ImportRow row, PassReport start, Runnable onProgress) {
+    this.term = term;
+    this.row = row;
+    this.onProgress = onProgress;
+    kind = start.kind();
+    sourceId = Digests.sha256Hex(row.source().endpoint()).substring(0, 12);
+    tally = new PassTally(row.id(), start);
+    bytesPerSecond = row.pace().bytesPerSecond();
+    bandwidth = new ByteRateLimiter(term, () -> bytesPerSecond);
+    savedNanos = term.nanos();
+  }
+
+  LeaseTerm env() {
+    return term;
+  }
+
+  ImportRow row() {
+    return row;
+  }
+
+  ImportStep kind() {
+    return kind;
+  }
+
+  /// Returns whether the pass may change anything here.
+  boolean writes() {
+    return kind == ImportStep.COPY;
+  }
+
+  /// Returns the value of [ImportAttributes#SOURCE], which depends only on the endpoint.
+  String sourceId() {
+    return sourceId;
+  }
+
+  PassTally tally() {
+    return tally;
+  }
+
+  void setBytesPerSecond(long limit) {
+    bytesPerSecond = limit;
+  }
+
+  /// Accounts for bytes that were downloaded from the source.
+  Future<Void> throttle(int bytes) {
+    recordProgress();
+    return bandwidth.acquire(bytes, () -> stopped);
+  }
+
+  void recordProgress() {
+    onProgress.run();
+  }
+
+  /// Runs a transfer, which waits for its turn if it is large.
+  <T> Future<T> transfer(long sizeBytes, Supplier<Future<T>> task) {
+    return sizeBytes < LARGE_BYTES ? task.get() : largeTransfers.run(task);
+  }
+
+  /// Repeats an operation that fails transiently. Fails with CANCELLED once the pass is stopped.
+  <T> Future<T> retry(Supplier<Future<T>> operation) {
+    return RetryPolicy.run(
+        term,
+        RetryPolicy.DELAYS,
+        () -> {
+          requireActive();
+          return operation.get().recover(cause -> Future.failedFuture(stopped ? stop() : cause));
+        });
+  }
+
+  <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> method, Q request) {
+    return term.bus().request(method, request);
+  }
+
+  /// Records a position to resume from, and saves it unless the last one is recent.
+  Future<?> advance(int bucketsDone, String bucket, @Nullable String afterKey) {
+    requireActive();
+    tally.advance(bucketsDone, bucket, afterKey);
+    recordProgress();
+    if (term.nanos() - savedNanos < CHECKPOINT_INTERVAL.toNanos()) {
+      return Future.succeededFuture();
+    }
+    savedNanos = term.nanos();
+    var progress = JsonCodec.encodeToString(tally.checkpoint());
+    return request(
+        CatalogImportContract.SAVE_IMPORT_PROGRESS,
+        new SaveImportProgress(row.id(), progress, term.epoch()));
+  }
+
+  /// Runs `abort` if the pass is stopped before the work has ended.
+  <T> Future<T> stoppable(Future<T> work, Runnable abort) {
+    stopActions.add(abort);
+    return work.andThen(_ -> stopActions.remove(abort));
+  }
+
+  /// Ends the attempt, and returns the failure with which it ends.
+  KintsugiException stop() {
+    if (!stopped) {
+      stopped = true;
+      List.copyOf(stopActions).forEach(Runnable::run);
+    }
+    return KintsugiException.of(FailureCode.CANCELLED, "The import was stopped");
+  }
+
+  boolean isStopped() {
+    return stopped;
+  }
+
+  void requireActive() {
+    if (stopped) {
+      throw stop();
+    }
+  }
+}

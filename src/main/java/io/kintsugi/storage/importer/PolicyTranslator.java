@@ -1,0 +1,129 @@
+package io.kintsugi.storage.importer;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.authorization.BucketPolicyParser;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.vertx.core.json.DecodeException;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Converts a source's bucket policy to one that allows no more here than it did there.
+///
+/// An `Allow` that cannot be kept is left out, and a `Deny` is made stricter until it is valid.
+final class PolicyTranslator {
+  /// MinIO applies bucket policies only to anonymous requests, and names are not those of AWS's
+  /// accounts. A statement that selects users could therefore admit others here.
+  private static final Pattern SELECTS_USERS =
+      Pattern.compile("aws:(username|userid|principal)", Pattern.CASE_INSENSITIVE);
+
+  /// @param policy null if no statement is left
+  record Translation(@Nullable String policy, List<String> omissions) {}
+
+  private final String bucket;
+  private final JsonObject original;
+  private final List<String> omissions = new ArrayList<>();
+
+  private PolicyTranslator(String bucket, JsonObject original) {
+    this.bucket = bucket;
+    this.original = original;
+  }
+
+  static Translation translate(String bucket, String text) {
+    try {
+      return new PolicyTranslator(bucket, new JsonObject(text)).translate(text);
+    } catch (DecodeException | ClassCastException | IllegalArgumentException e) {
+      throw ImportFailures.issue(
+              ImportIssueCode.REFUSED,
+              "Its policy is malformed, and may deny what would be allowed here.")
+          .withCause(e);
+    }
+  }
+
+  private Translation translate(String text) {
+    var value = original.getValue("Statement");
+    var statements =
+        value instanceof JsonObject only
+            ? JsonArray.of(only)
+            : original.getJsonArray("Statement", new JsonArray());
+    var kept = new JsonArray();
+    for (int i = 0; i < statements.size(); i++) {
+      var statement = requireNonNullElse(statements.getJsonObject(i), new JsonObject());
+      var name = "Statement " + (i + 1);
+      if ("Allow".equals(statement.getString("Effect"))) {
+        addAllow(name, statement, kept);
+      } else {
+        kept.add(toDeny(name, statement));
+      }
+    }
+    if (kept.isEmpty()) {
+      return new Translation(null, omissions);
+    }
+    var policy = omissions.isEmpty() ? text : withStatements(kept);
+    BucketPolicyParser.parse(bucket, policy);
+    return new Translation(policy, omissions);
+  }
+
+  private void addAllow(String name, JsonObject statement, JsonArray kept) {
+    var problem =
+        isForEveryone(statement.getValue("Principal"))
+                && !SELECTS_USERS.matcher(statement.encode()).find()
+            ? findProblem(statement)
+            : "it selects users, who may be others here";
+    if (problem == null) {
+      kept.add(statement);
+    } else {
+      omissions.add(name + " (Allow) was left out: " + problem + ".");
+    }
+  }
+
+  private static boolean isForEveryone(@Nullable Object principal) {
+    var names =
+        principal instanceof JsonObject types && types.size() == 1
+            ? types.getValue("AWS")
+            : principal;
+    return "*".equals(names) || JsonArray.of("*").equals(names);
+  }
+
+  private JsonObject toDeny(String name, JsonObject statement) {
+    var problem = findProblem(statement);
+    if (problem == null) {
+      return statement;
+    }
+    var stricter = statement.copy();
+    stricter.remove("Condition");
+    var change = "applies without its condition";
+    if (findProblem(stricter) != null) {
+      stricter.remove("NotPrincipal");
+      stricter.put("Principal", "*");
+      change = "applies to everyone, without a condition";
+    }
+    if (findProblem(stricter) != null) {
+      var arn = "arn:aws:s3:::" + bucket;
+      stricter =
+          JsonObject.of("Effect", "Deny", "Principal", "*", "Action", "s3:*")
+              .put("Resource", JsonArray.of(arn, arn + "/*"));
+      change = "denies everything";
+    }
+    omissions.add(name + " (Deny) now " + change + ": " + problem + ".");
+    return stricter;
+  }
+
+  private @Nullable String findProblem(JsonObject statement) {
+    try {
+      BucketPolicyParser.parse(bucket, withStatements(JsonArray.of(statement)));
+      return null;
+    } catch (IllegalArgumentException e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+
+  private String withStatements(JsonArray statements) {
+    var version = original.getString("Version", "2008-10-17");
+    return JsonObject.of("Version", version, "Statement", statements).encode();
+  }
+}

@@ -1,0 +1,164 @@
+package io.kintsugi.storage.importer;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kintsugi.common.s3client.S3ResponseParser;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.buffer.Buffer;
+import java.io.IOException;
+import java.net.URLDecoder;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Parses the XML documents of a source. An invalid one fails as a retryable issue.
+final class SourceDocuments {
+  private static final int MAX_BUCKETS = 10_000;
+  private static final int MAX_KEY_CHARS = 4_096;
+  private static final int MAX_ID_CHARS = 255;
+  private static final Instant MAX_TIME = Instant.parse("2200-01-01T00:00:00Z");
+  private static final Set<String> ENTRIES = Set.of("Version", "DeleteMarker", "Contents");
+
+  /// One page of ListObjectVersions or ListObjectsV2, in the order of the document.
+  ///
+  /// @param next the query parameters for the next page; null on the last
+  record ListingPage(List<SourceVersion> versions, @Nullable Map<String, String> next) {}
+
+  /// The root's name, and the texts of the other elements by their paths.
+  record Elements(String root, Map<String, List<String>> texts) {
+    List<String> all(String path) {
+      return texts.getOrDefault(path, List.of());
+    }
+
+    String first(String path) {
+      return all(path).isEmpty() ? "" : all(path).getFirst();
+    }
+  }
+
+  private SourceDocuments() {}
+
+  static Elements parse(Buffer body) {
+    var texts = new HashMap<String, List<String>>();
+    var root =
+        parse(body, (path, text) -> texts.computeIfAbsent(path, _ -> new ArrayList<>()).add(text));
+    texts.remove("");
+    return new Elements(root, texts);
+  }
+
+  private static String parse(Buffer body, S3ResponseParser.ElementHandler handler) {
+    try {
+      return S3ResponseParser.parse(body, handler);
+    } catch (IOException e) {
+      throw invalid("it is not valid XML").withCause(e);
+    }
+  }
+
+  static List<String> buckets(Buffer body) {
+    var document = parse(body);
+    var names = document.all("Buckets/Bucket/Name");
+    require(document.root().equals("ListAllMyBucketsResult"), "it is no list of buckets");
+    require(
+        names.size() <= MAX_BUCKETS && document.first("ContinuationToken").isEmpty(),
+        "it has too many buckets. Name those to import");
+    require(names.stream().allMatch(name -> name.length() <= MAX_ID_CHARS), "a name is too long");
+    return names.stream().distinct().sorted().toList();
+  }
+
+  static Map<String, String> tags(Buffer body) {
+    var document = parse(body);
+    var keys = document.all("TagSet/Tag/Key");
+    var values = document.all("TagSet/Tag/Value");
+    require(document.root().equals("Tagging") && keys.size() == values.size(), "it is no tag set");
+    var tags = new HashMap<String, String>();
+    for (int i = 0; i < keys.size(); i++) {
+      tags.put(keys.get(i), values.get(i));
+    }
+    return tags;
+  }
+
+  static ListingPage listing(Buffer body, boolean withVersions) {
+    var top = new HashMap<String, String>();
+    var entries = new ArrayList<Map<String, String>>();
+    var fields = new HashMap<String, String>();
+    var root =
+        parse(
+            body,
+            (path, text) -> {
+              int slash = path.indexOf('/');
+              if (ENTRIES.contains(path)) {
+                fields.put("", path);
+                entries.add(Map.copyOf(fields));
+                fields.clear();
+              } else if (slash < 0) {
+                top.put(path, text);
+              } else if (ENTRIES.contains(path.substring(0, slash))) {
+                fields.put(path.substring(slash + 1), text);
+              }
+            });
+    require(
+        root.equals(withVersions ? "ListVersionsResult" : "ListBucketResult"), "it is no listing");
+    boolean encoded = "url".equals(top.get("EncodingType"));
+    try {
+      return new ListingPage(
+          entries.stream().map(entry -> toVersion(entry, encoded)).toList(),
+          "true".equals(top.get("IsTruncated")) ? nextPage(top, encoded, withVersions) : null);
+    } catch (IllegalArgumentException | DateTimeException e) {
+      throw invalid("it lists an invalid key, size or time").withCause(e);
+    }
+  }
+
+  private static Map<String, String> nextPage(
+      Map<String, String> top, boolean encoded, boolean withVersions) {
+    var marker = top.getOrDefault(withVersions ? "NextKeyMarker" : "NextContinuationToken", "");
+    require(!marker.isEmpty() && marker.length() <= 4 * MAX_KEY_CHARS, "it has no next page");
+    if (!withVersions) {
+      return Map.of("continuation-token", marker);
+    }
+    var version = top.getOrDefault("NextVersionIdMarker", "");
+    return version.isEmpty()
+        ? Map.of("key-marker", decode(marker, encoded))
+        : Map.of("key-marker", decode(marker, encoded), "version-id-marker", version);
+  }
+
+  private static SourceVersion toVersion(Map<String, String> fields, boolean encoded) {
+    boolean marker = "DeleteMarker".equals(fields.get(""));
+    var key = decode(fields.getOrDefault("Key", ""), encoded);
+    var id = fields.getOrDefault("VersionId", "");
+    var etag = SourceVersion.normalizeEtag(fields.getOrDefault("ETag", ""));
+    long sizeBytes = marker ? 0 : Long.parseLong(fields.getOrDefault("Size", ""));
+    var modified = Instant.parse(fields.getOrDefault("LastModified", ""));
+    require(!key.isEmpty() && key.length() <= MAX_KEY_CHARS, "it lists an invalid key");
+    require(id.length() <= MAX_ID_CHARS && etag.length() <= MAX_ID_CHARS, "an id is too long");
+    require(sizeBytes >= 0, "it lists a negative size");
+    require(!modified.isBefore(Instant.EPOCH) && modified.isBefore(MAX_TIME), "a time is invalid");
+    return new SourceVersion(
+        key,
+        id.isEmpty() ? SourceVersion.NULL_ID : id,
+        sizeBytes,
+        marker ? null : etag,
+        modified.truncatedTo(ChronoUnit.MILLIS),
+        "true".equals(fields.get("IsLatest")));
+  }
+
+  private static String decode(String text, boolean encoded) {
+    return encoded ? URLDecoder.decode(text, UTF_8) : text;
+  }
+
+  private static void require(boolean condition, String problem) {
+    if (!condition) {
+      throw invalid(problem);
+    }
+  }
+
+  static KintsugiException invalid(String problem) {
+    return ImportFailures.retryable(
+        ImportIssueCode.UNREADABLE, "The source's response is not usable: " + problem + ".");
+  }
+}

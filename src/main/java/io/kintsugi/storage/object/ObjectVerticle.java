@@ -1,0 +1,139 @@
+package io.kintsugi.storage.object;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.encryption.DataKey;
+import io.kintsugi.common.shard.WriteSessionManager;
+import io.kintsugi.common.transfer.TransferMemoryLimiter;
+import io.kintsugi.common.transfer.UploadReceiver;
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.core.MemoryBudgets;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.ProcessMeters;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.storage.object.read.HedgedReadController;
+import io.kintsugi.storage.object.read.ObjectReaderFactory;
+import io.kintsugi.storage.object.support.BucketConfigCache;
+import io.kintsugi.storage.object.support.DataPathConfig;
+import io.kintsugi.storage.object.support.ForegroundLoadReporter;
+import io.kintsugi.storage.object.support.OriginStateCache;
+import io.kintsugi.storage.object.write.ObjectCommitter;
+import io.kintsugi.storage.object.write.PackPlacementCache;
+import io.kintsugi.storage.object.write.PackWriteBatcher;
+import io.kintsugi.storage.object.write.RemoteShardPlanner;
+import io.kintsugi.storage.object.write.SegmentWriterContext;
+import io.kintsugi.storage.object.write.SlowShardMonitor;
+import io.kintsugi.storage.object.write.WriteJobFactory;
+import io.kintsugi.storage.object.write.WritePipeline;
+import io.vertx.core.Future;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/// Runs the object data path: put, get, copy and restripe. Each instance has its own write session
+/// and memory budget.
+public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Settings> {
+  /// The settings of the data path.
+  ///
+  /// @param spoolDirectory where uploads are staged while memory is short
+  /// @param stagedSegmentBytes the size of the segments of a staged object, a multiple of 256 KiB
+  /// @param streamBudgetBytes the memory budget per instance; null for an equal share
+  /// @param verifyLocalTags false to let downloads skip the block tags of shards on local origins
+  public record Settings(
+      Path keyFile,
+      Path spoolDirectory,
+      long stagedSegmentBytes,
+      @Nullable Long streamBudgetBytes,
+      boolean verifyLocalTags,
+      DataPathConfig dataPath) {
+    public Settings(Path keyFile, Path spoolDirectory) {
+      this(
+          keyFile,
+          spoolDirectory,
+          /* stagedSegmentBytes= */ UploadReceiver.Staging.DEFAULT_SEGMENT_BYTES,
+          /* streamBudgetBytes= */ null,
+
+          /* verifyLocalTags= */ true,
+          /* dataPath= */ DataPathConfig.DEFAULT);
+    }
+  }
+
+  /// The segment lists of downloads get a sixteenth of the budget.
+  private static final int SEGMENT_LIST_DIVISOR = 16;
+
+  private @Nullable WriteSessionManager sessions;
+
+  @Override
+  public Future<?> start() {
+    var env = createEnvironment();
+    return readClusterKey(settings().keyFile()).compose(key -> registerHandlers(env, key));
+  }
+
+  private Future<Void> registerHandlers(RuntimeEnvironment env, ClusterKey key) {
+    var dataPathConfig = settings().dataPath();
+    var sessionManager = new WriteSessionManager(env, "object");
+    sessions = sessionManager;
+    var packPlacements = new PackPlacementCache(env);
+    var origins = new OriginStateCache(env);
+    var hedging =
+        new HedgedReadController(env, origins, dataPathConfig.slowReadMillis() * 1_000_000);
+    hedging.start();
+    var readers = new ObjectReaderFactory(env, origins, hedging, key, settings().verifyLocalTags());
+    var writers =
+        new SegmentWriterContext(
+            env,
+            dataPathConfig,
+            key,
+            packPlacements,
+            new PackWriteBatcher(env, packPlacements),
+            new SlowShardMonitor(env),
+            new RemoteShardPlanner(env),
+            readers);
+    var buckets = new BucketConfigCache(env);
+    long segmentListBytes = budgetBytes() / SEGMENT_LIST_DIVISOR;
+    var limiter =
+        new TransferMemoryLimiter(
+            env, budgetBytes() - segmentListBytes, ProcessMeters.registry(vertx));
+    var jobFactory = new WriteJobFactory(env, key);
+    var writePipeline = new WritePipeline(writers, sessionManager, buckets, limiter);
+    var committer = new ObjectCommitter(env, dataPathConfig, sessionManager);
+    var load = new ForegroundLoadReporter(env);
+    load.start();
+    var getHandler = new GetObjectHandler(env, key, readers, limiter, segmentListBytes, load);
+    var staging =
+        UploadReceiver.Staging.of(
+            vertx, settings().spoolDirectory(), settings().stagedSegmentBytes());
+    var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer, staging);
+    var copyHandler =
+        new CopyObjectHandler(env, key, readers, jobFactory, writePipeline, committer);
+    var bus = env.bus();
+    bus.handle(ObjectContract.PUT_OBJECT, load.instrument(putHandler::putObject));
+    bus.handle(ObjectContract.PUT_PART, load.instrument(putHandler::putPart));
+    bus.handle(ObjectContract.GET_OBJECT, load.instrument(getHandler::getObject));
+    bus.handle(ObjectContract.COPY_OBJECT, load.instrument(copyHandler::copyObject));
+    bus.handle(ObjectContract.COPY_PART, load.instrument(copyHandler::copyPart));
+    bus.handle(ObjectContract.CREATE_DATA_KEY, request -> createDataKey(key, request));
+    bus.handle(
+        ObjectContract.RESTRIPE_SEGMENT,
+        new RestripeHandler(writers, readers, sessionManager, limiter)::restripe);
+    // Open a session ahead of the first PUT, which tries again if the catalog is not ready yet.
+    sessionManager.acquire();
+    return bus.registered();
+  }
+
+  private static Future<ObjectContract.WrappedDataKey> createDataKey(
+      ClusterKey key, ObjectContract.CreateDataKey request) {
+    var dataKey = DataKey.generate(key, request.encryption(), request.bucket(), request.key());
+    return Future.succeededFuture(new ObjectContract.WrappedDataKey(dataKey.wrapped()));
+  }
+
+  private long budgetBytes() {
+    long share = MemoryBudgets.PROCESS.objectTransferBytes() / context.getInstanceCount();
+    return requireNonNullElse(settings().streamBudgetBytes(), share);
+  }
+
+  @Override
+  public Future<?> stop() {
+    return sessions == null ? Future.succeededFuture() : sessions.close();
+  }
+}

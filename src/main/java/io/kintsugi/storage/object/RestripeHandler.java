@@ -1,0 +1,429 @@
+package io.kintsugi.storage.object;
+
+import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.placement.PlacementHash;
+import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.common.shard.WriteSession;
+import io.kintsugi.common.shard.WriteSessionManager;
+import io.kintsugi.common.transfer.TransferMemoryLimiter;
+import io.kintsugi.common.transfer.WriteMemory;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.catalog.CatalogRestripeContract;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.model.object.EncryptionMode;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.object.ObjectContract.RestripeResult;
+import io.kintsugi.contract.object.ObjectContract.RestripeSegment;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.GroupLimit;
+import io.kintsugi.contract.origin.OriginContract.OriginRef;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.contract.origin.OriginContract.VerifyShard;
+import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.format.ErasureGeometry;
+import io.kintsugi.core.format.PartialManifest;
+import io.kintsugi.core.format.SegmentManifest;
+import io.kintsugi.core.format.StoragePaths;
+import io.kintsugi.core.format.StripeLayout;
+import io.kintsugi.core.format.WriteId;
+import io.kintsugi.storage.object.read.ManifestReader;
+import io.kintsugi.storage.object.read.ObjectDataReader;
+import io.kintsugi.storage.object.read.ObjectReaderFactory;
+import io.kintsugi.storage.object.read.ReadPurpose;
+import io.kintsugi.storage.object.write.EtagHasher;
+import io.kintsugi.storage.object.write.RedundancyPolicy;
+import io.kintsugi.storage.object.write.SegmentSink;
+import io.kintsugi.storage.object.write.SegmentWriterContext;
+import io.kintsugi.storage.object.write.SmallSegmentWriter;
+import io.kintsugi.storage.object.write.StripedSegmentWriter;
+import io.kintsugi.storage.object.write.WriteFallback;
+import io.kintsugi.storage.object.write.WriteLayoutDecision;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Rewrites a segment in its bucket's layout, spread over the nodes, or with more replicas in a
+/// Replicated bucket.
+///
+/// The new segment has the same data and manifest, but a new layout and write id. It is read back
+/// before the catalog swaps it in. The old segment remains until the GC grace period after the swap
+/// has passed.
+final class RestripeHandler {
+  private static final Logger LOG = LoggerFactory.getLogger(RestripeHandler.class);
+  private static final int BUFFERED_STRIPES = 4;
+  private static final int ESTIMATED_FOOTER_BYTES = 1024;
+
+  /// Restriping never degrades the layout, because the result would have to be rewritten again.
+  private static final String REFUSE = "refuse";
+
+  /// On a busy node the task is tried again later.
+  private static final Duration MAX_MEMORY_WAIT = Duration.ofSeconds(2);
+
+  private final SegmentWriterContext context;
+  private final ObjectReaderFactory readers;
+  private final WriteSessionManager sessions;
+  private final TransferMemoryLimiter memoryLimiter;
+  private final ManifestReader manifests;
+
+  RestripeHandler(
+      SegmentWriterContext context,
+      ObjectReaderFactory readers,
+      WriteSessionManager sessions,
+      TransferMemoryLimiter memoryLimiter) {
+    this.context = context;
+    this.readers = readers;
+    this.sessions = sessions;
+    this.memoryLimiter = memoryLimiter;
+    manifests = new ManifestReader(context.env(), context.clusterKey());
+  }
+
+  Future<RestripeResult> restripe(RestripeSegment request) {
+    return readers
+        .origins()
+        .ensureLoaded()
+        // Cached settings could undo a layout change.
+        .compose(_ ->
+            context
+                .env()
+                .bus()
+                .request(CatalogContract.GET_BUCKET, new GetBucket(request.bucket())))
+        .compose(bucket -> {
+          var redundancy = RedundancyPolicy.of(bucket);
+          var geometry = redundancy.geometry(request.segment().sizeBytes());
+          var targetLayout = new ErasureLayout(geometry.k(), geometry.m());
+          return isUnneeded(request, bucket, targetLayout)
+              ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
+              : manifests
+                  .read(request.segment())
+                  .compose(manifest -> selectOrigins(request, redundancy, targetLayout, manifest));
+        });
+  }
+
+  /// In a Replicated bucket, counts the actual locations, because some replicas may have been
+  /// dropped.
+  private boolean isUnneeded(RestripeSegment request, Bucket bucket, ErasureLayout targetLayout) {
+    var segment = request.segment();
+    var layout = segment.layout();
+    if (bucket.strategy() != PlacementStrategy.REPLICATED) {
+      return layout.equals(targetLayout) && !isConcentrated(segment);
+    }
+    int copies = layout.k() == 1 ? segment.locations().size() : layout.shards();
+    return targetLayout.shards() <= copies;
+  }
+
+  /// Returns whether one node or zone holds too many shards, as after a single node became a
+  /// cluster.
+  private boolean isConcentrated(Segment segment) {
+    var holders = segment.locations().stream().map(ShardLocation::originId).toList();
+    return PoolTopology.of(readers.origins().all()).isConcentrated(segment.layout().m(), holders);
+  }
+
+  private Future<RestripeResult> selectOrigins(
+      RestripeSegment request,
+      RedundancyPolicy redundancy,
+      ErasureLayout targetLayout,
+      SegmentManifest manifest) {
+    var segment = request.segment();
+    long spread =
+        redundancy.isPlacedByKey()
+            ? placementHash(manifest)
+            : WriteId.parse(segment.writeId()).counter();
+    var placeRequest =
+        new PlacementRequest(
+                targetLayout.shards(),
+                List.of(),
+                redundancy.bucket().strategy(),
+                new StripeLayout(
+                        new ErasureGeometry(targetLayout.k(), targetLayout.m()),
+                        segment.sizeBytes())
+                    .shardFileBytes(ESTIMATED_FOOTER_BYTES),
+                spread)
+            .withGroupLimit(GroupLimit.ofNewSegment(targetLayout.m()));
+    return context
+        .env()
+        .bus()
+        .request(OriginContract.PLACE_SHARDS, placeRequest)
+        .compose(placement ->
+            switch (WriteLayoutDecision.decide(targetLayout, REFUSE, placement)) {
+              case WriteLayoutDecision.Refuse(String reason) ->
+                  Future.failedFuture(
+                      KintsugiException.of(
+                          FailureCode.UNAVAILABLE, reason, FailureReason.TOO_FEW_ORIGINS));
+              case WriteLayoutDecision.Write write ->
+                  isUnneeded(request, redundancy.bucket(), write.layout())
+                      ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
+                      : rewriteAndSwap(
+                          request,
+                          new RestripePlan(
+                              redundancy.bucket(),
+                              manifest,
+                              raiseQuorum(request, write),
+                              placement.origins()));
+            });
+  }
+
+  /// The swap retires the old segment, so the new one must immediately tolerate as many losses as
+  /// the old one, up to its own parity, even if the normal write quorum is lower.
+  private static WriteLayoutDecision.Write raiseQuorum(
+      RestripeSegment request, WriteLayoutDecision.Write write) {
+    var old = request.segment();
+    var durableIndexes =
+        old.locations().stream()
+            .filter(ShardLocation::durable)
+            .map(ShardLocation::index)
+            .distinct();
+    int omitted = Objects.requireNonNullElse(request.omittedShards(), 0);
+    int spare = (int) durableIndexes.count() + omitted - old.layout().k();
+    var layout = write.layout();
+    int quorum = Math.min(layout.shards(), layout.k() + spare);
+    return new WriteLayoutDecision.Write(layout, Math.max(write.quorum(), quorum));
+  }
+
+  /// Returns the hash of the original write. It comes from the manifest, because completing an
+  /// upload renumbers its segments.
+  private static long placementHash(SegmentManifest manifest) {
+    var draft = manifest.draft();
+    var upload = draft.upload();
+    int number = draft.segment().ordinal() + (upload == null ? 0 : upload.part());
+    return PlacementHash.of(draft.bucket(), draft.key(), number);
+  }
+
+  private record RestripePlan(
+      Bucket bucket,
+      SegmentManifest manifest,
+      WriteLayoutDecision.Write write,
+      List<OriginRef> origins) {
+    PartialManifest draft(WriteId writeId) {
+      var old = manifest.draft();
+      return new PartialManifest(
+          writeId,
+          old.bucket(),
+          old.key(),
+          old.version(),
+          old.upload(),
+          old.segment(),
+          old.created(),
+          old.attributes(),
+          new ErasureGeometry(write.layout().k(), write.layout().m()));
+    }
+  }
+
+  private Future<RestripeResult> rewriteAndSwap(RestripeSegment request, RestripePlan plan) {
+    var source = toObjectEntry(request);
+    int shards = plan.write().layout().shards();
+    long bufferBytes = (long) shards * BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES;
+    long readBytes = ObjectDataReader.memoryBytes(source, request.segment().sizeBytes());
+    var memory = new WriteMemory(memoryLimiter, bufferBytes + readBytes, null);
+    return memory
+        .reserve(MAX_MEMORY_WAIT)
+        .compose(_ ->
+            sessions
+                .acquire()
+                .compose(session -> {
+                  var reservation = session.reserve();
+                  // Starting from a future ensures that a thrown exception also releases the
+                  // reservation.
+                  return Future.succeededFuture()
+                      .compose(_ -> write(source, plan, reservation))
+                      .compose(segment -> requireImproved(request, plan.bucket(), segment))
+                      .onFailure(_ -> reservation.release())
+                      .compose(segment -> swap(request, segment, reservation));
+                })
+                .onComplete(_ -> memory.close()));
+  }
+
+  /// Presents the segment as a single-segment object for the reader.
+  private static ObjectEntry toObjectEntry(RestripeSegment request) {
+    var segment = request.segment();
+    var info = new ObjectInfo(segment.sizeBytes(), "", null, Map.of(), Map.of(), Instant.EPOCH);
+    return new ObjectEntry(
+        request.bucket(), request.key(), request.versionId(), info, List.of(segment));
+  }
+
+  /// Packed segments are placed again when they are sent, which can narrow their layout.
+  private Future<Segment> requireImproved(
+      RestripeSegment request, Bucket bucket, Segment rewritten) {
+    return isUnneeded(request, bucket, rewritten.layout())
+        ? Future.failedFuture(
+            KintsugiException.of(
+                FailureCode.UNAVAILABLE,
+                "Cannot widen the segment: origins became unwritable during the restripe",
+                FailureReason.TOO_FEW_ORIGINS))
+        : Future.succeededFuture(rewritten);
+  }
+
+  private Future<Segment> write(
+      ObjectEntry source, RestripePlan plan, WriteSession.Reservation reservation) {
+    var etagHasher = new EtagHasher(context.env());
+    return openWriter(plan, reservation, etagHasher)
+        .compose(writer -> transfer(source, plan.manifest(), writer, etagHasher));
+  }
+
+  private Future<SegmentSink> openWriter(
+      RestripePlan plan, WriteSession.Reservation reservation, EtagHasher etagHasher) {
+    var draft = plan.draft(reservation.writeId());
+    var session = reservation.session();
+    int quorum = plan.write().quorum();
+    if (draft.geometry().k() == 1
+        && draft.segment().sizeBytes() <= context.config().maxPackedBytes()) {
+      long hash = placementHash(plan.manifest());
+      return Future.succeededFuture(
+          new SmallSegmentWriter(context, draft, plan.bucket(), hash, session, etagHasher, quorum));
+    }
+    return context
+        .remoteShards()
+        .plan(plan.bucket().remoteWritePolicy(), draft, plan.origins(), quorum, quorum)
+        .map(shards ->
+            new StripedSegmentWriter(
+                context, draft, shards, session, etagHasher, WriteFallback.failing()));
+  }
+
+  private Future<Segment> transfer(
+      ObjectEntry source, SegmentManifest manifest, SegmentSink writer, EtagHasher etagHasher) {
+    var reader =
+        readers.open(
+            source,
+            source.segments().getFirst().offset(),
+            source.info().sizeBytes(),
+            ReadPurpose.RESTRIPE);
+    return reader
+        .transferTo(bytes -> {
+          writer.append(bytes, 0);
+          return writer.whenWritable();
+        })
+        .compose(_ -> etagHasher.finish())
+        .compose(md5 -> verifyMd5(manifest, md5))
+        .compose(_ -> writer.finish(manifest.etag(), manifest.partMd5()))
+        .onFailure(cause -> writer.abort(KintsugiException.from(cause)))
+        .compose(this::verifyShards);
+  }
+
+  /// Compares the data with the manifest's MD5, which covers parts and single-segment objects. With
+  /// SSE-S3 that is the MD5 of the plaintext, which is not available here.
+  private static Future<Void> verifyMd5(SegmentManifest manifest, String md5) {
+    if (EncryptionMetadata.mode(manifest.draft().attributes().headers()) == EncryptionMode.SSE_S3) {
+      return Future.succeededFuture();
+    }
+    var segment = manifest.draft().segment();
+    var etag = segment.last() && segment.offset() == 0 ? manifest.etag() : null;
+    var expectedMd5 = manifest.partMd5() == null ? etag : manifest.partMd5();
+    return expectedMd5 == null || expectedMd5.contains("-") || expectedMd5.equals(md5)
+        ? Future.succeededFuture()
+        : Future.failedFuture(
+            KintsugiException.of(
+                FailureCode.CORRUPT,
+                "Cannot restripe the segment: its data does not match the MD5 in its manifest"));
+  }
+
+  /// Reads back the durable shards. Remote ones are not downloaded if the local ones suffice to
+  /// decode the segment, and otherwise count against their origin's budget.
+  private Future<Segment> verifyShards(Segment segment) {
+    var durable = segment.locations().stream().filter(ShardLocation::durable).toList();
+    var local = durable.stream().filter(location -> !isRemote(location)).toList();
+    var verifications =
+        (local.size() >= segment.layout().k() ? local : durable)
+            .stream().map(location -> verifyShard(segment, location)).toList();
+    return Future.all(verifications).map(_ -> segment);
+  }
+
+  private boolean isRemote(ShardLocation location) {
+    var origin = readers.origins().find(location.originId());
+    return origin != null && origin.remote();
+  }
+
+  private Future<Void> verifyShard(Segment segment, ShardLocation location) {
+    var name =
+        StoragePaths.shardPath(
+            WriteId.parse(segment.writeId()),
+            location.index(),
+            WriteId.parse(location.attemptId()));
+    return context
+        .env()
+        .bus()
+        .request(
+            OriginContract.VERIFY_SHARD.at(location.originId()),
+            new VerifyShard(
+                name,
+                location.incarnation(),
+                VerifyDepth.DEEP,
+                location.packed(),
+                isRemote(location)))
+        .compose(finding ->
+            finding.status() == ShardStatus.HEALTHY
+                    && segment.footerSha256().equals(finding.footerSha256())
+                ? Future.succeededFuture()
+                : Future.failedFuture(
+                    KintsugiException.of(
+                        FailureCode.UNAVAILABLE,
+                        "Read-back verification failed on origin "
+                            + location.originId()
+                            + ": "
+                            + finding.status(),
+                        FailureReason.ORIGIN)));
+  }
+
+  private Future<RestripeResult> swap(
+      RestripeSegment request, Segment segment, WriteSession.Reservation reservation) {
+    var session = reservation.session();
+    var swapRequest =
+        new SwapSegment(
+            session.sessionId(),
+            request.taskId(),
+            request.attempt(),
+            request.segment().writeId(),
+            segment);
+    return RetryPolicy.runWithDeadline(
+            context.env(),
+            context.config().commitMillis(),
+            () -> true,
+            () -> context.env().bus().request(CatalogRestripeContract.SWAP_SEGMENT, swapRequest))
+        .onSuccess(_ -> reservation.release())
+        .onFailure(cause -> {
+          var failure = KintsugiException.from(cause);
+          if (RetryPolicy.isRetryable(failure)) {
+            // The swap may have committed, so the low watermark must not pass it.
+            sessions.retire(session);
+            return;
+          }
+          reservation.release();
+          if (failure.is(FailureReason.SESSION)) {
+            sessions.invalidate(session, failure.text());
+          }
+        })
+        .map(swapped -> toResult(request, segment, swapped));
+  }
+
+  private static RestripeResult toResult(
+      RestripeSegment request, Segment segment, SegmentSwapped swapped) {
+    LOG.atInfo()
+        .addKeyValue("bucket", request.bucket())
+        .addKeyValue("object", request.key())
+        .log(
+            "Segment restriped writeId={} from={} to={} newWriteId={} swapped={}",
+            request.segment().writeId(),
+            request.segment().layout(),
+            segment.layout(),
+            segment.writeId(),
+            swapped.swapped());
+    return new RestripeResult(
+        swapped.swapped() ? RestripeResult.Outcome.RESTRIPED : RestripeResult.Outcome.GONE);
+  }
+}

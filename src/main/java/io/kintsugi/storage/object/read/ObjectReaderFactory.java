@@ -1,0 +1,35 @@
+package io.kintsugi.storage.object.read;
+
+import io.kintsugi.common.transfer.ContentReader;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.object.ByteRange;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.storage.object.support.OriginStateCache;
+import io.vertx.core.Future;
+import org.jspecify.annotations.Nullable;
+
+/// Looks up objects and opens readers that share one view of origin health and latency.
+///
+/// @param verifyLocalTags false if downloads skip the tags of segments that have only local origins
+public record ObjectReaderFactory(
+    RuntimeEnvironment env,
+    OriginStateCache origins,
+    HedgedReadController hedging,
+    ClusterKey clusterKey,
+    boolean verifyLocalTags) {
+  /// Looks up a version. Segments outside a non-null `range` may be omitted.
+  public Future<ObjectEntry> find(
+      String bucket, String key, @Nullable String versionId, @Nullable ByteRange range) {
+    var request = new FindObject(bucket, key, versionId, range);
+    return origins
+        .ensureLoaded()
+        .compose(_ -> env.bus().request(CatalogContract.FIND_OBJECT, request));
+  }
+
+  public ContentReader open(ObjectEntry entry, long offset, long lengthBytes, ReadPurpose purpose) {
+    return new ShardContentSource(this, entry, purpose).open(offset, lengthBytes);
+  }
+}

@@ -1,0 +1,222 @@
+package io.kintsugi.storage.object.read;
+
+import io.kintsugi.common.shard.ShardHeaders;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.object.ByteRange;
+import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.format.ShardHeader;
+import io.kintsugi.core.format.StoragePaths;
+import io.kintsugi.core.format.StripeLayout;
+import io.kintsugi.core.format.WriteId;
+import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Reads a byte range of one segment. It holds the shard streams and replica state that the
+/// segment's stripe readers share.
+final class SegmentReader {
+  private final ObjectReaderFactory factory;
+  private final FindObject lookupRequest;
+  private final Segment segment;
+  private final ShardHeader header;
+  private final ReadPurpose purpose;
+  private final StripeLayout.Range range;
+  private final ReadDamageReporter damageReporter;
+  private final List<ShardReplica> replicas;
+
+  private @Nullable Future<Set<String>> pendingLookup;
+  private boolean closed;
+
+  SegmentReader(
+      ObjectReaderFactory factory,
+      ObjectEntry entry,
+      SegmentSlice slice,
+      List<ShardReplica> replicas,
+      ReadPurpose purpose,
+      ReadDamageReporter damageReporter) {
+    this.factory = factory;
+    this.purpose = purpose;
+    this.damageReporter = damageReporter;
+    segment = slice.segment();
+    var segmentRange =
+        new ByteRange(segment.offset(), segment.offset() + segment.sizeBytes() - 1, null);
+    lookupRequest = new FindObject(entry.bucket(), entry.key(), entry.versionId(), segmentRange);
+    header = ShardHeaders.of(segment, 0);
+    range = header.layout().range(slice.offset(), slice.lengthBytes());
+    this.replicas = replicas;
+  }
+
+  StripeLayout.Range range() {
+    return range;
+  }
+
+  BlockVerifier verifier() {
+    return maySkipTags()
+        ? new BlockVerifier.ByChecksum(header)
+        : new BlockVerifier.ByTag(header, factory.clusterKey());
+  }
+
+  private boolean maySkipTags() {
+    return purpose == ReadPurpose.DOWNLOAD
+        && !factory.verifyLocalTags()
+        && replicas.stream().allMatch(this::isOnLocalOrigin);
+  }
+
+  private boolean isOnLocalOrigin(ShardReplica replica) {
+    var state = factory.origins().find(replica.location().originId());
+    return state != null && state.kind() == OriginKind.LOCAL;
+  }
+
+  List<ShardReplica> replicas() {
+    return replicas;
+  }
+
+  /// Returns false if the replica was never durable, failed permanently or is on a replaced origin.
+  boolean isReadable(ShardReplica replica) {
+    return replica.location().durable()
+        && replica.failureStatus() == null
+        && !factory.origins().isFromPreviousIncarnation(replica.location());
+  }
+
+  boolean isInFlight(ShardReplica replica, int stripe) {
+    return replica.streams().stream().anyMatch(stream -> stream.covers(stripe));
+  }
+
+  Future<List<Buffer>> read(int stripe) {
+    return new StripeReader(factory.env(), factory.hedging(), this, stripe).read();
+  }
+
+  /// Reads an unverified block. A failure is recorded on the replica before it is returned.
+  ///
+  /// @param lastResort true if no other replica can supply the block
+  Future<Buffer> readBlock(ShardReplica replica, int stripe, boolean lastResort) {
+    return streamFor(replica, stripe, lastResort)
+        .readBlock(stripe)
+        .recover(cause ->
+            recordFailure(replica, KintsugiException.from(cause))
+                .compose(_ -> Future.failedFuture(cause)));
+  }
+
+  private ShardBlockStream streamFor(ShardReplica replica, int stripe, boolean lastResort) {
+    int last = lastStripe(replica, stripe);
+    replica.closeStreamsBehind(stripe);
+    for (var stream : replica.streams()) {
+      if (stream.covers(stripe)) {
+        return stream;
+      }
+      if (stream.firstAvailableBlock() > stripe) {
+        last = Math.min(last, stream.firstAvailableBlock() - 1);
+      }
+    }
+    var location = replica.location();
+    var name =
+        StoragePaths.shardPath(
+            header.writeId(), location.index(), WriteId.parse(location.attemptId()));
+    var blocks = new ShardBlockStream.BlockRange(stripe, Math.max(last, stripe), lastResort);
+    var stream =
+        new ShardBlockStream(factory.env(), segment, range.layout(), location, name, blocks);
+    replica.streams().add(stream);
+    return stream;
+  }
+
+  /// Returns the last stripe that needs this shard. The range may end before the shard's cell in
+  /// the final stripe.
+  private int lastStripe(ShardReplica replica, int stripe) {
+    int last = range.lastStripe();
+    int k = range.layout().geometry().k();
+    int index = replica.location().index();
+    boolean unneeded = k > 1 && index < k && index > range.lastShard(last) && last > stripe;
+    return unneeded ? last - 1 : last;
+  }
+
+  private Future<Void> recordFailure(ShardReplica replica, KintsugiException failure) {
+    if (closed || replica.failureStatus() != null) {
+      return Future.succeededFuture();
+    }
+    return switch (failure.code()) {
+      case NOT_FOUND ->
+          isStillReferenced(replica)
+              .onSuccess(referenced -> onNotFound(replica, referenced))
+              .mapEmpty();
+      case CORRUPT, INVALID_RANGE -> {
+        replica.markUnreadable(ShardStatus.CORRUPT);
+        reportDamage(replica, ShardStatus.CORRUPT, failure.text());
+        yield Future.succeededFuture();
+      }
+      default -> {
+        replica.markSuspect();
+        yield Future.succeededFuture();
+      }
+    };
+  }
+
+  private void onNotFound(ShardReplica replica, boolean referenced) {
+    replica.markUnreadable(referenced ? ShardStatus.MISSING : ShardStatus.UNKNOWN);
+    if (referenced) {
+      reportDamage(replica, ShardStatus.MISSING, "shard not found at its catalog location");
+    }
+  }
+
+  void reportDamage(ShardReplica replica, ShardStatus status, String detail) {
+    damageReporter.recordDamage(segment.writeId(), replica.location(), status, detail);
+  }
+
+  /// Reloads the locations from the catalog, because a heal may have moved the shard. New replicas
+  /// become available to this read.
+  private Future<Boolean> isStillReferenced(ShardReplica replica) {
+    var pending = pendingLookup;
+    if (pending == null) {
+      pending =
+          factory
+              .env()
+              .bus()
+              .request(CatalogContract.FIND_OBJECT, lookupRequest)
+              .map(this::mergeLocations)
+              .recover(cause ->
+                  KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                      ? Future.succeededFuture(Set.of())
+                      : Future.failedFuture(cause));
+      pendingLookup = pending;
+      pending.onComplete(_ -> pendingLookup = null);
+    }
+    // If the lookup fails, the shard is not reported as missing.
+    return pending
+        .map(attemptIds -> attemptIds.contains(replica.location().attemptId()))
+        .otherwise(false);
+  }
+
+  private Set<String> mergeLocations(ObjectEntry entry) {
+    var locations =
+        entry.segments().stream()
+            .filter(row -> row.writeId().equals(segment.writeId()))
+            .flatMap(row -> row.locations().stream())
+            .toList();
+    var known =
+        replicas.stream()
+            .map(replica -> replica.location().attemptId())
+            .collect(Collectors.toSet());
+    locations.stream()
+        .filter(location -> !known.contains(location.attemptId()))
+        .forEach(location -> replicas.add(new ShardReplica(location)));
+    return locations.stream().map(ShardLocation::attemptId).collect(Collectors.toUnmodifiableSet());
+  }
+
+  boolean isClosed() {
+    return closed;
+  }
+
+  void close() {
+    closed = true;
+    replicas.forEach(replica -> replica.streams().forEach(ShardBlockStream::close));
+  }
+}

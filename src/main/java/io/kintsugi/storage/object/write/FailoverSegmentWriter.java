@@ -1,0 +1,236 @@
+package io.kintsugi.storage.object.write;
+
+import io.kintsugi.common.shard.WriteSession;
+import io.kintsugi.common.transfer.WriteMemory;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.GroupLimit;
+import io.kintsugi.contract.origin.OriginContract.Placement;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.ErasureGeometry;
+import io.kintsugi.core.format.PartialManifest;
+import io.kintsugi.core.format.WriteId;
+import io.kintsugi.storage.object.read.ObjectDataReader;
+import io.kintsugi.storage.object.read.ReadPurpose;
+import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Places and writes an erasure-coded segment, and survives the loss of origins that its quorum
+/// needs.
+///
+/// The body cannot be requested again and is not kept in memory. The write therefore continues with
+/// the remaining shards. They are then read back, and the segment is written once more under a new
+/// write id, with a new placement and its full quorum. The shards of the first write are orphans,
+/// including any that a stalled origin completes later.
+///
+/// A multipart part is one segment of any size. If it is too large to be rewritten, it fails as
+/// soon as the client's retry can be placed without the origin.
+final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
+  private static final Logger LOG = LoggerFactory.getLogger(FailoverSegmentWriter.class);
+  private static final int ESTIMATED_FOOTER_BYTES = 1024;
+
+  private final SegmentWriterContext context;
+  private final PartialManifest target;
+  private final ErasureLayout targetLayout;
+  private final Bucket bucket;
+  private final long placementSeed;
+  private final WriteSession session;
+  private final WriteMemory memory;
+  private @Nullable StripedSegmentWriter writer;
+  private @Nullable KintsugiException failure;
+
+  /// @param target has the bucket's full layout
+  FailoverSegmentWriter(
+      SegmentWriterContext context,
+      PartialManifest target,
+      Bucket bucket,
+      long placementSeed,
+      WriteSession session,
+      WriteMemory memory) {
+    this.context = context;
+    this.target = target;
+    this.bucket = bucket;
+    this.placementSeed = placementSeed;
+    this.session = session;
+    this.memory = memory;
+    targetLayout = new ErasureLayout(target.geometry().k(), target.geometry().m());
+  }
+
+  /// Completes when the segment is ready for data.
+  Future<Void> open(EtagHasher etagHasher) {
+    var fallback =
+        target.segment().sizeBytes() <= context.config().maxSegmentBytes()
+            ? this
+            : WriteFallback.failingIf(this::canDoWithout);
+    return open(target.writeId(), List.of(), etagHasher, fallback);
+  }
+
+  private Future<Void> open(
+      WriteId writeId, List<String> avoid, EtagHasher etagHasher, WriteFallback fallback) {
+    return place(avoid)
+        .compose(preferred -> {
+          var placement =
+              WriteLayoutDecision.orStalled(targetLayout, bucket.onShortage(), preferred);
+          var write = WriteLayoutDecision.require(targetLayout, bucket.onShortage(), placement);
+          CrashPoint.WRITE_PLACED.hit();
+          var draft = draft(writeId, write.layout());
+          int minShards = Objects.requireNonNullElse(placement.requiredAcks(), 0);
+          return context
+              .remoteShards()
+              .plan(
+                  bucket.remoteWritePolicy(), draft, placement.origins(), write.quorum(), minShards)
+              .<Void>map(plan -> {
+                if (failure != null) {
+                  throw failure;
+                }
+                writer =
+                    new StripedSegmentWriter(context, draft, plan, session, etagHasher, fallback);
+                return null;
+              });
+        })
+        .recover(cause ->
+            Future.failedFuture(
+                cause instanceof IllegalArgumentException
+                    ? KintsugiException.of(
+                            FailureCode.INVALID_REQUEST, String.valueOf(cause.getMessage()))
+                        .withCause(cause)
+                    : cause));
+  }
+
+  private Future<Placement> place(Collection<String> avoid) {
+    var request =
+        new PlacementRequest(
+                targetLayout.shards(),
+                List.copyOf(avoid),
+                bucket.strategy(),
+                target.layout().shardFileBytes(ESTIMATED_FOOTER_BYTES),
+                placementSeed)
+            .withGroupLimit(GroupLimit.ofNewSegment(targetLayout.m()));
+    return context.env().bus().request(OriginContract.PLACE_SHARDS, request);
+  }
+
+  private PartialManifest draft(WriteId writeId, ErasureLayout layout) {
+    if (writeId.equals(target.writeId()) && layout.equals(targetLayout)) {
+      return target;
+    }
+    return new PartialManifest(
+        writeId,
+        target.bucket(),
+        target.key(),
+        target.version(),
+        target.upload(),
+        target.segment(),
+        target.created(),
+        target.attributes(),
+        new ErasureGeometry(layout.k(), layout.m()));
+  }
+
+  private StripedSegmentWriter writer() {
+    return Objects.requireNonNull(writer, "The segment is not open");
+  }
+
+  @Override
+  public Future<Boolean> canDoWithout(Set<String> originIds) {
+    return place(originIds)
+        .map(placement ->
+            WriteLayoutDecision.decide(targetLayout, bucket.onShortage(), placement)
+                instanceof WriteLayoutDecision.Write);
+  }
+
+  @Override
+  public boolean readsBack() {
+    return true;
+  }
+
+  @Override
+  public int append(Buffer bytes, int from) {
+    return writer().append(bytes, from);
+  }
+
+  @Override
+  public Future<Void> whenWritable() {
+    return writer().whenWritable();
+  }
+
+  @Override
+  public Future<Segment> finish(@Nullable String etag, @Nullable String partMd5) {
+    var first = writer();
+    return first
+        .finish(etag, partMd5)
+        .compose(segment ->
+            first.hasQuorum()
+                ? Future.succeededFuture(segment)
+                : copy(segment, first.lostOrigins()).compose(_ -> writer().finish(etag, partMd5)));
+  }
+
+  /// Passes the data of the segment to a new writer, which has no fallback of its own.
+  private Future<Void> copy(Segment segment, Set<String> lostOrigins) {
+    LOG.atWarn()
+        .addKeyValue("bucket", target.bucket())
+        .addKeyValue("object", target.key())
+        .log(
+            "Rewriting a segment that missed its quorum write={} without={}",
+            segment.writeId(),
+            lostOrigins);
+    var info = new ObjectInfo(segment.sizeBytes(), "", null, Map.of(), Map.of(), Instant.EPOCH);
+    var source =
+        new ObjectEntry(target.bucket(), target.key(), segment.writeId(), info, List.of(segment));
+    var noHasher = new EtagHasher(context.env(), false);
+    var readers = context.readers();
+    return memory
+        .extend(ObjectDataReader.memoryBytes(source, segment.sizeBytes()))
+        .compose(_ -> readers.origins().ensureLoaded())
+        .compose(_ ->
+            open(
+                session.nextWriteId(), List.copyOf(lostOrigins), noHasher, WriteFallback.waiting()))
+        .compose(_ ->
+            readers
+                .open(source, segment.offset(), segment.sizeBytes(), ReadPurpose.RESTRIPE)
+                .transferTo(bytes -> {
+                  CrashPoint.WRITE_REWRITING.hit();
+                  append(bytes, 0);
+                  return whenWritable();
+                }))
+        .recover(cause -> Future.failedFuture(toWriteFailure(KintsugiException.from(cause))));
+  }
+
+  /// Damage to uncommitted shards is a reason to send the object again, not a loss of data.
+  private static KintsugiException toWriteFailure(KintsugiException failure) {
+    return failure.is(FailureCode.CORRUPT) || failure.is(FailureCode.NOT_FOUND)
+        ? KintsugiException.of(
+                FailureCode.UNAVAILABLE,
+                "Cannot move the write to other origins: "
+                    + failure.text()
+                    + ". Retry the request.",
+                FailureReason.ORIGIN)
+            .withCause(failure)
+        : failure;
+  }
+
+  @Override
+  public void abort(KintsugiException reason) {
+    if (failure == null) {
+      failure = reason;
+    }
+    if (writer != null) {
+      writer.abort(reason);
+    }
+  }
+}

@@ -1,0 +1,278 @@
+package io.kintsugi.storage.object.write;
+
+import io.kintsugi.common.encryption.CipherLayout;
+import io.kintsugi.common.placement.PlacementHash;
+import io.kintsugi.common.shard.WriteSession;
+import io.kintsugi.common.transfer.UploadReceiver;
+import io.kintsugi.common.transfer.UploadTarget;
+import io.kintsugi.common.transfer.WriteMemory;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.format.ErasureGeometry;
+import io.kintsugi.core.format.PartialManifest;
+import io.kintsugi.core.format.WriteId;
+import io.kintsugi.core.stream.BufferLease;
+import io.kintsugi.storage.object.encryption.EncryptingStream;
+import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Writes the data of one object or part, segment by segment. The data stays invisible until the
+/// result of [#finish] is committed.
+public final class ObjectDataWriter implements UploadTarget {
+  private final SegmentWriterContext context;
+  private final WriteJob job;
+  private final WriteSession session;
+  private final WriteId versionId;
+  private final Bucket bucket;
+  private final WriteMemory memory;
+  private final EtagHasher etagHasher;
+  private final @Nullable EncryptingStream encryptor;
+  private final List<Segment> segments = new ArrayList<>();
+  private @Nullable SegmentSink segment;
+  private @Nullable KintsugiException failure;
+  private long offset;
+  private long suspendOffset;
+  private long receivedBytes;
+
+  /// The written segments and the ETag, which is a hex MD5.
+  public record WriteResult(String versionId, String etag, List<Segment> segments) {
+    int degradedSegmentCount() {
+      return (int)
+          segments.stream()
+              .filter(segment ->
+                  segment.locations().stream()
+                      .anyMatch(location -> !location.durable() && !location.deferred()))
+              .count();
+    }
+  }
+
+  /// @param reservation supplies the version id, under which the first segment is written
+  ObjectDataWriter(
+      SegmentWriterContext context,
+      WriteJob job,
+      Bucket bucket,
+      WriteSession.Reservation reservation,
+      WriteMemory memory) {
+    this.memory = memory;
+    this.context = context;
+    this.job = job;
+    this.bucket = bucket;
+    session = reservation.session();
+    versionId = reservation.writeId();
+    var dataKey = job.dataKey();
+    var upload = job.upload();
+    encryptor =
+        dataKey == null
+            ? null
+            : new EncryptingStream(
+                context.env(),
+                dataKey,
+                upload == null ? 0 : upload.part(),
+                job.sizeBytes(),
+                this::writeCiphertext);
+    etagHasher = new EtagHasher(context.env(), encryptor == null || !encryptor.hashesPlaintext());
+  }
+
+  @Override
+  public Future<Void> open() {
+    return openFor(job.storedBytes() - offset);
+  }
+
+  @Override
+  public Future<Void> openFor(long storedBytes) {
+    suspendOffset = offset + storedBytes;
+    return openSegment(segments.isEmpty() ? versionId : session.nextWriteId());
+  }
+
+  @Override
+  public long remainingBytes() {
+    return job.sizeBytes() - receivedBytes;
+  }
+
+  /// A part is always a single segment.
+  ///
+  /// @param storedBytes a multiple of the block size, so that it ends a batch of the encryption
+  @Override
+  public long bodyBytesOf(long storedBytes) {
+    if (job.isPart() || offset + storedBytes >= job.storedBytes()) {
+      return remainingBytes();
+    }
+    return encryptor == null
+        ? storedBytes
+        : CipherLayout.plaintextBytes(offset + storedBytes) - receivedBytes;
+  }
+
+  @Override
+  public Future<Void> suspend() {
+    var drained = encryptor == null ? Future.<Void>succeededFuture() : encryptor.whenDrained();
+    return drained.compose(_ -> segment == null ? Future.failedFuture(notOpen()) : seal(segment));
+  }
+
+  private Future<Void> openSegment(WriteId writeId) {
+    try {
+      requireSession();
+      long maxBytes = Math.min(context.config().maxSegmentBytes(), suspendOffset - offset);
+      long sizeBytes = job.segmentBytes(offset, maxBytes);
+      var redundancy = RedundancyPolicy.of(bucket);
+      var draft = draftManifest(writeId, sizeBytes, redundancy.geometry(sizeBytes));
+      if (sizeBytes <= context.config().maxPackedBytes()) {
+        // Placed only when it is complete, so that concurrent writes can share origins.
+        segment =
+            new SmallSegmentWriter(context, draft, bucket, placementHash(), session, etagHasher, 0);
+        return Future.succeededFuture();
+      }
+      long seed = redundancy.isPlacedByKey() ? placementHash() : writeId.counter();
+      var striped = new FailoverSegmentWriter(context, draft, bucket, seed, session, memory);
+      segment = striped;
+      return striped.open(etagHasher);
+    } catch (KintsugiException e) {
+      return Future.failedFuture(e);
+    } catch (IllegalArgumentException e) {
+      return Future.failedFuture(
+          KintsugiException.of(FailureCode.INVALID_REQUEST, String.valueOf(e.getMessage()))
+              .withCause(e));
+    }
+  }
+
+  private long placementHash() {
+    var upload = job.upload();
+    int number = segments.size() + (upload == null ? 0 : upload.part());
+    return PlacementHash.of(job.bucket(), job.key(), number);
+  }
+
+  private PartialManifest draftManifest(WriteId writeId, long sizeBytes, ErasureGeometry geometry) {
+    boolean last = !job.isPart() && offset + sizeBytes == job.storedBytes();
+    return new PartialManifest(
+        writeId,
+        job.bucket(),
+        job.key(),
+        job.isPart() ? null : versionId.toString(),
+        job.upload(),
+        new PartialManifest.Segment(segments.size(), offset, sizeBytes, last),
+        job.created(),
+        job.attributes(),
+        geometry);
+  }
+
+  @Override
+  public Future<Void> write(Buffer bytes) {
+    receivedBytes += bytes.length();
+    if (receivedBytes > job.sizeBytes()) {
+      return Future.failedFuture(UploadReceiver.bodyTooLong());
+    }
+    if (!session.isValid(context.env().nanos())) {
+      return Future.failedFuture(sessionLost());
+    }
+    return encryptor == null ? write(bytes, 0) : encryptor.write(bytes);
+  }
+
+  private Future<Void> writeCiphertext(Buffer bytes) {
+    return write(bytes, 0).onSuccess(_ -> BufferLease.release(bytes));
+  }
+
+  private Future<Void> write(Buffer bytes, int from) {
+    var current = segment;
+    if (failure != null || current == null) {
+      return Future.failedFuture(failure != null ? failure : notOpen());
+    }
+    int end = from + current.append(bytes, from);
+    if (end == bytes.length()) {
+      return current.whenWritable();
+    }
+    return nextSegment(current).compose(_ -> write(bytes, end));
+  }
+
+  private Future<Void> nextSegment(SegmentSink full) {
+    return seal(full).compose(_ -> openSegment(session.nextWriteId()));
+  }
+
+  private Future<Void> seal(SegmentSink full) {
+    return full.finish(null, null)
+        .map(finished -> {
+          requireSession();
+          segments.add(finished);
+          offset += finished.sizeBytes();
+          segment = null;
+          return null;
+        });
+  }
+
+  /// Checks the declared size and seals the last segment.
+  Future<WriteResult> finish() {
+    if (failure != null) {
+      return Future.failedFuture(failure);
+    }
+    if (receivedBytes != job.sizeBytes()) {
+      return Future.failedFuture(wrongSize("The body is shorter than its declared size"));
+    }
+    return finishBody().compose(this::finish);
+  }
+
+  /// Writes any buffered ciphertext and returns the ETag.
+  private Future<String> finishBody() {
+    var stream = encryptor;
+    if (stream == null) {
+      return etagHasher.finish();
+    }
+    return stream
+        .finish()
+        .compose(_ ->
+            stream.hashesPlaintext()
+                ? Future.succeededFuture(stream.plaintextMd5())
+                : etagHasher.finish());
+  }
+
+  private Future<WriteResult> finish(String md5) {
+    var current = segment;
+    if (failure != null || current == null) {
+      return Future.failedFuture(failure != null ? failure : notOpen());
+    }
+    return current
+        .finish(job.isPart() ? null : md5, job.isPart() ? md5 : null)
+        .map(finished -> {
+          requireSession();
+          segments.add(finished);
+          return new WriteResult(versionId.toString(), md5, List.copyOf(segments));
+        });
+  }
+
+  /// Aborts the write. Shards that were already written become orphans for the garbage collector.
+  void abort(KintsugiException reason) {
+    if (failure == null) {
+      failure = reason;
+    }
+    if (segment != null) {
+      segment.abort(reason);
+    }
+  }
+
+  private void requireSession() {
+    if (failure != null) {
+      throw failure;
+    }
+    if (!session.isValid(context.env().nanos())) {
+      throw sessionLost();
+    }
+  }
+
+  private static KintsugiException sessionLost() {
+    return KintsugiException.of(
+        FailureCode.UNAVAILABLE,
+        "The write session expired. Retry the request.",
+        FailureReason.SESSION);
+  }
+
+  private static KintsugiException wrongSize(String text) {
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, text, FailureReason.INCOMPLETE_BODY);
+  }
+
+  private static KintsugiException notOpen() {
+    return KintsugiException.of(FailureCode.INTERNAL_ERROR, "No segment is open for writing");
+  }
+}

@@ -1,0 +1,17 @@
+package io.kintsugi.storage.object.write;
+
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.storage.object.read.ObjectReaderFactory;
+import io.kintsugi.storage.object.support.DataPathConfig;
+
+/// The settings and state shared by the segment writers of one verticle instance.
+public record SegmentWriterContext(
+    RuntimeEnvironment env,
+    DataPathConfig config,
+    ClusterKey clusterKey,
+    PackPlacementCache packPlacements,
+    PackWriteBatcher packBatcher,
+    SlowShardMonitor slowShards,
+    RemoteShardPlanner remoteShards,
+    ObjectReaderFactory readers) {}

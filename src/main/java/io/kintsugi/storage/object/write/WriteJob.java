@@ -1,0 +1,37 @@
+package io.kintsugi.storage.object.write;
+
+import io.kintsugi.common.encryption.DataKey;
+import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.core.format.PartialManifest.Attributes;
+import io.kintsugi.core.format.PartialManifest.Upload;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/// Describes an object or multipart part to write.
+///
+/// @param upload the upload and part number, or null for an object
+/// @param dataKey the key that encrypts the body, or null
+public record WriteJob(
+    String bucket,
+    String key,
+    long sizeBytes,
+    Attributes attributes,
+    @Nullable Upload upload,
+    Instant created,
+    long startNanos,
+    @Nullable DataKey dataKey) {
+  boolean isPart() {
+    return upload != null;
+  }
+
+  /// Returns the total size of the segments, which exceeds `sizeBytes` if they are encrypted.
+  long storedBytes() {
+    return EncryptionMetadata.storedBytes(attributes.headers(), sizeBytes);
+  }
+
+  /// Returns the size of the segment that starts at `offset`. A part is always a single segment.
+  long segmentBytes(long offset, long maxSegmentBytes) {
+    long remainingBytes = storedBytes() - offset;
+    return isPart() ? remainingBytes : Math.min(remainingBytes, maxSegmentBytes);
+  }
+}

@@ -1,0 +1,111 @@
+package io.kintsugi.storage.object.write;
+
+import io.kintsugi.common.encryption.DataKey;
+import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
+import io.kintsugi.contract.model.object.CustomerKey;
+import io.kintsugi.contract.model.object.EncryptionRequest;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.VersionAttributes;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.PartialManifest.Attributes;
+import io.kintsugi.core.format.PartialManifest.Upload;
+import io.vertx.core.Future;
+import java.time.temporal.ChronoUnit;
+import org.jspecify.annotations.Nullable;
+
+/// Validates write requests and converts them to [WriteJob]s.
+public final class WriteJobFactory {
+  private final RuntimeEnvironment env;
+  private final ClusterKey clusterKey;
+
+  public WriteJobFactory(RuntimeEnvironment env, ClusterKey clusterKey) {
+    this.env = env;
+    this.clusterKey = clusterKey;
+  }
+
+  /// Creates the job for a single-part object.
+  ///
+  /// @param info supplies the content type, headers, user metadata and version attributes
+  public Future<WriteJob> forObject(
+      String bucket,
+      String key,
+      long sizeBytes,
+      ObjectInfo info,
+      @Nullable EncryptionRequest encryption) {
+    // The info of a copy may describe the encryption of its source.
+    var headers = EncryptionMetadata.strip(info.headers());
+    if (encryption == null) {
+      return create(bucket, key, sizeBytes, info.withHeaders(headers), null, null);
+    }
+    var dataKey = DataKey.generate(clusterKey, encryption, bucket, key);
+    var encrypted = info.withHeaders(EncryptionMetadata.withKey(headers, dataKey.wrapped()));
+    return create(bucket, key, sizeBytes, encrypted, null, dataKey);
+  }
+
+  /// A part inherits the attributes of its upload, so that every shard is self-describing.
+  public Future<WriteJob> forPart(
+      String bucket,
+      String key,
+      String uploadId,
+      int number,
+      long sizeBytes,
+      @Nullable CustomerKey customerKey) {
+    return env.bus()
+        .request(CatalogMultipartContract.FIND_UPLOAD, new FindUpload(bucket, key, uploadId))
+        .compose(upload ->
+            create(
+                bucket,
+                key,
+                sizeBytes,
+                upload.info(),
+                new PartId(uploadId, number),
+                openUploadKey(bucket, key, upload.info(), customerKey)));
+  }
+
+  /// Unlike a read, a part with the wrong key is an invalid request in S3.
+  private @Nullable DataKey openUploadKey(
+      String bucket, String key, ObjectInfo upload, @Nullable CustomerKey customerKey) {
+    try {
+      return DataKey.open(clusterKey, customerKey, bucket, key, upload.headers());
+    } catch (KintsugiException e) {
+      throw e.is(FailureCode.INTERNAL_ERROR)
+          ? e
+          : invalid("The encryption parameters of the part do not match those of its upload.")
+              .withCause(e);
+    }
+  }
+
+  private record PartId(String uploadId, int number) {}
+
+  private Future<WriteJob> create(
+      String bucket,
+      String key,
+      long sizeBytes,
+      ObjectInfo info,
+      @Nullable PartId part,
+      @Nullable DataKey dataKey) {
+    if (sizeBytes < 0) {
+      return Future.failedFuture(invalid("The body size must not be negative"));
+    }
+    try {
+      var upload = part == null ? null : new Upload(part.uploadId(), part.number());
+      var attributes =
+          Attributes.of(
+              info.contentType(), VersionAttributes.toFooterHeaders(info), info.metadata());
+      var created = env.clock().instant().truncatedTo(ChronoUnit.MILLIS);
+      return Future.succeededFuture(
+          new WriteJob(bucket, key, sizeBytes, attributes, upload, created, env.nanos(), dataKey));
+    } catch (IllegalArgumentException e) {
+      return Future.failedFuture(invalid(String.valueOf(e.getMessage())).withCause(e));
+    }
+  }
+
+  private static KintsugiException invalid(String text) {
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, text);
+  }
+}

@@ -1,0 +1,120 @@
+package io.kintsugi.storage.object.write;
+
+import io.kintsugi.common.shard.WriteSession;
+import io.kintsugi.common.shard.WriteSessionManager;
+import io.kintsugi.common.transfer.TransferMemoryLimiter;
+import io.kintsugi.common.transfer.WriteMemory;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.CheckQuota;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.StripeLayout;
+import io.kintsugi.storage.object.encryption.CipherStream;
+import io.kintsugi.storage.object.support.BucketConfigCache;
+import io.vertx.core.Future;
+import org.jspecify.annotations.Nullable;
+
+/// Runs the steps common to all writes: acquire a session, check the quota, reserve memory, select
+/// origins, transfer the data and commit.
+public final class WritePipeline {
+  /// The stripes in memory per write: filling, encoding, sending and buffered at the origins.
+  private static final int BUFFERED_STRIPES = 4;
+
+  private static final int OVERHEAD_BYTES = 16 * 1024;
+
+  private final SegmentWriterContext context;
+  private final WriteSessionManager sessions;
+  private final BucketConfigCache buckets;
+  private final TransferMemoryLimiter memoryLimiter;
+
+  public WritePipeline(
+      SegmentWriterContext context,
+      WriteSessionManager sessions,
+      BucketConfigCache buckets,
+      TransferMemoryLimiter memoryLimiter) {
+    this.context = context;
+    this.sessions = sessions;
+    this.buckets = buckets;
+    this.memoryLimiter = memoryLimiter;
+  }
+
+  /// Supplies the data of a write and commits it.
+  public interface Body<A> {
+    /// Reserves the memory, opens the writer and completes when it has accepted all data.
+    Future<Void> writeTo(ObjectDataWriter writer, WriteMemory memory);
+
+    /// Commits the write, and releases the reservation only if the outcome is known.
+    Future<A> commit(ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation);
+
+    /// Returns whose turn the write takes when it has to wait for memory.
+    @Nullable String caller();
+
+    /// Returns the memory that the source needs in addition to the writer's.
+    default long memoryBytes() {
+      return 0;
+    }
+  }
+
+  public <A> Future<A> write(WriteJob job, Body<A> body) {
+    var result = sessions.acquire().compose(session -> write(job, body, session.reserve()));
+    if (job.storedBytes() <= context.config().maxPackedBytes()) {
+      context.packBatcher().onWriteStarted();
+      result.onComplete(_ -> context.packBatcher().onWriteFinished());
+    }
+    return result;
+  }
+
+  private <A> Future<A> write(WriteJob job, Body<A> body, WriteSession.Reservation reservation) {
+    CrashPoint.WRITE_STARTED.hit();
+    return buckets
+        .get(job.bucket())
+        .compose(bucket -> checkQuota(job, bucket).map(bucket))
+        .compose(bucket -> send(job, body, bucket, reservation))
+        .onFailure(_ -> reservation.release())
+        .compose(result -> body.commit(result, reservation));
+  }
+
+  /// Refuses a write that cannot fit before its body is read; the commit has the last word. A small
+  /// write that fits into the cached usage is not worth a query.
+  private Future<?> checkQuota(WriteJob job, Bucket bucket) {
+    var quota = bucket.quota();
+    if (!quota.hasLimit()) {
+      return Future.succeededFuture();
+    }
+    var upload = job.upload();
+    var request =
+        new CheckQuota(
+            job.bucket(),
+            job.key(),
+            job.sizeBytes(),
+            upload == null ? null : upload.id(),
+            upload == null ? 0 : upload.part());
+    return job.storedBytes() <= context.config().maxPackedBytes()
+            && quota.check(job.bucket(), bucket.usage(), request.usage()) == null
+        ? Future.succeededFuture()
+        : context.env().bus().request(CatalogContract.CHECK_QUOTA, request);
+  }
+
+  private Future<ObjectDataWriter.WriteResult> send(
+      WriteJob job, Body<?> body, Bucket bucket, WriteSession.Reservation reservation) {
+    var memory =
+        new WriteMemory(
+            memoryLimiter, body.memoryBytes() + memoryBytes(job, bucket), body.caller());
+    var writer = new ObjectDataWriter(context, job, bucket, reservation, memory);
+    // Starting from a future ensures that a thrown exception also releases the memory.
+    return Future.succeededFuture()
+        .compose(_ -> body.writeTo(writer, memory))
+        .compose(_ -> writer.finish())
+        .onFailure(cause -> writer.abort(KintsugiException.from(cause)))
+        .onComplete(_ -> memory.close());
+  }
+
+  private static long memoryBytes(WriteJob job, Bucket bucket) {
+    var geometry = RedundancyPolicy.of(bucket).geometry(job.storedBytes());
+    long shardBytes = job.storedBytes() / geometry.k() + OVERHEAD_BYTES;
+    long cipherBytes = job.dataKey() == null ? 0 : CipherStream.memoryBytes(job.sizeBytes());
+    return cipherBytes
+        + geometry.n() * Math.min(shardBytes, (long) BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES);
+  }
+}

@@ -1,0 +1,350 @@
+package io.kintsugi.storage.origin;
+
+import static io.kintsugi.contract.origin.OriginContract.CHECK_ORIGIN;
+import static io.kintsugi.contract.origin.OriginContract.LIST_ORIGINS;
+import static io.kintsugi.contract.origin.OriginContract.ORIGIN_CHANGED;
+import static io.kintsugi.contract.origin.OriginContract.PLACE_SHARDS;
+import static io.kintsugi.contract.origin.OriginContract.REPLACE_ORIGIN;
+import static io.kintsugi.contract.origin.OriginFileReadContract.FILE_ORIGIN_CHANGED;
+import static io.kintsugi.contract.origin.OriginFileReadContract.LIST_FILE_ORIGINS;
+import static io.kintsugi.contract.origin.OriginHealthContract.FORCE_HEALTH;
+import static io.kintsugi.contract.origin.OriginHealthContract.GET_ORIGIN_HEALTH;
+
+import io.kintsugi.common.job.IdlePacer;
+import io.kintsugi.common.placement.OriginRouter;
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginHealthContract;
+import io.kintsugi.contract.origin.OriginHealthContract.AllOriginsUnhealthy;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.local.LocalDriver;
+import io.kintsugi.storage.origin.config.DriverFactory;
+import io.kintsugi.storage.origin.config.NetworkShareDriverFactory;
+import io.kintsugi.storage.origin.config.OriginConfig;
+import io.kintsugi.storage.origin.config.S3DriverFactory;
+import io.kintsugi.storage.origin.placement.PoolManager;
+import io.kintsugi.storage.origin.registry.CredentialReloader;
+import io.kintsugi.storage.origin.registry.OriginDirectory;
+import io.kintsugi.storage.origin.registry.OriginPreflightCheck;
+import io.kintsugi.storage.origin.registry.OriginRecorder;
+import io.kintsugi.storage.origin.registry.OriginRegistry;
+import io.kintsugi.storage.origin.registry.OriginRelocator;
+import io.kintsugi.storage.origin.registry.OriginRestorer;
+import io.kintsugi.storage.origin.registry.OriginViewBuilder;
+import io.kintsugi.storage.origin.registry.RegistryRequestHandler;
+import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Entry point of the origin feature. Deploys a child verticle per origin, publishes state changes
+/// and handles placement requests.
+public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
+  private static final Logger LOG = LoggerFactory.getLogger(OriginVerticle.class);
+
+  /// The longest delay before changes that others made in the catalog take effect.
+  private static final Duration RELOAD_INTERVAL = Duration.ofSeconds(10);
+
+  private final DriverFactory driverFactory;
+  private final Map<String, OriginState> states = new TreeMap<>();
+  private @Nullable OriginRegistry originRegistry;
+  private @Nullable OriginDirectory originDirectory;
+  private boolean allUnhealthy;
+
+  public OriginVerticle() {
+    this(LocalDriver::new);
+  }
+
+  OriginVerticle(Function<Path, StorageDriver> localDriverFactory) {
+    driverFactory = DriverFactory.withLocalDriver(localDriverFactory);
+  }
+
+  @Override
+  public Future<?> start() {
+    var env = createEnvironment();
+    var originConfig = settings();
+    driverFactory.register(OriginKind.S3, S3DriverFactory.provider(vertx));
+    NetworkShareDriverFactory.registerProviders(driverFactory);
+    return loadKeyRing(originConfig.keyFile()).compose(keys -> start(env, originConfig, keys));
+  }
+
+  private Future<Void> start(RuntimeEnvironment env, OriginConfig originConfig, KeyRing keys) {
+    Runnable onStateChanged = () -> publishStateChanges(env);
+    var registry =
+        new OriginRegistry(
+            env,
+            vertx,
+            originConfig,
+            driverFactory,
+            keys,
+            (config, liveConfig, driver, listener) -> {
+              Consumer<OriginState> contextListener =
+                  state -> context.runOnContext(_ -> listener.accept(state));
+              AbstractOriginHost<?> host =
+                  liveConfig.holdsFiles()
+                      ? new FileOriginHost(liveConfig, driver, contextListener)
+                      : new ShardOriginHost(
+                          liveConfig,
+                          keys,
+                          driver,
+                          contextListener,
+                          () ->
+                              Objects.requireNonNull(originDirectory)
+                                  .confirmOwnership(liveConfig.id()));
+              host.configure(process(), config);
+              return host;
+            },
+            onStateChanged);
+    originRegistry = registry;
+    var directory = new OriginDirectory(env, vertx, originConfig, keys, registry, onStateChanged);
+    originDirectory = directory;
+    return directory
+        .start(originConfig.origins())
+        .compose(_ -> {
+          requireReadableStore(
+              registry.shardStates().stream()
+                  .filter(origin -> env.node().equals(origin.node()))
+                  .toList());
+          var views = new OriginViewBuilder(env, registry, onStateChanged);
+          var pool = new PoolManager(env, originConfig.pool(), registry, views);
+          var preflightCheck =
+              new OriginPreflightCheck(env, context, originConfig.operationTimeout(), keys);
+          registerHandlers(env, registry, pool);
+          var restorer = new OriginRestorer(env, registry, directory);
+          var recorder = new OriginRecorder(env, registry, restorer, originConfig.journal());
+          recorder.start();
+          new RegistryRequestHandler(env, registry, directory, preflightCheck, views, recorder)
+              .registerHandlers();
+          views.start();
+          pool.start();
+          new OriginRelocator(env, registry).start();
+          var credentialReloader = new CredentialReloader(env, vertx, registry);
+          credentialReloader.checkAll();
+          onReload(next ->
+              directory
+                  .reconfigure(
+                      next.origins(),
+                      preflightCheck,
+                      () -> {
+                        registry.reconfigureHosts(next);
+                        pool.reconfigure(next.pool());
+                      })
+                  .onSuccess(_ -> credentialReloader.reopenOutdated())
+                  .onSuccess(_ -> recorder.recordSoon()));
+          new IdlePacer(env)
+              .every(RELOAD_INTERVAL, () -> reload(env, directory, restorer, credentialReloader));
+          env.bus()
+              .subscribe(
+                  CatalogJournalContract.FENCE_CHANGED,
+                  _ -> {
+                    directory.doubtDisks();
+                    reload(env, directory, restorer, credentialReloader);
+                    recorder.recordSoon();
+                  });
+          env.bus()
+              .subscribe(
+                  OriginContract.DIRECTORY_CHANGED,
+                  change -> {
+                    if (!change.node().equals(env.node())) {
+                      directory.heartbeatQuietly();
+                      if (change.reconfigured()) {
+                        reload(env, directory, restorer, credentialReloader);
+                      }
+                    }
+                  });
+          onStateChanged.run();
+          if (directory.isClustered()) {
+            // The fence may have been lifted since the disks were checked.
+            reload(env, directory, restorer, credentialReloader);
+          }
+          return env.bus().registered();
+        });
+  }
+
+  @Override
+  public Future<?> stop() {
+    return originDirectory == null ? Future.succeededFuture() : originDirectory.stop();
+  }
+
+  /// Fails startup if the cluster key is wrong or the store has another format. If any marker
+  /// verifies, neither is the case, and the other markers are damaged or on the wrong disks.
+  private static void requireReadableStore(List<OriginState> origins) {
+    if (origins.stream().anyMatch(origin -> origin.owned())) {
+      return;
+    }
+    origins.stream()
+        .filter(origin ->
+            origin.marker() == MarkerState.KEY_MISMATCH
+                || origin.marker() == MarkerState.OTHER_FORMAT)
+        .findFirst()
+        .ifPresent(origin -> {
+          throw KintsugiException.of(
+              FailureCode.CONFLICT,
+              "Cannot start origin "
+                  + origin.id()
+                  + " at "
+                  + origin.path()
+                  + ": "
+                  + origin.reason(),
+              origin.marker() == MarkerState.KEY_MISMATCH
+                  ? FailureReason.KEY_FILE
+                  : FailureReason.ORIGIN);
+        });
+  }
+
+  /// Ignores a fenced catalog: its definitions may be outdated, and a rebuild must not lose the
+  /// origins that it is reading.
+  private static void reload(
+      RuntimeEnvironment env,
+      OriginDirectory directory,
+      OriginRestorer restorer,
+      CredentialReloader credentialReloader) {
+    credentialReloader.checkAll();
+    env.bus()
+        .request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
+        .compose(cluster ->
+            cluster.fenceCode() == null
+                ? restorer
+                    .restore()
+                    .transform(_ -> directory.reload())
+                    .compose(_ -> directory.reviewDisks())
+                : Future.succeededFuture())
+        .onFailure(cause ->
+            LOG.debug("Failed to reload origins error={}", KintsugiException.from(cause).text()));
+  }
+
+  private Future<KeyRing> loadKeyRing(Path file) {
+    return vertx
+        .fileSystem()
+        .readFile(file.toString())
+        .recover(cause ->
+            Future.failedFuture(
+                KintsugiException.of(
+                        FailureCode.INVALID_REQUEST,
+                        "Cannot read the cluster key: " + cause.getMessage(),
+                        FailureReason.KEY_FILE)
+                    .withCause(cause)))
+        .map(OriginVerticle::parseKeyRing);
+  }
+
+  private static KeyRing parseKeyRing(Buffer content) {
+    try {
+      return KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip()));
+    } catch (IllegalArgumentException e) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST,
+          "Invalid cluster key: " + e.getMessage(),
+          FailureReason.KEY_FILE);
+    }
+  }
+
+  private void publishStateChanges(RuntimeEnvironment env) {
+    var registry = originRegistry;
+    if (registry != null) {
+      states.keySet().removeIf(id -> !registry.contains(id));
+      registry.shardStates().forEach(state -> publishIfChanged(env, ORIGIN_CHANGED, state));
+      registry.fileStates().forEach(state -> publishIfChanged(env, FILE_ORIGIN_CHANGED, state));
+      publishIfAllUnhealthy(env, registry.shardStates());
+    }
+  }
+
+  private void publishIfChanged(
+      RuntimeEnvironment env, Topic<OriginState> topic, OriginState state) {
+    var previous = states.put(state.id(), state);
+    if (previous == null || !isEquivalent(previous, state)) {
+      LOG.info(
+          "Origin state changed origin={} health={} marker={} writable={} reason={}",
+          state.id(),
+          state.health(),
+          state.marker(),
+          state.writable(),
+          state.reason());
+      env.bus().publish(topic, state);
+      if (originDirectory != null && env.node().equals(state.node())) {
+        originDirectory.reportStateChange();
+      }
+    }
+  }
+
+  /// Publishes one event per outage of all shard origins.
+  private void publishIfAllUnhealthy(RuntimeEnvironment env, List<OriginState> shardOrigins) {
+    boolean isDown = OriginRouter.areAllUnhealthy(shardOrigins);
+    if (isDown && !allUnhealthy) {
+      var origins = OriginRouter.order(shardOrigins);
+      LOG.error("All origins are unhealthy fallbackOrder={}", origins);
+      env.bus()
+          .publish(
+              OriginHealthContract.ALL_ORIGINS_UNHEALTHY,
+              new AllOriginsUnhealthy(origins, env.clock().instant()));
+    }
+    allUnhealthy = isDown;
+  }
+
+  /// Ignores free space and latency, which change constantly.
+  private static boolean isEquivalent(OriginState a, OriginState b) {
+    return a.health() == b.health()
+        && a.marker() == b.marker()
+        && a.writable() == b.writable()
+        && a.domain().equals(b.domain())
+        && Objects.equals(a.node(), b.node())
+        && Objects.equals(a.zone(), b.zone())
+        && a.priority() == b.priority()
+        && a.flags().equals(b.flags())
+        && String.valueOf(a.safeModeReason()).equals(String.valueOf(b.safeModeReason()))
+        && String.valueOf(a.incarnation()).equals(String.valueOf(b.incarnation()));
+  }
+
+  private void registerHandlers(RuntimeEnvironment env, OriginRegistry registry, PoolManager pool) {
+    var bus = env.bus();
+    bus.handle(LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.shardStates())));
+    bus.handle(LIST_FILE_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.fileStates())));
+    bus.handle(PLACE_SHARDS, request -> Future.succeededFuture(pool.place(request)));
+    bus.handle(
+        CHECK_ORIGIN, request -> forwardToOrigin(env, CHECK_ORIGIN, request.originId(), request));
+    bus.handle(
+        GET_ORIGIN_HEALTH,
+        request -> forwardToOrigin(env, GET_ORIGIN_HEALTH, request.originId(), request));
+    bus.handle(
+        FORCE_HEALTH, request -> forwardToOrigin(env, FORCE_HEALTH, request.originId(), request));
+    bus.handle(
+        REPLACE_ORIGIN,
+        request -> forwardToOrigin(env, REPLACE_ORIGIN, request.originId(), request));
+  }
+
+  private <Q extends Record, A extends Record> Future<A> forwardToOrigin(
+      RuntimeEnvironment env, RpcMethod<Q, A> method, String originId, Q request) {
+    if (!states.containsKey(originId)) {
+      return Future.failedFuture(
+          KintsugiException.of(
+              FailureCode.NOT_FOUND,
+              "Origin " + originId + " does not exist",
+              FailureReason.ORIGIN));
+    }
+    return env.bus().request(method.at(originId), request);
+  }
+}

@@ -1,0 +1,5 @@
+/// Parses and validates origin definitions, protects their credentials and creates their drivers.
+@NullMarked
+package io.kintsugi.storage.origin.config;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,59 @@
+package io.kintsugi.storage.origin.health;
+
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.core.Pure;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver;
+import org.jspecify.annotations.Nullable;
+
+/// The result of probing the root directory of a file origin.
+public sealed interface FileOriginProbeResult {
+  /// The root exists.
+  record RootFound(String identity, StorageDriver.Space space) implements FileOriginProbeResult {}
+
+  record RootMissing() implements FileOriginProbeResult {}
+
+  record Failed(String reason) implements FileOriginProbeResult {}
+
+  /// The process ran out of file descriptors. The backend may be healthy.
+  record OutOfDescriptors(String reason) implements FileOriginProbeResult {}
+
+  /// Probes the root. Blocks.
+  static FileOriginProbeResult probe(StorageDriver driver) {
+    try {
+      return new RootFound(driver.identity().key(), driver.space());
+    } catch (DriverException e) {
+      return switch (e.error()) {
+        case DriverError.NotFound _ -> new RootMissing();
+        case DriverError.TooManyOpenFiles error -> new OutOfDescriptors(error.describe());
+        default -> new Failed(e.error().describe());
+      };
+    }
+  }
+
+  /// Compares the result with the registered root. Any root matches if none is registered.
+  @Pure
+  static MarkerState classify(FileOriginProbeResult result, @Nullable String registeredRoot) {
+    return result instanceof RootFound(var identity, _)
+        ? registeredRoot == null || registeredRoot.equals(identity)
+            ? MarkerState.OURS
+            : MarkerState.FOREIGN
+        : MarkerState.UNREADABLE;
+  }
+
+  /// Describes the problem, or returns null if the registered root was found.
+  @Pure
+  static @Nullable String reason(FileOriginProbeResult result, @Nullable String registeredRoot) {
+    return switch (result) {
+      case RootFound _ ->
+          classify(result, registeredRoot) == MarkerState.OURS
+              ? null
+              : "the root is a different directory than the registered one; mount the correct disk,"
+                  + " or replace the origin if the change is intended";
+      case RootMissing() -> "the root directory does not exist; check that it is mounted";
+      case Failed(var reason) -> reason;
+      case OutOfDescriptors(var reason) -> reason;
+    };
+  }
+}

@@ -1,0 +1,21 @@
+package io.kintsugi.storage.origin.io;
+
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+
+/// A blocking driver call with a result.
+public interface IoTask<T> {
+  T call() throws DriverException;
+
+  /// Returns the result of a call, or `fallback` if its file or directory does not exist.
+  static <T> T unlessMissing(IoTask<T> task, T fallback) throws DriverException {
+    try {
+      return task.call();
+    } catch (DriverException e) {
+      if (e.error() instanceof DriverError.NotFound) {
+        return fallback;
+      }
+      throw e;
+    }
+  }
+}

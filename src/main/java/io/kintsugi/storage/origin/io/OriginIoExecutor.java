@@ -1,0 +1,312 @@
+package io.kintsugi.storage.origin.io;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.storage.driver.DriverException;
+import io.vertx.core.Context;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Runs the blocking I/O of one origin on dedicated platform threads, so that a hung backend cannot
+/// affect others.
+///
+/// Tasks are submitted and completed on the host's context and fail with TIMEOUT at their deadline.
+/// A stuck thread is unavailable until its system call returns. While all threads are stuck, new
+/// tasks fail immediately.
+public final class OriginIoExecutor {
+  private static final Logger LOG = LoggerFactory.getLogger(OriginIoExecutor.class);
+
+  private static final int MAX_PENDING_TASKS = 4096;
+
+  private static final long IDLE_SECONDS = 60;
+
+  /// The time between concurrency increases after an outage.
+  static final Duration RAMP_UP_INTERVAL = Duration.ofSeconds(1);
+
+  /// Pending tasks without any completion for this long count as a stall.
+  static final Duration STALL_THRESHOLD = Duration.ofSeconds(5);
+
+  private final RuntimeEnvironment env;
+  private final Context context;
+  private final String originId;
+  private final Duration defaultTimeout;
+  private final int threads;
+  private final ThreadPoolExecutor pool;
+
+  /// When each busy thread began its task.
+  private final Map<Thread, Long> taskStartNanos = new ConcurrentHashMap<>();
+
+  private LongConsumer durationListener = _ -> {};
+  private IoAdmissionPolicy admission;
+  private int stuckThreads;
+  private long stuckSinceNanos;
+  private int pendingTasks;
+  private long lastProgressNanos;
+  private Runnable stallListener = () -> {};
+  private boolean closed;
+
+  /// @param purpose becomes part of the thread names
+  public OriginIoExecutor(
+      RuntimeEnvironment env,
+      Context context,
+      String originId,
+      String purpose,
+      Duration defaultTimeout,
+      int threads) {
+    this.env = env;
+    this.context = context;
+    this.originId = originId;
+    this.defaultTimeout = defaultTimeout;
+    this.threads = threads;
+    admission = IoAdmissionPolicy.of(threads);
+    var threadNumber = new AtomicInteger();
+    pool =
+        new ThreadPoolExecutor(
+            threads,
+            threads,
+            IDLE_SECONDS,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            task ->
+                Thread.ofPlatform()
+                    .daemon()
+                    .name(
+                        "origin-" + originId + "-" + purpose + "-" + threadNumber.incrementAndGet())
+                    .unstarted(task));
+    pool.allowCoreThreadTimeOut(true);
+  }
+
+  /// Sets the callback for the duration in nanoseconds of each task that succeeds in time.
+  public void setDurationListener(LongConsumer listener) {
+    durationListener = listener;
+  }
+
+  /// Returns for how long the oldest task has been running, or 0 if all threads are idle.
+  public long oldestTaskNanos() {
+    long now = env.nanos();
+    return taskStartNanos.values().stream().mapToLong(start -> now - start).max().orElse(0);
+  }
+
+  private long beginTask() {
+    long now = env.nanos();
+    taskStartNanos.put(Thread.currentThread(), now);
+    return now;
+  }
+
+  private void endTask() {
+    taskStartNanos.remove(Thread.currentThread());
+  }
+
+  /// Sets the callback for a stall, which is detected on submission and when a thread gets stuck.
+  public void setStallListener(Runnable listener) {
+    stallListener = listener;
+  }
+
+  private void detectStall() {
+    long now = env.nanos();
+    if (pendingTasks == 0) {
+      lastProgressNanos = now;
+    } else if (now - lastProgressNanos > STALL_THRESHOLD.toNanos()) {
+      lastProgressNanos = now;
+      stallListener.run();
+    }
+  }
+
+  /// Runs a task with the default timeout.
+  public <T> Future<T> run(IoTask<T> task) {
+    return run(defaultTimeout, task, _ -> {});
+  }
+
+  /// Runs a task with the default timeout. `onLateResult` releases a result that arrives after it.
+  public <T> Future<T> run(IoTask<T> task, Consumer<T> onLateResult) {
+    return run(defaultTimeout, task, onLateResult);
+  }
+
+  public <T> Future<T> run(Duration timeout, IoTask<T> task, Consumer<T> onLateResult) {
+    if (closed) {
+      return Future.failedFuture(unavailable("is shutting down"));
+    }
+    if (isStuck()
+        || pendingTasks >= MAX_PENDING_TASKS
+        || admission.wouldTimeOut(pendingTasks, timeout)) {
+      return Future.failedFuture(
+          unavailable(isStuck() ? "is not responding" : "is overloaded; retry later"));
+    }
+    detectStall();
+    var job = new Job<>(task, onLateResult);
+    pendingTasks++;
+    job.timer = env.after(timeout, job::expire);
+    pool.execute(job);
+    return job.promise.future();
+  }
+
+  /// Runs a task such as a close, without a deadline or admission check.
+  public void runCleanup(IoAction task) {
+    pool.execute(() -> {
+      beginTask();
+      try {
+        task.call();
+      } catch (DriverException e) {
+        LOG.debug("Cleanup task failed origin={} error={}", originId, e.error().describe());
+      } finally {
+        endTask();
+      }
+    });
+  }
+
+  /// Drops concurrency to one and ramps it up, so that the backlog does not overload a recovered
+  /// origin.
+  public void beginSlowStart() {
+    boolean rampingUp = !admission.isAtFullConcurrency();
+    admission = admission.slowStart();
+    pool.setCorePoolSize(admission.concurrency());
+    pool.setMaximumPoolSize(admission.concurrency());
+    if (!rampingUp) {
+      scheduleRampUp();
+    }
+  }
+
+  private void scheduleRampUp() {
+    if (!admission.isAtFullConcurrency()) {
+      env.after(
+          RAMP_UP_INTERVAL,
+          () -> {
+            if (closed) {
+              return;
+            }
+            admission = admission.rampUp();
+            pool.setMaximumPoolSize(admission.concurrency());
+            pool.setCorePoolSize(admission.concurrency());
+            scheduleRampUp();
+          });
+    }
+  }
+
+  /// Returns the number of threads that are blocked past their deadline.
+  public int stuckThreads() {
+    return stuckThreads;
+  }
+
+  public boolean isStuck() {
+    return stuckThreads >= threads;
+  }
+
+  /// Returns when the number of stuck threads last rose from zero.
+  public long stuckSinceNanos() {
+    return stuckSinceNanos;
+  }
+
+  public int threads() {
+    return threads;
+  }
+
+  public long timeoutNanos() {
+    return defaultTimeout.toNanos();
+  }
+
+  /// Rejects new tasks except cleanup. Threads exit once they are idle.
+  public void close() {
+    closed = true;
+    pool.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
+  }
+
+  private KintsugiException unavailable(String reason) {
+    return KintsugiException.of(
+        FailureCode.UNAVAILABLE, "Origin " + originId + " " + reason, FailureReason.ORIGIN);
+  }
+
+  /// A submitted task. `state` is the only mutable field that is shared between threads.
+  private final class Job<T> implements Runnable {
+    private final IoTask<T> task;
+    private final Consumer<T> onLateResult;
+    private final Promise<T> promise = Promise.promise();
+    private final AtomicInteger state = new AtomicInteger(WAITING);
+    private RuntimeEnvironment.Timer timer = () -> false;
+    private boolean countedAsStuck;
+
+    private static final int WAITING = 0;
+    private static final int STARTED = 1;
+    private static final int EXPIRED = 2;
+
+    Job(IoTask<T> task, Consumer<T> onLateResult) {
+      this.task = task;
+      this.onLateResult = onLateResult;
+    }
+
+    @Override
+    public void run() {
+      if (!state.compareAndSet(WAITING, STARTED)) {
+        return;
+      }
+      long startNanos = beginTask();
+      try {
+        T value = task.call();
+        long nanos = env.nanos() - startNanos;
+        context.runOnContext(_ -> succeed(value, nanos));
+      } catch (DriverException | RuntimeException | Error e) {
+        context.runOnContext(_ -> fail(e));
+      } finally {
+        endTask();
+      }
+    }
+
+    private void expire() {
+      if (promise.future().isComplete()) {
+        return;
+      }
+      if (state.compareAndSet(WAITING, EXPIRED)) {
+        pendingTasks--;
+        // The queue of a hung origin would retain the data of the task.
+        pool.remove(this);
+      } else {
+        countedAsStuck = true;
+        if (stuckThreads++ == 0) {
+          stuckSinceNanos = env.nanos();
+          stallListener.run();
+        }
+      }
+      promise.tryFail(
+          KintsugiException.of(
+              FailureCode.TIMEOUT, "Origin " + originId + " did not respond in time"));
+    }
+
+    private void succeed(T value, long nanos) {
+      if (!countedAsStuck) {
+        admission = admission.recordDuration(nanos);
+        durationListener.accept(nanos);
+      }
+      end();
+      if (!promise.tryComplete(value)) {
+        runCleanup(() -> onLateResult.accept(value));
+      }
+    }
+
+    private void fail(Throwable cause) {
+      end();
+      promise.tryFail(cause);
+    }
+
+    private void end() {
+      lastProgressNanos = env.nanos();
+      pendingTasks--;
+      timer.cancel();
+      if (countedAsStuck) {
+        countedAsStuck = false;
+        stuckThreads--;
+      }
+    }
+  }
+}

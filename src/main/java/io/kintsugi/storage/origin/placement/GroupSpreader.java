@@ -1,0 +1,118 @@
+package io.kintsugi.storage.origin.placement;
+
+import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.contract.origin.OriginContract.GroupLimit;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.Pure;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Reorders the ranked origins of a cluster so that every prefix is spread evenly over zones and
+/// nodes and respects the [GroupLimit]. Health and priority take precedence over an even spread,
+/// but not over the limit.
+@Pure
+final class GroupSpreader {
+  /// More origins than any segment has shards, so the rest need no particular order.
+  private static final int MAX_SPREAD_ORIGINS = 32;
+
+  private final PoolTopology topology;
+  private final int maxPerGroup;
+  private final boolean strict;
+  private final Set<String> lastResorts;
+  private final Map<String, Integer> shardsByGroup = new HashMap<>();
+  private final Map<String, Integer> shardsByZone = new HashMap<>();
+  private final Map<String, Integer> shardsByNode = new HashMap<>();
+
+  /// @param origins the origins that may be chosen, best first
+  /// @param overLimit the origins that the limit excludes
+  record Spread(List<OriginState> origins, List<OriginState> overLimit) {}
+
+  /// @param lastResorts origins that are not chosen merely for an even spread
+  GroupSpreader(
+      PoolTopology topology,
+      List<OriginState> pool,
+      @Nullable GroupLimit limit,
+      Set<String> lastResorts) {
+    this.lastResorts = lastResorts;
+    this.topology = topology;
+    maxPerGroup = limit == null || limit.parity() == 0 ? Integer.MAX_VALUE : limit.parity();
+    strict = limit != null && limit.strict();
+    if (limit != null) {
+      pool.stream().filter(origin -> limit.holders().contains(origin.id())).forEach(this::count);
+    }
+  }
+
+  /// @param occupiedDomains the failure domains that already have a shard
+  Spread spread(List<OriginState> ranked, Set<String> occupiedDomains) {
+    var remaining = new ArrayList<>(ranked);
+    var domains = new HashSet<>(occupiedDomains);
+    var ordered = new ArrayList<OriginState>();
+    takeWithinLimit(remaining, domains, ordered, maxPerGroup);
+    if (!strict) {
+      takeWithinLimit(remaining, domains, ordered, Integer.MAX_VALUE);
+    }
+    var overLimit = new ArrayList<OriginState>();
+    for (var origin : remaining) {
+      boolean excluded = !domains.contains(origin.domain()) && shardsInGroup(origin) >= maxPerGroup;
+      (excluded ? overLimit : ordered).add(origin);
+    }
+    return new Spread(ordered, overLimit);
+  }
+
+  private void takeWithinLimit(
+      List<OriginState> remaining, Set<String> domains, List<OriginState> ordered, int limit) {
+    var byLoad =
+        Comparator.comparingInt(
+                (OriginState origin) -> shardsByZone.getOrDefault(zoneOf(origin), 0))
+            .thenComparingInt(origin -> shardsByNode.getOrDefault(nodeOf(origin), 0));
+    while (ordered.size() < MAX_SPREAD_ORIGINS) {
+      OriginState best = null;
+      for (var origin : remaining) {
+        if (!domains.contains(origin.domain())
+            && shardsInGroup(origin) < limit
+            && (best == null || (isSameTier(origin, best) && byLoad.compare(origin, best) < 0))) {
+          best = origin;
+        }
+      }
+      if (best == null) {
+        return;
+      }
+      remaining.remove(best);
+      domains.add(best.domain());
+      ordered.add(best);
+      count(best);
+    }
+  }
+
+  private boolean isSameTier(OriginState a, OriginState b) {
+    return a.health() == b.health()
+        && a.priority() == b.priority()
+        && lastResorts.contains(a.id()) == lastResorts.contains(b.id());
+  }
+
+  private int shardsInGroup(OriginState origin) {
+    return shardsByGroup.getOrDefault(String.valueOf(topology.groupOf(origin.id())), 0);
+  }
+
+  private void count(OriginState origin) {
+    shardsByGroup.merge(String.valueOf(topology.groupOf(origin.id())), 1, Integer::sum);
+    shardsByZone.merge(zoneOf(origin), 1, Integer::sum);
+    shardsByNode.merge(nodeOf(origin), 1, Integer::sum);
+  }
+
+  private static String nodeOf(OriginState origin) {
+    return origin.attachedNode() == null ? "domain " + origin.domain() : "node " + origin.node();
+  }
+
+  private static String zoneOf(OriginState origin) {
+    return origin.attachedNode() == null || origin.zone() == null
+        ? nodeOf(origin)
+        : "zone " + origin.zone();
+  }
+}

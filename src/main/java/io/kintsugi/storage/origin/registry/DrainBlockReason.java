@@ -1,0 +1,112 @@
+package io.kintsugi.storage.origin.registry;
+
+import io.kintsugi.common.placement.PoolTopology;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacle;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacles;
+import io.kintsugi.contract.origin.CatalogRegistryContract.FindDrainObstacles;
+import io.kintsugi.core.Pure;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/// Explains to the operator why a drain cannot finish, and which commands resolve that.
+@Pure
+final class DrainBlockReason {
+  private static final String ADD_ORIGIN = "'kintsugi origins add ID local path=PATH'";
+
+  private DrainBlockReason() {}
+
+  /// Returns the explanations by origin id, omitting drains that can finish.
+  static Map<String, String> describe(
+      FindDrainObstacles request, DrainObstacles found, Policies policies) {
+    var reasons = new HashMap<String, String>();
+    for (var id : request.sourceOriginIds()) {
+      var sentences = new ArrayList<>(describePool(id, request, found));
+      if (policies.system().status() == RunState.STOPPED) {
+        sentences.add("Healing is stopped: start it with POST /admin/system/start.");
+      }
+      if (!policies.heal().autoHealEnabled()) {
+        sentences.add(
+            "Automatic healing is off: run 'kintsugi policy heal --set auto_heal_enabled=true'.");
+      }
+      if (!sentences.isEmpty()) {
+        reasons.put(id, String.join(" ", sentences));
+      }
+    }
+    return reasons;
+  }
+
+  /// Saturates, because an unlimited origin reports a huge value.
+  static long availableBytes(List<CandidateOrigin> candidates) {
+    return (long)
+        candidates.stream()
+            .filter(CandidateOrigin::writable)
+            .mapToDouble(origin ->
+                Objects.requireNonNullElse(origin.availableBytes(), Long.MAX_VALUE).doubleValue())
+            .sum();
+  }
+
+  private static List<String> describePool(
+      String originId, FindDrainObstacles request, DrainObstacles found) {
+    int domains = request.writableDomains();
+    if (domains == 0) {
+      return List.of("No other origin is writable: run " + ADD_ORIGIN + ".");
+    }
+    var sentences = new ArrayList<String>();
+    found.obstacles().stream()
+        .filter(obstacle -> obstacle.originIds().contains(originId))
+        .forEach(obstacle -> sentences.add(describeObstacle(obstacle, request)));
+    long missingBytes = found.requiredBytes() - availableBytes(request.candidates());
+    if (missingBytes > 0) {
+      sentences.add(
+          "The other origins lack at least %d MB: delete objects."
+              .formatted(Math.ceilDiv(missingBytes, 1_000_000)));
+    }
+    if (!sentences.isEmpty()) {
+      sentences.addFirst(
+          "Writable failure domains left: " + domains + " (see 'kintsugi origins').");
+      sentences.add("Alternatively, add origins with " + ADD_ORIGIN + ".");
+    }
+    return sentences;
+  }
+
+  private static String describeObstacle(DrainObstacle obstacle, FindDrainObstacles request) {
+    int domains = request.writableDomains();
+    var bucket = obstacle.bucket();
+    var layout = obstacle.layout();
+    // Give up data shards before parity.
+    int m = Math.min(layout.m(), domains - 1);
+    int slots = PoolTopology.countSlots(request.candidates(), m);
+    var fitting = new ErasureLayout(Math.clamp(slots - m, 1, layout.k()), m);
+    var perNode = slots < domains ? ", at most %d per node or zone".formatted(m) : "";
+    boolean confirm = m < layout.m() || obstacle.kind() == DrainObstacle.Kind.STRATEGY;
+    var setLayout =
+        "kintsugi buckets set %s --layout %s%s"
+            .formatted(bucket, fitting, confirm ? " --confirm-lower-protection" : "");
+    var caveat = m < layout.m() ? ", which tolerates fewer losses" : "";
+    return switch (obstacle.kind()) {
+      case LAYOUT ->
+          fitting.equals(layout)
+              ? "Too few of them have room for bucket %s: delete objects.".formatted(bucket)
+              : "Bucket %s (%s) needs %d%s: run '%s'%s."
+                  .formatted(bucket, layout, layout.shards(), perNode, setLayout, caveat);
+      case OPEN_UPLOAD ->
+          ("Open multipart uploads need more: complete or abort those shown by"
+                  + " 'aws s3api list-multipart-uploads --bucket %s'.")
+              .formatted(bucket);
+      case REPLICA_COUNT ->
+          ("Bucket %s needs more replicas: lower replication_factor and min_healthy_backends to"
+                  + " at most %d with PATCH /api/v1/pool.")
+              .formatted(bucket, domains);
+      case STRATEGY ->
+          "Erasure-coded objects in bucket %s need more: run '%s --strategy RoundRobin'%s."
+              .formatted(bucket, setLayout, caveat);
+    };
+  }
+}

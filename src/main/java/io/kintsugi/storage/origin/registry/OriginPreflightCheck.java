@@ -1,0 +1,301 @@
+package io.kintsugi.storage.origin.registry;
+
+import static io.kintsugi.contract.tree.CatalogTreeContract.GET_FILE_ROOT;
+import static io.kintsugi.contract.tree.CatalogTreeContract.SAVE_FILE_ROOT;
+
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
+import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileRoot;
+import io.kintsugi.contract.tree.CatalogTreeContract.GetFileRoot;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.core.format.OriginMarker;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.origin.config.DriverFactory;
+import io.kintsugi.storage.origin.health.FileOriginProbeResult;
+import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoTask;
+import io.kintsugi.storage.origin.io.OriginIoExecutor;
+import io.kintsugi.storage.origin.marker.OriginMarkerPolicy;
+import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.CatalogFacts;
+import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.Observation;
+import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.RootContent;
+import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.Step;
+import io.kintsugi.storage.origin.marker.ShardOriginProbeResult;
+import io.vertx.core.Context;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Probes a backend before an origin is added or its connection settings change. The only write is
+/// a test file on a new shard origin whose location is known to be empty.
+public final class OriginPreflightCheck {
+  private static final Logger LOG = LoggerFactory.getLogger(OriginPreflightCheck.class);
+
+  private final RuntimeEnvironment env;
+  private final Context context;
+  private final Duration timeout;
+  private final KeyRing keys;
+
+  public OriginPreflightCheck(
+      RuntimeEnvironment env, Context context, Duration timeout, KeyRing keys) {
+    this.env = env;
+    this.context = context;
+    this.timeout = timeout;
+    this.keys = keys;
+  }
+
+  /// Fails with UNAVAILABLE if the backend is unreachable, and CONFLICT if its contents are
+  /// unsuitable. Also stores the identity of a file origin's root, the only one that later probes
+  /// accept.
+  Future<Void> check(OriginDefinition definition, StorageDriver driver) {
+    return definition.holdsFiles()
+        ? checkFileOrigin(definition, driver)
+            .compose(root -> env.bus().request(SAVE_FILE_ROOT, root))
+            .mapEmpty()
+        : checkShardOrigin(definition, driver);
+  }
+
+  /// Runs a check that may hang on the origin's mount, with the deadline of an operation.
+  Future<Void> runBlocking(OriginDefinition definition, Runnable check) {
+    var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
+    return executor
+        .run(() -> {
+          check.run();
+          return true;
+        })
+        .onComplete(_ -> executor.close())
+        .mapEmpty();
+  }
+
+  /// Like [#check], but leaves the catalog unchanged, and closes the driver.
+  ///
+  /// @param moved whether the origin had another location, so that its root must be the known one
+  Future<Void> checkAndClose(OriginDefinition definition, StorageDriver driver, boolean moved) {
+    Future<?> checked =
+        definition.holdsFiles()
+            ? checkFileOrigin(definition, driver)
+                .compose(
+                    root -> moved ? requireKnownRoot(definition, root) : Future.succeededFuture())
+            : checkShardOrigin(definition, driver);
+    return checked.andThen(_ -> closeQuietly(driver)).mapEmpty();
+  }
+
+  private Future<Void> requireKnownRoot(OriginDefinition definition, FileRoot found) {
+    return env.bus()
+        .request(GET_FILE_ROOT, new GetFileRoot(definition.id()))
+        .compose(known ->
+            known.identity() == null || known.equals(found)
+                ? Future.succeededFuture()
+                : Future.failedFuture(
+                    rejection(
+                        definition,
+                        FailureCode.CONFLICT,
+                        "the root is a different directory than the registered one",
+                        "Correct the path, or give the other directory a new id.")));
+  }
+
+  void closeQuietly(StorageDriver driver) {
+    env.compute(
+            () -> {
+              driver.close();
+              return true;
+            })
+        .onFailure(cause ->
+            LOG.debug(
+                "Failed to close driver error={}",
+                cause instanceof DriverException e ? e.error().describe() : cause.toString()));
+  }
+
+  private Future<Void> checkShardOrigin(OriginDefinition definition, StorageDriver driver) {
+    var cluster = env.bus().request(CatalogOriginContract.GET_CLUSTER, new GetCluster());
+    var rows = env.bus().request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
+    var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
+    return Future.all(cluster, rows)
+        .compose(_ -> {
+          var row =
+              rows.result().rows().stream()
+                  .filter(candidate -> candidate.originId().equals(definition.id()))
+                  .findFirst()
+                  .orElse(null);
+          var facts =
+              new CatalogFacts(
+                  definition.id(),
+                  row,
+                  cluster.result().empty(),
+                  cluster.result().fenceCode() != null);
+          var clusterId = cluster.result().clusterId();
+          return executor
+              .run(() ->
+                  ShardOriginProbeResult.probe(
+                      driver,
+                      clusterId,
+                      bytes ->
+                          new Observation.MarkerFound(OriginMarker.decode(bytes, clusterId, keys))))
+              .recover(cause ->
+                  Future.succeededFuture(
+                      ShardOriginProbeResult.failed(KintsugiException.from(cause).text())))
+              .compose(probe -> {
+                requireUsable(definition, facts, row, probe);
+                return row == null
+                    ? testWrite(definition, driver, executor, probe)
+                    : Future.<Void>succeededFuture();
+              });
+        })
+        .onComplete(_ -> executor.close());
+  }
+
+  /// Permission bits do not reveal an uncreatable root, a server-side ACL or a read-only access
+  /// key.
+  private static Future<Void> testWrite(
+      OriginDefinition definition,
+      StorageDriver driver,
+      OriginIoExecutor executor,
+      ShardOriginProbeResult probe) {
+    return executor
+        .run(() -> {
+          try {
+            if (probe.observation() instanceof Observation.RootMissing) {
+              driver.createRoot();
+            }
+            driver.remove(ShardOriginProbeResult.WRITE_TEST_FILE);
+            driver.createSmall(ShardOriginProbeResult.WRITE_TEST_FILE, new byte[1]);
+            driver.remove(ShardOriginProbeResult.WRITE_TEST_FILE);
+            return true;
+          } catch (DriverException e) {
+            throw rejection(
+                    definition,
+                    FailureCode.CONFLICT,
+                    "the location is not writable (" + e.error().describe() + ")",
+                    "Check the path, its permissions and its free space.")
+                .withCause(e);
+          }
+        })
+        .mapEmpty();
+  }
+
+  private Future<FileRoot> checkFileOrigin(OriginDefinition definition, StorageDriver driver) {
+    var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
+    return executor
+        .run(() -> {
+          var probe = FileOriginProbeResult.probe(driver);
+          if (probe instanceof FileOriginProbeResult.RootFound && hasMarker(driver)) {
+            throw rejection(
+                definition,
+                FailureCode.CONFLICT,
+                "the directory belongs to a shard origin",
+                "Choose a directory that contains user files.");
+          }
+          return probe;
+        })
+        .compose(probe ->
+            switch (probe) {
+              case FileOriginProbeResult.RootFound(var identity, _) ->
+                  Future.succeededFuture(new FileRoot(definition.id(), identity));
+              case FileOriginProbeResult.RootMissing() ->
+                  Future.<FileRoot>failedFuture(
+                      rejection(
+                          definition,
+                          FailureCode.CONFLICT,
+                          "the root directory does not exist",
+                          "Create or mount the directory first."));
+              case FileOriginProbeResult.Failed(var reason) ->
+                  Future.<FileRoot>failedFuture(unreachable(definition, reason));
+              case FileOriginProbeResult.OutOfDescriptors(var reason) ->
+                  Future.<FileRoot>failedFuture(unreachable(definition, reason));
+            })
+        .recover(cause -> Future.failedFuture(DriverErrorMapper.toFailure(definition.id(), cause)))
+        .onComplete(_ -> executor.close());
+  }
+
+  private static boolean hasMarker(StorageDriver driver) throws DriverException {
+    return IoTask.unlessMissing(
+        () -> driver.readSmall(OriginMarker.FILE_NAME, 1).length > 0, false);
+  }
+
+  private static KintsugiException unreachable(OriginDefinition definition, String reason) {
+    return rejection(
+        definition, FailureCode.UNAVAILABLE, reason, "Check the connection and the credentials.");
+  }
+
+  private static void requireUsable(
+      OriginDefinition definition,
+      CatalogFacts facts,
+      @Nullable OriginRow row,
+      ShardOriginProbeResult probe) {
+    if (facts.catalogFenced()) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "Cannot check origin " + definition.id() + ": the catalog is fenced");
+    }
+    if (probe.observation() instanceof Observation.NotMounted notMounted) {
+      throw rejection(
+          definition,
+          FailureCode.CONFLICT,
+          notMounted.reason(),
+          "Mount the disk first, or remove the entry if it is obsolete.");
+    }
+    boolean rootMissing = probe.observation() instanceof Observation.RootMissing;
+    if (rootMissing && !canCreateRoot(definition.kind())) {
+      throw rejection(
+          definition,
+          FailureCode.CONFLICT,
+          "the root directory does not exist",
+          "Create or mount the directory first.");
+    }
+    if (row == null
+        && probe.observation() instanceof Observation.MarkerMissing missing
+        && missing.content() == RootContent.UNRECOGNIZED) {
+      throw rejection(
+          definition,
+          FailureCode.CONFLICT,
+          "the directory is not empty. To serve its files in a tree, add it with role=files",
+          "An origin that stores shards needs an empty directory"
+              + missing.describeExample()
+              + ".");
+    }
+    var step = OriginMarkerPolicy.nextStep(facts, probe.observation());
+    if (step instanceof Step.Finish(var markerState, var reason)
+        && markerState != MarkerState.OURS) {
+      throw rejection(
+          definition,
+          markerState == MarkerState.UNREADABLE ? FailureCode.UNAVAILABLE : FailureCode.CONFLICT,
+          reason == null ? markerState.label() : reason,
+          markerState == MarkerState.UNREADABLE
+              ? "Check the connection and the credentials."
+              : "Use a new id and an empty location that no other origin uses.");
+    }
+  }
+
+  /// A missing root on a network share may indicate a missing mount, so it is not created. An S3
+  /// prefix cannot be created in advance.
+  private static boolean canCreateRoot(OriginKind kind) {
+    return kind == OriginKind.LOCAL || kind == OriginKind.S3;
+  }
+
+  private static KintsugiException rejection(
+      OriginDefinition definition, FailureCode code, String reason, String hint) {
+    return KintsugiException.of(
+            code,
+            "Cannot use origin "
+                + definition.id()
+                + " at "
+                + DriverFactory.location(definition)
+                + ": "
+                + reason,
+            FailureReason.ORIGIN)
+        .withDetails(Map.of("hint", hint));
+  }
+}

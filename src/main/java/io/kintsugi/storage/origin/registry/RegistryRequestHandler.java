@@ -1,0 +1,525 @@
+package io.kintsugi.storage.origin.registry;
+
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
+import io.kintsugi.contract.metadata.JournalContract;
+import io.kintsugi.contract.metadata.JournalContract.RepairJournal;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.CatalogRegistryContract;
+import io.kintsugi.contract.origin.CatalogRegistryContract.Drain;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DrainList;
+import io.kintsugi.contract.origin.CatalogRegistryContract.DropOrigin;
+import io.kintsugi.contract.origin.CatalogRegistryContract.ListDrains;
+import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDrain;
+import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.DrainState;
+import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.AttachOrigins;
+import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginRemoved;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
+import io.kintsugi.contract.origin.OriginRegistryContract.Rebalance;
+import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
+import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.origin.config.CredentialReferenceCheck;
+import io.kintsugi.storage.origin.config.DriverFactory;
+import io.kintsugi.storage.origin.config.OriginDefinitionMerger;
+import io.kintsugi.storage.origin.config.OriginLocationGuard.Backend;
+import io.vertx.core.Future;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Handles operator requests to add, change, drain, rebalance and remove origins. Requests that
+/// must open an origin are forwarded to its node.
+public final class RegistryRequestHandler {
+  private static final Logger LOG = LoggerFactory.getLogger(RegistryRequestHandler.class);
+  private static final String NODE_PREFIX = "node:";
+
+  private final RuntimeEnvironment env;
+  private final OriginRegistry registry;
+  private final OriginDirectory directory;
+  private final OriginPreflightCheck preflightCheck;
+  private final OriginViewBuilder views;
+  private final OriginRecorder recorder;
+
+  public RegistryRequestHandler(
+      RuntimeEnvironment env,
+      OriginRegistry registry,
+      OriginDirectory directory,
+      OriginPreflightCheck preflightCheck,
+      OriginViewBuilder views,
+      OriginRecorder recorder) {
+    this.env = env;
+    this.registry = registry;
+    this.directory = directory;
+    this.preflightCheck = preflightCheck;
+    this.views = views;
+    this.recorder = recorder;
+  }
+
+  public void registerHandlers() {
+    var bus = env.bus();
+    bus.handle(
+        OriginRegistryContract.CREATE_ORIGIN,
+        routeToNode(OriginRegistryContract.CREATE_ORIGIN, CreateOrigin::node, this::create));
+    bus.handle(
+        OriginRegistryContract.CHANGE_ORIGIN,
+        routeToNode(
+            OriginRegistryContract.CHANGE_ORIGIN,
+            request -> registry.require(request.originId()).owner(),
+            this::change));
+    bus.handle(OriginRegistryContract.REMOVE_ORIGIN, request -> reported(remove(request)));
+    bus.handle(OriginRegistryContract.DRAIN_ORIGIN, request -> reported(drain(request)));
+    bus.handle(OriginRegistryContract.REBALANCE, this::rebalance);
+    bus.handle(OriginRegistryContract.ATTACH_ORIGINS, this::attach);
+  }
+
+  /// Returns a handler that runs on the node that `nodeOf` returns, or here if that is null.
+  private <Q extends Record> Function<Q, Future<OriginView>> routeToNode(
+      RpcMethod<Q, OriginView> method,
+      Function<Q, @Nullable String> nodeOf,
+      Function<Q, Future<OriginView>> handler) {
+    var bus = env.bus();
+    bus.handle(method.at(NODE_PREFIX + env.node()), request -> reported(handler.apply(request)));
+    return request -> {
+      var node = nodeOf.apply(request);
+      if (node == null || node.equals(env.node())) {
+        return reported(handler.apply(request));
+      }
+      return bus.request(method.at(NODE_PREFIX + node), request)
+          .recover(cause -> Future.failedFuture(describeForwardFailure(node, cause)))
+          .compose(view -> directory.reload().otherwiseEmpty().map(view));
+    };
+  }
+
+  private static KintsugiException describeForwardFailure(String node, Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    return failure.is(FailureCode.UNAVAILABLE) && !failure.is(FailureReason.ORIGIN)
+        ? KintsugiException.of(
+                FailureCode.UNAVAILABLE,
+                "Node %s cannot handle the request: %s. Check that the node is running."
+                    .formatted(node, failure.text()),
+                FailureReason.ORIGIN)
+            .withCause(cause)
+        : failure;
+  }
+
+  private <T> Future<T> reported(Future<T> change) {
+    return change.onSuccess(_ -> directory.reportReconfiguration());
+  }
+
+  /// In a cluster, only a node's own configuration gives it a configured disk.
+  private Future<EmptyResponse> attach(AttachOrigins request) {
+    return Future.all(
+            request.definitions().stream()
+                .filter(row ->
+                    !directory.isClustered()
+                        || row.version() > 0
+                        || row.definition().kind().isShared())
+                .map(registry::attach)
+                .toList())
+        .compose(_ -> directory.claimUnowned())
+        .map(new EmptyResponse());
+  }
+
+  private static KintsugiException conflict(String message, String hint) {
+    return KintsugiException.of(FailureCode.CONFLICT, message, FailureReason.ORIGIN)
+        .withDetails(Map.of("hint", hint));
+  }
+
+  /// In a cluster, a disk that belongs or belonged to the pool keeps the id in its marker.
+  private Future<OriginView> create(CreateOrigin request) {
+    var definition = DriverFactory.validateAndNormalize(request.definition());
+    validateCredentials(definition, request.credentials());
+    return directory
+        .takeOverAdded(
+            definition,
+            disk -> {
+              requireNoOverlap(disk);
+              return admit(new Backend(disk, request.credentials()), null);
+            })
+        .compose(
+            movedId -> movedId.map(views::build).orElseGet(() -> createNew(definition, request)));
+  }
+
+  /// Probes, stores and then deploys the origin. After a crash, startup deploys any stored
+  /// definition.
+  private Future<OriginView> createNew(OriginDefinition definition, CreateOrigin request) {
+    var id = definition.id();
+    if (registry.contains(id)) {
+      throw conflict("Origin " + id + " already exists", "Choose another id.");
+    }
+    requireNoOverlap(definition);
+    return registry
+        .runExclusive(
+            id,
+            () ->
+                admit(new Backend(definition, request.credentials()), null)
+                    .compose(_ -> registry.openDriver(definition, request.credentials()))
+                    .compose(driver ->
+                        preflightCheck
+                            .check(definition, driver)
+                            .compose(_ -> registry.save(definition, request.credentials(), 0))
+                            .onFailure(_ -> preflightCheck.closeQuietly(driver))
+                            .compose(version -> {
+                              var entry = new OriginRegistryEntry(definition, version);
+                              registry.add(entry);
+                              LOG.info(
+                                  "Origin added origin={} location={}",
+                                  id,
+                                  DriverFactory.location(definition));
+                              return entry
+                                  .update(definition, request.credentials(), version)
+                                  .compose(_ -> directory.adopt(id))
+                                  .onFailure(_ -> preflightCheck.closeQuietly(driver))
+                                  .compose(_ -> deployIfOwned(entry, driver))
+                                  .onFailure(cause ->
+                                      entry.onDeployFailed(KintsugiException.from(cause).text()));
+                            })))
+        .compose(_ -> awaitJournal(definition))
+        .compose(_ -> registry.findMountWarning(id))
+        .compose(
+            warning -> views.build(id).map(view -> warning.map(view::withWarning).orElse(view)));
+  }
+
+  /// Waits until a rebuild would find a remote origin's address and credentials. It runs after the
+  /// origin has been reopened, because the journal may have no other origin that works.
+  private Future<Void> awaitJournal(OriginDefinition definition) {
+    return definition.kind().credentialNames().isEmpty()
+        ? Future.succeededFuture()
+        : recorder.recordAndPublish();
+  }
+
+  private Future<Void> admit(Backend backend, @Nullable Backend previous) {
+    boolean unchanged =
+        previous != null
+            && previous.definition().settings().equals(backend.definition().settings())
+            && previous.credentials().equals(backend.credentials());
+    return unchanged
+        ? Future.succeededFuture()
+        : preflightCheck.runBlocking(
+            backend.definition(), registry.admissionCheck(backend, previous));
+  }
+
+  /// Another node may have claimed a shared origin first.
+  private Future<Void> deployIfOwned(OriginRegistryEntry entry, StorageDriver driver) {
+    if (entry.isHostedHere()) {
+      return registry.deploy(entry, driver);
+    }
+    preflightCheck.closeQuietly(driver);
+    return Future.succeededFuture();
+  }
+
+  private void requireNoOverlap(OriginDefinition definition) {
+    for (var other : registry.findOverlapping(definition)) {
+      throw conflict(
+          "Location %s overlaps %s"
+              .formatted(DriverFactory.location(definition), OriginRegistry.describe(other)),
+          "Give each origin a separate location. A tree can use a subdirectory of an"
+              + " existing origin.");
+    }
+  }
+
+  private static void validateCredentials(
+      OriginDefinition definition, OriginCredentials credentials) {
+    var validNames = definition.kind().storableCredentialNames();
+    for (var credential : credentials.values().entrySet()) {
+      var name = credential.getKey();
+      if (credential.getValue().length() > OriginCredentials.MAX_VALUE_CHARS) {
+        throw KintsugiException.of(
+            FailureCode.INVALID_REQUEST,
+            "Credential '%s' is longer than %d characters"
+                .formatted(name, OriginCredentials.MAX_VALUE_CHARS),
+            "field",
+            "credentials." + name);
+      }
+      if (!validNames.contains(name)) {
+        throw KintsugiException.of(
+            FailureCode.INVALID_REQUEST,
+            "Unknown credential '"
+                + name
+                + "' for kind "
+                + definition.kind()
+                + "; valid credentials: "
+                + validNames,
+            "field",
+            "credentials." + name);
+      }
+    }
+  }
+
+  private Future<OriginView> change(ChangeOrigin request) {
+    var id = request.originId();
+    var entry = registry.require(id);
+    var definition =
+        DriverFactory.validateAndNormalize(
+            OriginDefinitionMerger.merge(entry.definition(), request.change()));
+    var credentials =
+        OriginDefinitionMerger.merge(entry.credentials(), request.change().credentials());
+    validateCredentials(definition, credentials);
+    var previous = new Backend(entry.definition(), entry.credentials());
+    CredentialReferenceCheck.requireSuppliedAgain(
+        previous.definition(), previous.credentials(), definition, request.change().credentials());
+    if (!DriverFactory.location(definition).equals(DriverFactory.location(entry.definition()))) {
+      requireNoOverlap(definition);
+    }
+    // Judged by the request, so that its retry waits too.
+    var settings = request.change().settings();
+    boolean changesAccess =
+        request.change().credentials() != null || (settings != null && !settings.isEmpty());
+    boolean needsReopen =
+        OriginDefinitionMerger.requiresReopen(entry.definition(), definition)
+            || !credentials.equals(entry.credentials())
+            || (definition.enabled() && !entry.isDeployed());
+    return registry
+        .runExclusive(
+            id,
+            () ->
+                admit(new Backend(definition, credentials), previous)
+                    .compose(_ ->
+                        needsReopen && definition.enabled()
+                            ? reopen(entry, definition, credentials)
+                            : saveChange(entry, definition, credentials)))
+        .compose(_ -> {
+          LOG.info("Origin changed origin={}", id);
+          return registry.reload();
+        })
+        .compose(_ -> changesAccess ? awaitJournal(definition) : Future.succeededFuture())
+        .onSuccess(_ -> recorder.recordSoon())
+        .compose(_ -> views.build(id));
+  }
+
+  private Future<Void> saveChange(
+      OriginRegistryEntry entry, OriginDefinition definition, OriginCredentials credentials) {
+    return registry
+        .save(definition, credentials, entry.version())
+        .compose(version -> entry.update(definition, credentials, version))
+        .compose(_ -> definition.enabled() ? Future.succeededFuture() : registry.undeploy(entry));
+  }
+
+  private Future<Void> reopen(
+      OriginRegistryEntry entry, OriginDefinition definition, OriginCredentials credentials) {
+    return registry
+        .openDriver(definition, credentials)
+        .compose(driver ->
+            preflightCheck
+                .check(definition, driver)
+                .compose(_ -> registry.save(definition, credentials, entry.version()))
+                .onFailure(_ -> preflightCheck.closeQuietly(driver))
+                .compose(version ->
+                    registry
+                        .undeploy(entry)
+                        .compose(_ -> entry.update(definition, credentials, version))
+                        .compose(_ ->
+                            entry.owner() == null
+                                ? directory.adopt(definition.id())
+                                : Future.succeededFuture())
+                        .compose(_ -> deployIfOwned(entry, driver))));
+  }
+
+  /// Requires a drain first, even if the origin is empty, because it could still receive writes.
+  private Future<OriginRemoved> remove(RemoveOrigin request) {
+    var id = request.originId();
+    if (!registry.contains(id)) {
+      return removeUnconfigured(request);
+    }
+    var entry = registry.require(id);
+    if (entry.definition().holdsFiles() && (registry.isConfigured(id) || entry.version() == 0)) {
+      throw conflict(
+          "Cannot remove origin " + id + ": it is defined in the configuration file",
+          "Remove it from the file and reload, or disable it with enabled=false.");
+    }
+    // The disk of a node that is down reports no incarnation.
+    boolean initialized =
+        entry.effectiveState().incarnation() != null
+            || (!entry.isHostedHere() && !entry.definition().holdsFiles());
+    if (initialized && !entry.isDraining() && !request.force()) {
+      return views
+          .build(id)
+          .compose(view ->
+              Future.failedFuture(
+                  KintsugiException.of(
+                          FailureCode.CONFLICT,
+                          view.usage().segments() == 0
+                              ? "Origin %s is in use: it holds no shards, but can receive some"
+                                  .formatted(id)
+                              : "Origin %s is in use: %d segments have a shard on it"
+                                  .formatted(id, view.usage().segments()),
+                          FailureReason.ORIGIN)
+                      .withDetails(
+                          Map.of(
+                              "segments",
+                              Long.toString(view.usage().segments()),
+                              "hint",
+                              "Drain it first, or use --force (REST: force=true) if its data is"
+                                  + " lost."))));
+    }
+    return removeFromCatalog(request);
+  }
+
+  private Future<OriginRemoved> removeFromCatalog(RemoveOrigin request) {
+    var id = request.originId();
+    boolean holdsShards = !registry.contains(id) || !registry.require(id).definition().holdsFiles();
+    return registry.runExclusive(
+        id,
+        () ->
+            (holdsShards && !request.force() ? moveJournal(id) : Future.<Void>succeededFuture())
+                .compose(_ ->
+                    env.bus()
+                        .request(
+                            CatalogRegistryContract.DROP_ORIGIN,
+                            new DropOrigin(id, request.force())))
+                .compose(dropped -> {
+                  LOG.warn("Origin removed origin={} segments={}", id, dropped.segments());
+                  return (holdsShards ? markRemoved(id) : Future.<Void>succeededFuture())
+                      .compose(_ -> registry.remove(id))
+                      .map(new OriginRemoved(id, dropped.segments()));
+                }));
+  }
+
+  private Future<Void> moveJournal(String id) {
+    return repairJournal()
+        .recover(cause ->
+            Future.failedFuture(
+                conflict(
+                        "Cannot remove origin %s: the journal is not yet on the remaining origins (%s)"
+                            .formatted(id, KintsugiException.from(cause).text()),
+                        "Check that the remaining origins are writable, and try again.")
+                    .withCause(cause)));
+  }
+
+  /// Records the removal on all origins, including the removed one, which must still be deployed.
+  private Future<Void> markRemoved(String id) {
+    if (registry.contains(id)) {
+      // After a forced removal, its copy of the journal must no longer count.
+      registry.require(id).setDraining(true);
+    }
+    return repairJournal()
+        .onFailure(cause ->
+            LOG.warn(
+                "Journal repair failed after a removal origin={} error={}",
+                id,
+                KintsugiException.from(cause).text()))
+        .otherwiseEmpty();
+  }
+
+  private Future<Void> repairJournal() {
+    return env.bus().request(JournalContract.REPAIR, new RepairJournal()).mapEmpty();
+  }
+
+  /// Removes an origin that is no longer configured but still has a catalog row.
+  private Future<OriginRemoved> removeUnconfigured(RemoveOrigin request) {
+    return env.bus()
+        .request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows())
+        .compose(rows -> {
+          boolean inCatalog =
+              rows.rows().stream()
+                  .anyMatch(row ->
+                      row.originId().equals(request.originId())
+                          && row.state() != OriginLifecycle.REMOVED);
+          if (!inCatalog) {
+            registry.require(request.originId());
+          }
+          return removeFromCatalog(request);
+        });
+  }
+
+  private Future<DrainView> drain(DrainOrigin request) {
+    var id = request.originId();
+    var entry = registry.require(id);
+    requireShardOrigin(entry);
+    return views
+        .loadDrains()
+        .compose(current -> {
+          var existing = findDrain(current, id);
+
+          var state = nextDrainState(request, existing);
+          return env.bus()
+              .request(CatalogRegistryContract.SAVE_DRAIN, new SaveDrain(id, state, null));
+        })
+        .compose(_ -> {
+          entry.setDraining(request.action() != DrainAction.CANCEL);
+          LOG.info("Drain updated origin={} action={}", id, request.action());
+          return registry.reload();
+        })
+        .compose(_ -> views.buildDrainViews())
+        .map(drains -> drains.getOrDefault(id, OriginViewBuilder.toDrainView(id, null)));
+  }
+
+  private static void requireShardOrigin(OriginRegistryEntry entry) {
+    if (entry.definition().holdsFiles()) {
+      throw conflict(
+          "Origin " + entry.definition().id() + " is a file origin and has no shards to move",
+          "Choose a shard origin.");
+    }
+  }
+
+  /// Returns the state to store, or null to delete the drain.
+  private static @Nullable DrainState nextDrainState(
+      DrainOrigin request, @Nullable Drain existing) {
+    if (existing == null && request.action() != DrainAction.START) {
+      throw conflict(
+          "Origin " + request.originId() + " is not being drained", "Start a drain first.");
+    }
+    return switch (request.action()) {
+      case START, RESUME -> DrainState.RUNNING;
+      case PAUSE -> DrainState.PAUSED;
+      case CANCEL -> null;
+    };
+  }
+
+  static @Nullable Drain findDrain(DrainList drains, String id) {
+    return drains.drains().stream()
+        .filter(drain -> drain.originId().equals(id))
+        .findFirst()
+        .orElse(null);
+  }
+
+  private Future<RebalanceView> rebalance(Rebalance request) {
+    if (request.originId() != null) {
+      requireShardOrigin(registry.require(request.originId()));
+    }
+    return env.bus()
+        .request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false))
+        .map(drains -> nextRebalance(request, findDrain(drains, CatalogRegistryContract.REBALANCE)))
+        .compose(next -> env.bus().request(CatalogRegistryContract.SAVE_DRAIN, next))
+        .compose(_ -> env.bus().request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false)))
+        .map(drains ->
+            Objects.requireNonNullElseGet(
+                views.toRebalanceView(drains),
+                () -> new RebalanceView(DrainState.NONE, null, null, 0, 0, new HashMap<>())));
+  }
+
+  /// Pausing and resuming keep the origin that the rebalance was started for.
+  private static SaveDrain nextRebalance(Rebalance request, @Nullable Drain existing) {
+    var id = CatalogRegistryContract.REBALANCE;
+    return switch (request.action()) {
+      case START -> new SaveDrain(id, DrainState.RUNNING, request.originId());
+      case CANCEL -> new SaveDrain(id, null, request.originId());
+      case PAUSE, RESUME -> {
+        if (existing == null || existing.state() == DrainState.DONE) {
+          throw conflict("No rebalance is in progress", "Start one first.");
+        }
+        var state = request.action() == DrainAction.PAUSE ? DrainState.PAUSED : DrainState.RUNNING;
+        yield new SaveDrain(id, state, existing.targetOriginId());
+      }
+    };
+  }
+}

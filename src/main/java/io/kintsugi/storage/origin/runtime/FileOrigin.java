@@ -1,0 +1,515 @@
+package io.kintsugi.storage.origin.runtime;
+
+import static io.kintsugi.contract.tree.CatalogTreeContract.GET_FILE_ROOT;
+import static io.kintsugi.contract.tree.CatalogTreeContract.SAVE_FILE_ROOT;
+
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileRoot;
+import io.kintsugi.contract.tree.CatalogTreeContract.GetFileRoot;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.origin.config.OriginConfig;
+import io.kintsugi.storage.origin.health.FileOriginProbeResult;
+import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoTask;
+import io.vertx.core.Context;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// A running origin that holds user files.
+///
+/// A file origin has no marker. It is recognized by the identity of its root directory, which is
+/// stored in the catalog.
+public final class FileOrigin extends AbstractOrigin {
+  private static final Logger LOG = LoggerFactory.getLogger(FileOrigin.class);
+  private static final String NOT_PROBED = "not probed yet";
+
+  private final Supplier<Duration> probeTimeout;
+
+  private @Nullable String registeredRoot;
+  private boolean rootOutdated;
+  private FileOriginProbeResult lastProbe = new FileOriginProbeResult.Failed(NOT_PROBED);
+  private boolean written;
+  private final SyncedDirectoryCache directories;
+  private final DirectoryPager pager;
+  private final OverwriteLog overwrites;
+  private final ReadWriteLock directoryLock = new ReentrantReadWriteLock();
+  private final KeyedSerialExecutor pathQueues = new KeyedSerialExecutor();
+  private MarkerState rootState = MarkerState.UNREADABLE;
+
+  /// The path of the last I/O error, or null if an operation has succeeded since.
+  private @Nullable String lastFailedPath;
+
+  public FileOrigin(
+      Context context,
+      RuntimeEnvironment env,
+      OriginConfig config,
+      OriginConfig.LiveConfig liveConfig,
+      StorageDriver driver,
+      Consumer<OriginState> listener) {
+    super(context, env, config, liveConfig, driver, listener);
+    directories = new SyncedDirectoryCache(driver);
+    overwrites = new OverwriteLog(driver);
+    pager = new DirectoryPager(driver, env::nanos);
+    probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());
+  }
+
+  public SyncedDirectoryCache directories() {
+    return directories;
+  }
+
+  public OverwriteLog overwrites() {
+    return overwrites;
+  }
+
+  public DirectoryPager pager() {
+    return pager;
+  }
+
+  /// Runs a task during which no empty directory is removed. Blocks.
+  public <T> T withDirectoriesPinned(IoTask<T> task) throws DriverException {
+    directoryLock.readLock().lock();
+    try {
+      return task.call();
+    } finally {
+      directoryLock.readLock().unlock();
+    }
+  }
+
+  /// Durably removes a directory. Fails unless it is empty. Blocks.
+  public void removeDirectory(String directory) throws DriverException {
+    directoryLock.writeLock().lock();
+    try {
+      driver.removeDirectory(directory);
+    } finally {
+      directoryLock.writeLock().unlock();
+    }
+    if (hasDirectories()) {
+      driver.flushDirectory(UserFilePaths.parent(directory));
+    }
+  }
+
+  /// Returns whether the backend has real directories, and therefore possibly symbolic links.
+  public boolean hasDirectories() {
+    return liveConfig.kind() != OriginKind.S3;
+  }
+
+  @Override
+  Future<OriginState> runProbe() {
+    long startNanos = env.nanos();
+    return loadRegisteredRoot()
+        .compose(_ -> probe())
+        .compose(this::registerRootIfNeeded)
+        .recover(cause ->
+            Future.succeededFuture(
+                new FileOriginProbeResult.Failed(KintsugiException.from(cause).text())))
+        .map(result -> {
+          applyProbe(result, env.nanos() - startNanos);
+          return state();
+        });
+  }
+
+  /// Registers the directory that is currently at the path as the root.
+  @Override
+  Future<OriginState> runReplacement() {
+    long startNanos = env.nanos();
+    return probe()
+        .compose(result -> {
+          if (!(result instanceof FileOriginProbeResult.RootFound(var identity, _))) {
+            throw unavailable("cannot be replaced: " + FileOriginProbeResult.reason(result, null));
+          }
+          if (!identity.equals(registeredRoot)) {
+            healthTracker.forgetHistory();
+          }
+          return saveRoot(identity).map(result);
+        })
+        .map(result -> {
+          applyProbe(result, env.nanos() - startNanos);
+          return state();
+        });
+  }
+
+  /// Reads the registered root again. An empty or outdated catalog may have named another one.
+  public void reloadRoot() {
+    // A probe that is running may already have read it.
+    check()
+        .onComplete(_ -> {
+          rootOutdated = true;
+          check();
+        });
+  }
+
+  private Future<Void> loadRegisteredRoot() {
+    return registeredRoot != null && !rootOutdated
+        ? Future.succeededFuture()
+        : env.bus()
+            .request(GET_FILE_ROOT, new GetFileRoot(id()))
+            .compose(stored -> {
+              var known = registeredRoot;
+              if (stored.identity() == null && known != null) {
+                return saveRoot(known);
+              }
+              registeredRoot = stored.identity();
+              return Future.succeededFuture();
+            })
+            .onSuccess(_ -> rootOutdated = false);
+  }
+
+  /// No file is served or changed before the repairs that a crash or error has interrupted are
+  /// dealt with.
+  private FileOriginProbeResult probeAndRecover(@Nullable String expectedRoot, boolean inService)
+      throws DriverException {
+    var result = FileOriginProbeResult.probe(driver);
+    if (!inService
+        && (kind() == OriginKind.LOCAL || kind() == OriginKind.NFS)
+        && FileOriginProbeResult.classify(result, expectedRoot) == MarkerState.OURS) {
+      overwrites.recover();
+    }
+    return result;
+  }
+
+  private Future<FileOriginProbeResult> probe() {
+    boolean inService = rootState == MarkerState.OURS && !overwrites.needsRecovery();
+    var expectedRoot = registeredRoot;
+    return probeExecutor
+        .<FileOriginProbeResult>run(
+            probeTimeout.get(), () -> probeAndRecover(expectedRoot, inService), _ -> {})
+        .recover(cause ->
+            Future.succeededFuture(
+                new FileOriginProbeResult.Failed(DriverErrorMapper.toFailure(id(), cause).text())));
+  }
+
+  /// Registers the first root ever seen.
+  private Future<FileOriginProbeResult> registerRootIfNeeded(FileOriginProbeResult result) {
+    return result instanceof FileOriginProbeResult.RootFound(var identity, _)
+            && registeredRoot == null
+        ? saveRoot(identity).map(result)
+        : Future.succeededFuture(result);
+  }
+
+  private Future<Void> saveRoot(String identity) {
+    return env.bus()
+        .request(SAVE_FILE_ROOT, new FileRoot(id(), identity))
+        .map(_ -> {
+          registeredRoot = identity;
+          return null;
+        });
+  }
+
+  private void applyProbe(FileOriginProbeResult result, long nanos) {
+    if (result instanceof FileOriginProbeResult.OutOfDescriptors(var reason)) {
+      healthTracker.recordInconclusive(reason);
+      return;
+    }
+    var newState = FileOriginProbeResult.classify(result, registeredRoot);
+    var reason = FileOriginProbeResult.reason(result, registeredRoot);
+    if (newState != rootState) {
+      LOG.info("File origin root changed origin={} root={} reason={}", id(), newState, reason);
+    }
+    if (registeredRoot != null) {
+      // The root could otherwise be swapped between its check and the operation.
+      driver.expectRoot(new StorageDriver.Identity(registeredRoot));
+    }
+    rootState = newState;
+    lastProbe = result;
+    var space =
+        result instanceof FileOriginProbeResult.RootFound(_, var probedSpace) ? probedSpace : null;
+    capabilities.update(newState == MarkerState.FOREIGN, space);
+    healthTracker.recordMarker(
+        newState, result instanceof FileOriginProbeResult.Failed ? null : reason);
+    healthTracker.recordProbe(reason, nanos);
+  }
+
+  @Override
+  public OriginState state() {
+    var extraFlags = liveConfig.writeEnabled() ? List.<String>of() : List.of(OriginState.READ_ONLY);
+    return healthTracker.state(rootState, null, false, extraFlags, null);
+  }
+
+  private void requireRegisteredRoot(String action) {
+    if (rootState != MarkerState.OURS) {
+      throw unavailable(
+          "cannot be " + action + ": " + FileOriginProbeResult.reason(lastProbe, registeredRoot));
+    }
+  }
+
+  public void requireReadable() {
+    requireRegisteredRoot("read");
+    if (!liveConfig.readEnabled()) {
+      throw unavailable("is disabled for reading");
+    }
+    requireResponsive();
+  }
+
+  public boolean isWritable() {
+    return rootState == MarkerState.OURS && liveConfig.writeEnabled();
+  }
+
+  /// Returns whether a file was written since the origin started.
+  public boolean isWritten() {
+    return written;
+  }
+
+  public void markWritten() {
+    written = true;
+  }
+
+  public void requireWritable() {
+    requireRegisteredRoot("written to");
+    if (!liveConfig.writeEnabled()) {
+      throw unavailable("is disabled for writing");
+    }
+    requireResponsive();
+  }
+
+  @Override
+  public <T> Future<T> runChecked(IoTask<T> task, Consumer<T> onLateResult) {
+    requireReadable();
+    return runWithRootCheck(task, onLateResult);
+  }
+
+  /// Runs a blocking task if the origin is writable and its root is the registered one.
+  public <T> Future<T> runCheckedWrite(IoTask<T> task, Consumer<T> onLateResult) {
+    requireWritable();
+    return runWithRootCheck(task, onLateResult);
+  }
+
+  private <T> Future<T> runWithRootCheck(IoTask<T> task, Consumer<T> onLateResult) {
+    var expectedRoot = registeredRoot;
+    return ioExecutor.run(
+        () -> {
+          requireRoot(expectedRoot);
+          return task.call();
+        },
+        onLateResult);
+  }
+
+  private void requireRoot(@Nullable String expectedRoot) throws DriverException {
+    try {
+      if (!driver.identity().key().equals(expectedRoot)) {
+        throw new DriverException(
+            new DriverError.Disconnected(
+                "", "the root is a different directory than the registered one"));
+      }
+    } catch (DriverException e) {
+      if (e.error() instanceof DriverError.NotFound) {
+        // A missing root must not be reported as a missing file.
+        throw new DriverException(
+            new DriverError.Disconnected("", "the root directory does not exist"), e);
+      }
+      throw e;
+    }
+  }
+
+  /// Modifies a path for the holder of the tree writer lease. Fails with CONFLICT, without running
+  /// the task, unless the catalog confirms the epoch.
+  ///
+  /// The check and the task share the path's lock. A change that passes the check therefore
+  /// precedes every change by a later holder. The origin remembers no epoch, so a restart loses
+  /// nothing.
+  public <T> Future<T> runFenced(String path, long epoch, IoTask<T> task) {
+    return pathQueues.submit(
+        path,
+        () ->
+            requireEpoch(path, epoch)
+                .compose(_ -> runCheckedWrite(task, _ -> {}))
+                .andThen(_ -> pager.recordChange(path)));
+  }
+
+  private Future<?> requireEpoch(String path, long epoch) {
+    return env.bus()
+        .request(
+            CatalogLeaseContract.CHECK_LEASE_EPOCH,
+            new CheckLeaseEpoch(CatalogLeaseContract.TREE_WRITER_LEASE, epoch))
+        .recover(cause ->
+            Future.failedFuture(
+                KintsugiException.of(
+                    FailureCode.CONFLICT,
+                    "Cannot change %s on origin %s: %s"
+                        .formatted(path, id(), KintsugiException.from(cause).text()),
+                    FailureReason.LEASE)));
+  }
+
+  /// Completes after the path's pending modifications. A new lease holder must see their result.
+  public Future<Void> awaitPendingChanges(String path) {
+    return pathQueues.submit(path, Future::succeededFuture);
+  }
+
+  public <T> Future<T> confirmFailure(IoOperationType operation, Throwable cause) {
+    return confirmFailure(operation, cause, "");
+  }
+
+  /// Fails with [DriverError.NotFound] unless every parent is a directory, not a link. Blocks.
+  public void requireParentDirectories(String path) throws DriverException {
+    for (int slash = path.indexOf('/'); slash >= 0; slash = path.indexOf('/', slash + 1)) {
+      if (driver().stat(path.substring(0, slash)).kind() != StorageDriver.Kind.DIRECTORY) {
+        throw new DriverException(new DriverError.NotFound(path));
+      }
+    }
+  }
+
+  /// Fails with [DriverError.NotFound] unless the path is a directory reached without links.
+  /// Blocks.
+  public void requireDirectory(String directory) throws DriverException {
+    if (hasDirectories() && !directory.isEmpty()) {
+      requireParentDirectories(directory + "/");
+    }
+  }
+
+  /// Fails with UNAVAILABLE if the directory is missing, since its files may be on an unmounted
+  /// disk. Blocks.
+  public void requireAvailableDirectory(String directory) throws DriverException {
+    try {
+      requireDirectory(directory);
+    } catch (DriverException e) {
+      if (!(e.error() instanceof DriverError.NotFound)) {
+        throw e;
+      }
+      throw KintsugiException.of(
+              FailureCode.UNAVAILABLE,
+              "Origin "
+                  + id()
+                  + " has no directory "
+                  + directory
+                  + ". Check that its disk is mounted.",
+              FailureReason.DIRECTORY_MISSING)
+          .withCause(e);
+    }
+  }
+
+  /// Records a failure and returns it as a failed future. NOT_FOUND becomes UNAVAILABLE unless the
+  /// registered root and the required directory still exist.
+  public <T> Future<T> confirmFailure(
+      IoOperationType operation, Throwable cause, String requiredDirectory) {
+    var failure = recordFailure(operation, cause);
+    if (!failure.is(FailureCode.NOT_FOUND)) {
+      return Future.failedFuture(failure);
+    }
+    var expectedRoot = registeredRoot;
+    return ioExecutor
+        .run(() -> {
+          requireRoot(expectedRoot);
+          requireAvailableDirectory(requiredDirectory);
+          return true;
+        })
+        .transform(rootCheck ->
+            Future.failedFuture(
+                rootCheck.succeeded()
+                    ? failure
+                    : toUncertainFailure(operation, rootCheck.cause())));
+  }
+
+  private KintsugiException toUncertainFailure(IoOperationType operation, Throwable cause) {
+    var failure = recordFailure(operation, cause);
+    return failure.is(FailureReason.DIRECTORY_MISSING)
+        ? failure
+        : unavailable("cannot confirm that the file is missing: " + failure.text())
+            .withCause(cause);
+  }
+
+  @Override
+  public KintsugiException recordFailure(IoOperationType operation, Throwable cause) {
+    var failure = DriverErrorMapper.toFailure(id(), cause);
+    switch (DriverErrorMapper.driverError(cause)) {
+      case DriverError.NotFound(var name) -> {
+        return KintsugiException.of(
+                FailureCode.NOT_FOUND,
+                "Origin " + id() + " has no file " + name,
+                FailureReason.FILE)
+            .withCause(cause);
+      }
+      case DriverError.InvalidName _ -> {
+        // An unsupported name does not affect health: the file cannot exist here and must be
+        // written elsewhere.
+        return operation == IoOperationType.WRITE
+            ? failure
+            : KintsugiException.of(FailureCode.NOT_FOUND, failure.text(), FailureReason.FILE)
+                .withCause(cause);
+      }
+      case DriverError.AccessDenied _,
+          DriverError.AlreadyExists _,
+          DriverError.CaseConflict _,
+          DriverError.NoSpace _,
+          DriverError.ReadOnly _ -> {}
+      case DriverError.TooManyOpenFiles _ -> healthTracker.recordInconclusive(failure.text());
+      case DriverError.Io(var name, _) -> recordIoError(operation, name, failure);
+      case DriverError.Throttled _,
+          DriverError.Timeout _,
+          DriverError.Disconnected _,
+          DriverError.Misconfigured _ ->
+          healthTracker.recordFailure(operation, failure);
+      case null -> {
+        if (failure.is(FailureCode.TIMEOUT)) {
+          healthTracker.recordTimeout(operation, failure);
+        }
+      }
+    }
+    healthTracker.publishState();
+    var error = DriverErrorMapper.driverError(cause);
+    return operation == IoOperationType.READ && isFileSpecific(error)
+        ? KintsugiException.of(failure.code(), failure.text(), FailureReason.FILE_UNREADABLE)
+            .withDetails(
+                error instanceof DriverError.Io
+                    ? Map.of(OriginFileReadContract.IO_ERROR, "true")
+                    : Map.of())
+            .withCause(cause)
+        : failure;
+  }
+
+  private static boolean isFileSpecific(@Nullable DriverError error) {
+    return (error instanceof DriverError.AccessDenied || error instanceof DriverError.Io)
+        && !error.name().isEmpty();
+  }
+
+  /// An error on one file only triggers a probe. A consecutive error on a different file counts
+  /// against the origin.
+  private void recordIoError(IoOperationType operation, String name, KintsugiException failure) {
+    boolean differentFile = lastFailedPath != null && !lastFailedPath.equals(name);
+    lastFailedPath = name;
+    if (differentFile || name.isEmpty()) {
+      healthTracker.recordFailure(operation, failure);
+    } else {
+      healthTracker.recordIsolatedFailure(operation, failure);
+    }
+  }
+
+  @Override
+  public void recordSuccess(IoOperationType operation, long nanos) {
+    lastFailedPath = null;
+    super.recordSuccess(operation, nanos);
+  }
+
+  /// Waits one tick of the backend's clock, so that any later write changes modification times.
+  public Future<Void> awaitClockTick() {
+    Promise<Void> elapsed = Promise.promise();
+    var tick = driver.timestampGranularity();
+    if (tick.isZero()) {
+      elapsed.complete();
+    } else {
+      env.after(tick, elapsed::complete);
+    }
+    return elapsed.future();
+  }
+}

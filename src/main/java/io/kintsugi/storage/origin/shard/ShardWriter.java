@@ -1,0 +1,251 @@
+package io.kintsugi.storage.origin.shard;
+
+import io.kintsugi.contract.origin.OriginContract.ShardWritten;
+import io.kintsugi.contract.origin.OriginContract.WriteShard;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.StoragePaths;
+import io.kintsugi.core.format.StoragePaths.ShardName;
+import io.kintsugi.core.stream.BufferLease;
+import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.core.stream.ZeroCopyBuffers;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.runtime.ShardOrigin;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Writes one shard from a stream to a new file. The stream is paused during each write, so at most
+/// two stream windows are in memory.
+///
+/// A crash or a failed stream leaves only an orphan file.
+public final class ShardWriter {
+  /// Writeback starts after this many bytes, which keeps the disk busy and the final flush short.
+  private static final long WRITEBACK_BYTES = 2L << 20;
+
+  private final ShardOrigin origin;
+  private final WriteShard request;
+  private final ShardName name;
+  private final StorageDriver.WriteHandle file;
+  private final ByteStreamSource source;
+  private final Promise<ShardWritten> result = Promise.promise();
+  private final int syncEpoch;
+  private final List<Buffer> pending = new ArrayList<>();
+  private long receivedBytes;
+  private long writebackOffset;
+  private Future<?> writeback = Future.succeededFuture();
+  private boolean resuming;
+  private boolean streamEnded;
+  private boolean ended;
+
+  private ShardWriter(
+      ShardOrigin origin,
+      WriteShard request,
+      ShardName name,
+      int syncEpoch,
+      StorageDriver.WriteHandle file,
+      ByteStreamSource source) {
+    this.origin = origin;
+    this.request = request;
+    this.name = name;
+    this.syncEpoch = syncEpoch;
+    this.file = file;
+    this.source = source;
+  }
+
+  /// Completes when the file and its name are durable.
+  public static Future<ShardWritten> start(ShardOrigin origin, WriteShard request) {
+    var name = StoragePaths.parse(request.name());
+    if (name.isEmpty() || request.sizeBytes() < 0) {
+      return Future.failedFuture(
+          KintsugiException.of(
+              FailureCode.INVALID_REQUEST, "Invalid shard name or size: " + request.name()));
+    }
+    origin.requireWritable(request.incarnation());
+    int syncEpoch = origin.syncEpoch();
+    return createWithRetry(origin, request)
+        .compose(file ->
+            new ShardWriter(origin, request, name.get(), syncEpoch, file, accept(origin, request))
+                .run());
+  }
+
+  /// Only creation is retried, because no stream data has been consumed yet.
+  private static Future<StorageDriver.WriteHandle> createWithRetry(
+      ShardOrigin origin, WriteShard request) {
+    var failures = new ArrayDeque<KintsugiException>();
+    return RetryPolicy.run(
+            origin.env(),
+            RetryPolicy.DELAYS,
+            () -> {
+              origin.requireOwned(request.incarnation());
+              return origin
+                  .runChecked(
+                      () ->
+                          ShardFileCreator.create(
+                              origin,
+                              request.name(),
+                              () -> origin.driver().createNew(request.name(), request.sizeBytes())),
+                      origin::closeAsync)
+                  .recover(cause -> {
+                    var failure = origin.recordCreateFailure(cause);
+                    failures.add(failure);
+                    return Future.failedFuture(failure);
+                  });
+            })
+        .recover(
+            cause -> Future.failedFuture(selectFailure(KintsugiException.from(cause), failures)));
+  }
+
+  /// A CONFLICT on a retry comes from the file of an earlier attempt, so the first failure is
+  /// reported instead.
+  private static KintsugiException selectFailure(
+      KintsugiException last, ArrayDeque<KintsugiException> failures) {
+    return last.is(FailureCode.CONFLICT) && failures.size() > 1 ? failures.getFirst() : last;
+  }
+
+  private static ByteStreamSource accept(ShardOrigin origin, WriteShard request) {
+    return origin.env().streams().accept(request.body(), StreamTransport.SHARD_WINDOW_BYTES);
+  }
+
+  private Future<ShardWritten> run() {
+    source.exceptionHandler(cause -> abort(KintsugiException.from(cause)));
+    source.endHandler(_ -> {
+      streamEnded = true;
+      writePending();
+    });
+    source.handler(this::onData);
+    return result.future();
+  }
+
+  private void onData(Buffer bytes) {
+    if (ended) {
+      return;
+    }
+    receivedBytes += bytes.length();
+    pending.add(bytes);
+    if (receivedBytes > request.sizeBytes()) {
+      abort(sizeMismatch());
+      return;
+    }
+    writePending();
+  }
+
+  private void writePending() {
+    if (ended || resuming || (pending.isEmpty() && !streamEnded)) {
+      return;
+    }
+    source.pause();
+    var bytes = List.copyOf(pending);
+    pending.clear();
+    if (streamEnded) {
+      finish(bytes);
+      return;
+    }
+    origin
+        .execute(() -> write(bytes))
+        .onSuccess(_ -> {
+          startWriteback();
+          resumeSource();
+          writePending();
+        })
+        .onFailure(this::onIoFailure);
+  }
+
+  private void resumeSource() {
+    resuming = true;
+    source.resume();
+    resuming = false;
+  }
+
+  private void write(List<Buffer> bytes) throws DriverException {
+    for (var buffer : bytes) {
+      file.write(ZeroCopyBuffers.view(buffer));
+      BufferLease.release(buffer);
+      CrashPoint.SHARD_STARTED.hit();
+    }
+  }
+
+  private void startWriteback() {
+    if (!ended && writeback.isComplete() && receivedBytes - writebackOffset >= WRITEBACK_BYTES) {
+      writebackOffset = receivedBytes;
+      writeback = origin.execute(file::flushAhead).onFailure(this::onIoFailure);
+    }
+  }
+
+  private void finish(List<Buffer> remaining) {
+    if (receivedBytes != request.sizeBytes()) {
+      abort(sizeMismatch());
+      return;
+    }
+    long startNanos = origin.env().nanos();
+    // Only one of two concurrent flushes sees an error, so wait for the writeback's result.
+    writeback
+        .compose(_ ->
+            origin.run(() -> {
+              write(remaining);
+              CrashPoint.SHARD_WRITTEN.hit();
+              file.flush();
+              return true;
+            }))
+        .onSuccess(_ -> CrashPoint.SHARD_FLUSHED.hit())
+        .compose(_ -> origin.syncPartition(name.partition(), syncEpoch))
+        .onSuccess(_ -> succeed(origin.env().nanos() - startNanos))
+        .onFailure(this::onIoFailure);
+  }
+
+  private void succeed(long flushNanos) {
+    if (ended) {
+      return;
+    }
+    try {
+      // Never acknowledge a write to a disk that has been replaced.
+      origin.requireOwned(request.incarnation());
+    } catch (KintsugiException e) {
+      abort(e);
+      return;
+    }
+    CrashPoint.SHARD_DURABLE.hit();
+    end();
+    origin.recordSuccess(IoOperationType.WRITE, flushNanos);
+    origin.recordBytesWritten(receivedBytes);
+    result.complete(new ShardWritten(receivedBytes));
+  }
+
+  private KintsugiException sizeMismatch() {
+    return KintsugiException.of(
+        FailureCode.INVALID_REQUEST,
+        "Shard stream has "
+            + receivedBytes
+            + " bytes, but "
+            + request.sizeBytes()
+            + " were declared");
+  }
+
+  private void onIoFailure(Throwable cause) {
+    if (!ended) {
+      abort(origin.recordFailure(IoOperationType.WRITE, cause));
+    }
+  }
+
+  private void abort(KintsugiException failure) {
+    if (ended) {
+      return;
+    }
+    end();
+    source.cancel(failure);
+    result.fail(failure);
+  }
+
+  private void end() {
+    ended = true;
+    origin.closeAsync(file);
+  }
+}

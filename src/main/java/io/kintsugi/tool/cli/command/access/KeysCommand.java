@@ -1,0 +1,124 @@
+package io.kintsugi.tool.cli.command.access;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.access.CredentialCommandSupport.NewCredentialOptions;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.connection.QueryString;
+import io.kintsugi.tool.cli.output.TextTable;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi keys`: lists, creates and revokes S3 keys.
+@Command(name = "keys", mixinStandardHelpOptions = true, description = "Manages S3 keys.")
+public final class KeysCommand extends Subcommand implements Callable<Integer> {
+  private static final String PATH = "/api/v1/keys";
+
+  @Override
+  public Integer call() {
+    return list(null);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Lists S3 keys (the default).")
+  int list(
+      @Option(names = "--user", paramLabel = "NAME", description = "Only this user's keys.")
+          @Nullable String user) {
+    var data = api().get(PATH + new QueryString().add("user", user));
+    return printTable(
+        data, table(data.path("keys")), "No S3 keys. Create one with 'kintsugi keys add'.");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Creates an S3 key and prints it once, as environment variables.")
+  int add(
+      @Mixin NewCredentialOptions options,
+      @Option(names = "--access-key", paramLabel = "ID", description = "Default: generated.")
+          @Nullable String accessKey,
+      @Option(
+              names = "--secret-key-file",
+              paramLabel = "FILE",
+              description = "Holds the secret key. Default: generated.")
+          @Nullable Path secretKeyFile) {
+    var body = options.toJson();
+    if (accessKey != null) {
+      body.put("access_key", accessKey);
+    }
+    if (secretKeyFile != null) {
+      body.put("secret_key", CredentialCommandSupport.readText(secretKeyFile).strip());
+    }
+    var data = api().post(PATH, body);
+    return root()
+        .print(
+            data,
+            () -> {
+              table(List.of(data)).print(err(), "");
+              if (data.path("grants").isEmpty()) {
+                err()
+                    .println(
+                        "The key has no grants yet; only policies allow it anything. See 'keys set'.");
+              }
+              err().println("Store the secret key now; it cannot be shown again.");
+              out().println("AWS_ACCESS_KEY_ID=" + data.path("access_key").asText());
+              out().println("AWS_SECRET_ACCESS_KEY=" + data.path("secret_key").asText());
+            });
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Replaces the grants of an S3 key.")
+  int set(
+      @Parameters(paramLabel = "ACCESS_KEY") String id,
+      @Option(
+              names = "--grant",
+              paramLabel = "BUCKET=LEVEL",
+              required = true,
+              description = "read, write or owner access; repeatable.")
+          Map<String, String> grants) {
+    var data = api().put(path(id) + "/grants", CredentialCommandSupport.grantsBody(grants), null);
+    return printTable(data, table(List.of(data)));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Revokes an S3 key.")
+  int remove(@Parameters(paramLabel = "ACCESS_KEY") String id) {
+    return printMessage(api().delete(path(id)), "Removed key " + id);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Refuses an S3 key.")
+  int disable(@Parameters(paramLabel = "ACCESS_KEY") String name) {
+    return change(name, CredentialCommandSupport.disabledBody(true));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Reverses disable.")
+  int enable(@Parameters(paramLabel = "ACCESS_KEY") String name) {
+    return change(name, CredentialCommandSupport.disabledBody(false));
+  }
+
+  private int change(String name, ObjectNode body) {
+    var data = api().patch(PATH + "/" + AdminApiClient.escape(name), body);
+    return printTable(data, table(List.of(data)));
+  }
+
+  private static String path(String id) {
+    return PATH + "/" + AdminApiClient.escape(id);
+  }
+
+  private static TextTable table(Iterable<JsonNode> keys) {
+    var table = new TextTable("ACCESS KEY", "USER", "GRANTS", "EXPIRES", "DESCRIPTION");
+    for (var key : keys) {
+      table.row(
+          key.path("access_key").asText(),
+          key.path("user").asText(),
+          CredentialCommandSupport.formatGrants(key),
+          CredentialCommandSupport.formatExpiry(key),
+          key.path("description").asText());
+    }
+    return table;
+  }
+}

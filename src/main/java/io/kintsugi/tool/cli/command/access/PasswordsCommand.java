@@ -1,0 +1,95 @@
+package io.kintsugi.tool.cli.command.access;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.support.CliException;
+import java.io.BufferedReader;
+import java.io.Console;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.util.Locale;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi passwords`: manages the passwords with which users sign in to the dashboard.
+@Command(
+    name = "passwords",
+    mixinStandardHelpOptions = true,
+    description = {
+      "Manages the dashboard passwords of users.",
+      "A password is asked for on the terminal, or else read as a line of standard input."
+    })
+public final class PasswordsCommand extends Subcommand {
+  private @Nullable BufferedReader input;
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows whether a user has a password.")
+  int show(@Parameters(paramLabel = "USER") String user) {
+    return printFields(api().get(pathOf(user)));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Sets a user's password, and ends the sessions of the previous one.")
+  int set(@Parameters(paramLabel = "USER") String user) throws IOException {
+    var body = AdminApiClient.object().put("password", readNew());
+    return printMessage(api().put(pathOf(user), body, null), "Set the password of " + user);
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Changes your own password, given the current one. Needs no token.")
+  int change(@Parameters(paramLabel = "USER") String user) throws IOException {
+    var body =
+        AdminApiClient.object()
+            .put("user", user)
+            .put("password", read("Current password"))
+            .put("new_password", readNew());
+    return printMessage(
+        api().put("/api/v1/login/password", body, null), "Changed the password of " + user);
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Removes a user's password and ends its sessions.")
+  int remove(@Parameters(paramLabel = "USER") String user) {
+    return printMessage(api().delete(pathOf(user)), "Removed the password of " + user);
+  }
+
+  private static String pathOf(String user) {
+    return "/api/v1/users/" + AdminApiClient.escape(user) + "/password";
+  }
+
+  private String readNew() throws IOException {
+    var password = read("New password");
+    if (terminal().isPresent() && !password.equals(read("Repeat the new password"))) {
+      throw new CliException("USAGE", "the passwords differ");
+    }
+    return password;
+  }
+
+  private String read(String prompt) throws IOException {
+    var terminal = terminal();
+    String line;
+    if (terminal.isPresent()) {
+      var typed = terminal.get().readPassword("%s: ", prompt);
+      line = typed == null ? null : new String(typed);
+    } else {
+      if (input == null) {
+        input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+      }
+      line = input.readLine();
+    }
+    if (line == null || line.isEmpty()) {
+      throw new CliException("USAGE", "no " + prompt.toLowerCase(Locale.ROOT) + " was entered");
+    }
+    return line;
+  }
+
+  private static Optional<Console> terminal() {
+    return Optional.ofNullable(System.console()).filter(Console::isTerminal);
+  }
+}

@@ -1,0 +1,82 @@
+package io.kintsugi.tool.cli.command.access;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.access.CredentialCommandSupport.PermissionOption;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.TextTable;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi users`: lists, creates and removes the owners of tokens and S3 keys.
+@Command(name = "users", mixinStandardHelpOptions = true, description = "Manages users.")
+public final class UsersCommand extends Subcommand implements Callable<Integer> {
+  private static final String PATH = "/api/v1/users";
+
+  @Override
+  public Integer call() {
+    return list();
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Lists users (the default).")
+  int list() {
+    var data = api().get(PATH);
+    return printUsers(data, data.path("users"));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Creates a user, whose tokens can have at most the given permissions.")
+  int add(@Parameters(paramLabel = "NAME") String name, @Mixin PermissionOption permissions) {
+    var data = api().post(PATH, permissions.addTo(AdminApiClient.object().put("name", name)));
+    return printUsers(data, List.of(data));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Removes a user and revokes the user's tokens and S3 keys.")
+  int remove(@Parameters(paramLabel = "NAME") String name) {
+    return printMessage(
+        api().delete(PATH + "/" + AdminApiClient.escape(name)), "Removed user " + name);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Replaces a user's own permissions.")
+  int set(@Parameters(paramLabel = "NAME") String name, @Mixin PermissionOption permissions) {
+    var body = AdminApiClient.object();
+    body.putArray("permissions");
+    return change(name, permissions.addTo(body));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Refuses all tokens and keys of a user.")
+  int disable(@Parameters(paramLabel = "NAME") String name) {
+    return change(name, CredentialCommandSupport.disabledBody(true));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Reverses disable.")
+  int enable(@Parameters(paramLabel = "NAME") String name) {
+    return change(name, CredentialCommandSupport.disabledBody(false));
+  }
+
+  private int change(String name, ObjectNode body) {
+    var data = api().patch(PATH + "/" + AdminApiClient.escape(name), body);
+    return printUsers(data, List.of(data));
+  }
+
+  private int printUsers(JsonNode data, Iterable<JsonNode> users) {
+    var table = new TextTable("USER", "PERMISSIONS", "GROUPS", "POLICIES", "STATE", "CREATED");
+    for (var user : users) {
+      table.row(
+          user.path("name").asText(),
+          CredentialCommandSupport.formatPermissions(user),
+          CredentialCommandSupport.formatNames(user, "groups"),
+          CredentialCommandSupport.formatNames(user, "policies"),
+          CredentialCommandSupport.formatState(user),
+          user.path("created_at").asText());
+    }
+    return printTable(data, table);
+  }
+}

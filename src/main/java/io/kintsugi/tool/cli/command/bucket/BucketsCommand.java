@@ -1,0 +1,242 @@
+package io.kintsugi.tool.cli.command.bucket;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.support.CliException;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi buckets`: lists, creates, configures and removes buckets.
+@Command(name = "buckets", mixinStandardHelpOptions = true, description = "Manages buckets.")
+public final class BucketsCommand extends Subcommand implements Callable<Integer> {
+  private static final String PATH = "/api/v1/buckets";
+
+  @Override
+  public Integer call() {
+    return list();
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Lists buckets (the default).")
+  int list() {
+    var data = api().get(PATH);
+    return printBuckets(data, data.path("buckets"));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows a bucket's usage and settings.")
+  int show(@Parameters(paramLabel = "BUCKET") String name) {
+    return printFields(api().get(bucketPath(name)));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Creates a bucket.")
+  int add(@Parameters(paramLabel = "BUCKET") String name, @Mixin BucketSettings settings) {
+    var body = settings.toJson();
+    try {
+      api().get(bucketPath(name));
+    } catch (CliException e) {
+      if (e.code().equals("NOT_FOUND")) {
+        return put(name, body);
+      }
+      throw e;
+    }
+    throw new CliException(
+        "CONFLICT", "bucket " + name + " already exists; change it with 'buckets set'");
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Changes a bucket's settings.")
+  int set(@Parameters(paramLabel = "BUCKET") String name, @Mixin BucketSettings settings) {
+    var body = settings.toJson();
+    // A mistyped name must not create a bucket.
+    try {
+      api().get(bucketPath(name));
+    } catch (CliException e) {
+      throw e.code().equals("NOT_FOUND") && body.has("quota")
+          ? new CliException(e.code(), e.getMessage() + ". Only buckets have quotas, trees do not.")
+          : e;
+    }
+    return put(name, body);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Removes an empty bucket.")
+  int remove(@Parameters(paramLabel = "BUCKET") String name) {
+    return printMessage(api().delete(bucketPath(name)), "Removed bucket " + name);
+  }
+
+  private int put(String name, JsonNode body) {
+    var data = api().put(bucketPath(name), body, null);
+    int exitCode = printBuckets(data, List.of(data));
+    var effect = data.at("/remote_writes/effect");
+    if (effect.isTextual()) {
+      err().println("kintsugi: note: " + effect.asText());
+    }
+    return exitCode;
+  }
+
+  private static String bucketPath(String name) {
+    return PATH + "/" + AdminApiClient.escape(name);
+  }
+
+  private int printBuckets(JsonNode data, Iterable<JsonNode> buckets) {
+    var table =
+        new TextTable(
+            "BUCKET", "OBJECTS", "SIZE", "LAYOUT", "CLASS", "STRATEGY", "VERSIONING", "WARNING");
+    for (var bucket : buckets) {
+      table.row(
+          bucket.path("name").asText(),
+          formatObjects(bucket),
+          formatSize(bucket),
+          formatLayout(bucket.path("layout"))
+              + (bucket.path("layout_mode").asText().equals("auto") ? " (auto)" : ""),
+          bucket.path("class").asText("-"),
+          bucket.path("strategy").asText("-"),
+          bucket.hasNonNull("versioning") ? bucket.path("versioning").asText() : "-",
+          bucket.hasNonNull("warning") ? bucket.path("warning").asText() : "-");
+    }
+    return printTable(data, table, "No buckets. Create one with 'buckets add'.");
+  }
+
+  private static String formatObjects(JsonNode bucket) {
+    return formatUsage(
+        bucket.at("/usage/objects"), bucket.at("/quota/max_objects"), Long::toString);
+  }
+
+  private static String formatSize(JsonNode bucket) {
+    return formatUsage(bucket.at("/usage/bytes"), bucket.at("/quota/max_bytes"), UnitFormat::bytes);
+  }
+
+  /// Formats usage as `8.0 GB`, or as `8.0 GB of 10.0 GB (80%)` if there is a limit.
+  private static String formatUsage(JsonNode used, JsonNode limit, LongFunction<String> format) {
+    var text = format.apply(used.asLong());
+    if (!limit.isNumber()) {
+      return text;
+    }
+    long percent = (long) (100 * used.asDouble() / limit.asDouble());
+    return text + " of " + format.apply(limit.asLong()) + " (" + percent + "%)";
+  }
+
+  /// The options of `add` and `set`.
+  static final class BucketSettings {
+    @Option(
+        names = "--layout",
+        paramLabel = "K+M",
+        description =
+            "Data and parity shards, or 'auto' to follow the pool. Existing objects are re-encoded.")
+    private @Nullable String layout;
+
+    @Option(
+        names = "--confirm-lower-protection",
+        description = "Accepts that existing objects survive fewer losses.")
+    private boolean confirmLowerProtection;
+
+    @Option(names = "--class", description = "critical, important or standard.")
+    private @Nullable String bucketClass;
+
+    @Option(names = "--strategy", description = "Placement strategy, such as RoundRobin.")
+    private @Nullable String strategy;
+
+    @Option(
+        names = "--versioning",
+        description = "Enabled (keeps overwritten and deleted objects) or Suspended.")
+    private @Nullable String versioning;
+
+    @Option(
+        names = "--on-shortage",
+        description =
+            "When too few origins are available: degrade (use fewer data shards) or refuse.")
+    private @Nullable String onShortage;
+
+    @Option(
+        names = "--remote-writes",
+        paramLabel = "MODE",
+        description =
+            "When to upload shards to remote origins after the write: defer (the default; if local"
+                + " origins hold a spare shard), wait (never) or defer-without-spare (even if one"
+                + " failed disk would lose the object until then).")
+    private @Nullable String remoteWrites;
+
+    @Option(
+        names = "--remote-backlog",
+        paramLabel = "SIZE",
+        description = "Writes wait for remote origins beyond this backlog; 10GB by default.")
+    private @Nullable String remoteBacklog;
+
+    @Option(
+        names = "--quota",
+        paramLabel = "SIZE",
+        description = "Limit on the size of all versions, such as 500GB or 2TiB, or 'none'.")
+    private @Nullable String quotaBytes;
+
+    @Option(
+        names = "--quota-objects",
+        paramLabel = "COUNT",
+        description = "Limit on the number of object versions, or 'none'.")
+    private @Nullable String quotaObjects;
+
+    JsonNode toJson() {
+      var body = AdminApiClient.object();
+      if (confirmLowerProtection) {
+        body.put("confirm_lower_protection", true);
+      }
+      if ("auto".equals(layout)) {
+        body.put("layout", layout);
+      } else if (layout != null) {
+        var parts = layout.split("\\+", -1);
+        if (parts.length != 2 || !parts[0].matches("\\d{1,2}") || !parts[1].matches("\\d{1,2}")) {
+          throw new CliException(
+              "USAGE", "invalid layout '" + layout + "'; expected K+M, such as 6+2, or auto");
+        }
+        body.putObject("layout")
+            .put("k", Integer.parseInt(parts[0]))
+            .put("m", Integer.parseInt(parts[1]));
+      }
+      if (bucketClass != null) {
+        body.put("class", bucketClass);
+      }
+      if (strategy != null) {
+        body.put("strategy", strategy);
+      }
+      if (versioning != null) {
+        body.put("versioning", versioning);
+      }
+      if (onShortage != null) {
+        body.put("on_shortage", onShortage);
+      }
+      if (remoteWrites != null) {
+        body.withObjectProperty("remote_writes").put("mode", remoteWrites);
+      }
+      if (remoteBacklog != null) {
+        body.withObjectProperty("remote_writes").put("max_backlog_bytes", remoteBacklog);
+      }
+      if (quotaBytes != null) {
+        body.withObjectProperty("quota").put("max_bytes", quotaBytes);
+      }
+      if (quotaObjects != null) {
+        var quota = body.withObjectProperty("quota");
+        if (quotaObjects.equals("none")) {
+          quota.put("max_objects", quotaObjects);
+        } else if (quotaObjects.matches("\\d{1,18}")) {
+          quota.put("max_objects", Long.parseLong(quotaObjects));
+        } else {
+          throw new CliException(
+              "USAGE", "invalid object quota '" + quotaObjects + "'; expected a number or 'none'");
+        }
+      }
+      return body;
+    }
+  }
+
+  /// Formats a layout as `k+m`.
+  public static String formatLayout(JsonNode layout) {
+    return layout.isObject()
+        ? layout.path("k").asText() + "+" + layout.path("m").asText()
+        : layout.asText("-");
+  }
+}

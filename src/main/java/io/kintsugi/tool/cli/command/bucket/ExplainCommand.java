@@ -1,0 +1,90 @@
+package io.kintsugi.tool.cli.command.bucket;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.tool.cli.command.ObjectArgument;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.connection.QueryString;
+import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.support.CliException;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/// `kintsugi explain`: shows the location, state and history of an object's shards.
+@Command(
+    name = "explain",
+    mixinStandardHelpOptions = true,
+    description = {
+      "Checks an object's shards and shows their location and history.",
+      "For a file in a tree, use 'trees file'."
+    })
+public final class ExplainCommand extends Subcommand implements Callable<Integer> {
+  @Mixin private ObjectArgument argument = new ObjectArgument();
+
+  @Override
+  public Integer call() {
+    var object = argument.name();
+    var data = fetchAllSegments(object.bucket(), object.key());
+    return root()
+        .print(
+            data,
+            () -> {
+              out()
+                  .printf(
+                      "%s: %s, modified %s%n",
+                      object,
+                      UnitFormat.bytes(data.path("size").asLong()),
+                      data.path("modified").asText());
+              data.path("segments").forEach(this::printSegment);
+            });
+  }
+
+  private JsonNode fetchAllSegments(String bucket, String key) {
+    var path = "/api/v1/buckets/" + AdminApiClient.escape(bucket) + "/shards";
+    var all = (ObjectNode) api().get(path + new QueryString().add("key", key));
+    while (all.hasNonNull("next")) {
+      var page =
+          api()
+              .get(path + new QueryString().add("key", key).add("start", all.path("next").asInt()));
+      if (!page.path("modified").equals(all.path("modified"))
+          || !page.path("etag").equals(all.path("etag"))) {
+        throw new CliException(
+            "CONFLICT", bucket + "/" + key + " was overwritten during the check. Try again.");
+      }
+      page.path("segments").forEach(all.withArrayProperty("segments")::add);
+      all.set("next", page.path("next"));
+    }
+    return all;
+  }
+
+  private void printSegment(JsonNode segment) {
+    int k = segment.at("/layout/k").asInt();
+    out()
+        .printf(
+            "%nSegment %d: %s, layout %d+%d%n",
+            segment.path("ordinal").asInt(),
+            UnitFormat.bytes(segment.path("size").asLong()),
+            k,
+            segment.at("/layout/m").asInt());
+    var shards = new TextTable("SHARD", "ROLE", "ORIGIN", "STATE NOW", "LAST VERIFIED", "DETAIL");
+    for (var shard : segment.path("shards")) {
+      shards.row(
+          shard.path("index").asText(),
+          shard.path("index").asInt() < k ? "data" : "parity",
+          shard.path("origin").asText(),
+          shard.path("status").asText(),
+          shard.path("last_verified").asText("never"),
+          shard.path("detail").asText(""));
+    }
+    shards.print(out(), "  ");
+    if (segment.path("repairs").isEmpty()) {
+      out().println("  No repairs on record.");
+    } else {
+      out().println("  Repairs:");
+      TextTable.ofObjects(segment.path("repairs")).print(out(), "  ");
+    }
+  }
+}

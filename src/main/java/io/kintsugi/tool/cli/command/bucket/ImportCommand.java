@@ -1,0 +1,352 @@
+package io.kintsugi.tool.cli.command.bucket;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.ProgressBar;
+import io.kintsugi.tool.cli.output.TaskPoller;
+import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.support.CliException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi import`: imports buckets from another S3 server.
+@Command(
+    name = "import",
+    mixinStandardHelpOptions = true,
+    synopsisSubcommandLabel = "COMMAND",
+    subcommands = ImportIamCommand.class,
+    description = "Imports buckets from another S3 server, and the users of MinIO.")
+public final class ImportCommand extends Subcommand {
+  public static final String IMPORTS = "/api/v1/imports";
+
+  /// The command stops waiting after this many interruptions in a row. The node keeps trying.
+  private static final int MAX_FAILED_ATTEMPTS = 3;
+
+  /// The secret key is never an argument, because other users can read those.
+  static final class SourceKeys {
+    @Option(
+        names = "--access-key",
+        paramLabel = "KEY",
+        description = "The source's access key (default: $KINTSUGI_SOURCE_ACCESS_KEY).")
+    @Nullable String accessKey;
+
+    @Option(
+        names = "--secret-key-file",
+        paramLabel = "FILE",
+        description = "Holds its secret key; - for stdin (default: $KINTSUGI_SOURCE_SECRET_KEY).")
+    @Nullable String secretKeyFile;
+
+    void addTo(ObjectNode body, Map<String, String> environment) {
+      var access = accessKey == null ? environment.get("KINTSUGI_SOURCE_ACCESS_KEY") : accessKey;
+      var secret =
+          secretKeyFile == null
+              ? environment.get("KINTSUGI_SOURCE_SECRET_KEY")
+              : read("--secret-key-file", secretKeyFile).strip();
+      if (access == null || secret == null) {
+        throw new CliException(
+            "USAGE",
+            "give the source's keys with --access-key and --secret-key-file, or in"
+                + " KINTSUGI_SOURCE_ACCESS_KEY and KINTSUGI_SOURCE_SECRET_KEY");
+      }
+      body.put("access_key", access).put("secret_key", secret);
+      putIfPresent(body, "session_token", environment.get("KINTSUGI_SOURCE_SESSION_TOKEN"));
+    }
+  }
+
+  static final class PaceOptions {
+    @Option(
+        names = "--limit",
+        paramLabel = "SIZE",
+        description = "Downloads at most this much per second, such as 50MB; 0 for no limit.")
+    @Nullable String limit;
+
+    @Option(
+        names = "--every",
+        paramLabel = "DURATION",
+        description = "Starts a catch-up pass this long after each pass, such as 10m; or off.")
+    @Nullable String interval;
+
+    ObjectNode toBody() {
+      var body = AdminApiClient.object();
+      putIfPresent(body, "bytes_per_second", limit);
+      putIfPresent(body, "interval", interval);
+      return body;
+    }
+  }
+
+  static final class DetachOption {
+    @Option(names = "--detach", description = "Returns at once instead of showing the progress.")
+    boolean enabled;
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Starts an import with its first pass.")
+  int start(
+      @Parameters(paramLabel = "ENDPOINT", description = "The source, such as http://minio:9000.")
+          String endpoint,
+      @Option(
+              names = "--bucket",
+              paramLabel = "NAME",
+              description = "Imports only this bucket. Can be repeated.")
+          @Nullable List<String> buckets,
+      @Option(names = "--dry-run", description = "Only counts, and lists what would be left out.")
+          boolean dryRun,
+      @Option(names = "--merge", description = "Also imports into buckets that exist here.")
+          boolean merge,
+      @Option(names = "--region", paramLabel = "REGION", description = "The signing region.")
+          @Nullable String region,
+      @Option(names = "--virtual-hosts", description = "Puts the bucket in the source's host name.")
+          boolean virtualHosts,
+      @Option(
+              names = "--source-ca-file",
+              paramLabel = "FILE",
+              description = "The certificates to trust for the source.")
+          @Nullable String caFile,
+      @Mixin SourceKeys keys,
+      @Mixin PaceOptions pace,
+      @Mixin DetachOption detach) {
+    var body = pace.toBody().put("endpoint", endpoint).put("dry_run", dryRun).put("merge", merge);
+    body.put("path_style", !virtualHosts);
+    putIfPresent(body, "region", region);
+    putIfPresent(body, "ca_certificates", caFile == null ? null : read("--source-ca-file", caFile));
+    if (buckets != null) {
+      buckets.forEach(body.putArray("buckets")::add);
+    }
+    keys.addTo(body, root().environment());
+    return follow(api().post(IMPORTS, body), detach);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Lists the imports.")
+  int list() {
+    var data = api().get(IMPORTS);
+    var table = new TextTable("ID", "SOURCE", "STATE", "PASS", "VERSIONS", "SIZE", "ERRORS");
+    for (var task : data.path("imports")) {
+      var pass = task.path("pass");
+      table.row(
+          task.path("id").asText(),
+          task.path("endpoint").asText(),
+          task.path("state").asText(),
+          pass.path("kind").asText(),
+          pass.path("versions").asText(),
+          UnitFormat.bytes(pass.path("bytes").asLong()),
+          pass.path("errors").asText());
+    }
+    return printTable(data, table, "No imports.");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Shows an import's progress and what it could not take over.")
+  int status(
+      @Parameters(paramLabel = "ID") String id,
+      @Option(names = "--wait", description = "Shows the progress until the import stops running.")
+          boolean wait) {
+    var task = api().get(path(id));
+    return wait ? follow(task, new DetachOption()) : print(task);
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Catches up with the changes and deletions at the source.")
+  int sync(@Parameters(paramLabel = "ID") String id, @Mixin DetachOption detach) {
+    return follow(control(id, "sync"), detach);
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Reads all imported data and compares everything with the source.")
+  int verify(@Parameters(paramLabel = "ID") String id, @Mixin DetachOption detach) {
+    return follow(control(id, "verify"), detach);
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Catches up, verifies and ends an import. Lifecycle rules apply from then on.")
+  int finish(
+      @Parameters(paramLabel = "ID") String id,
+      @Option(names = "--force", description = "Ends it as it is, without reading the source.")
+          boolean force,
+      @Mixin DetachOption detach) {
+    return force ? print(control(id, "force-finish")) : follow(control(id, "finish"), detach);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Pauses an import.")
+  int pause(@Parameters(paramLabel = "ID") String id) {
+    return print(control(id, "pause"));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Resumes a paused or failed import.")
+  int resume(@Parameters(paramLabel = "ID") String id) {
+    return print(control(id, "resume"));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Cancels an import. What it has copied remains.")
+  int cancel(@Parameters(paramLabel = "ID") String id) {
+    return print(control(id, "cancel"));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Changes the limit, the interval or, with --access-key, the source's keys.")
+  int set(
+      @Parameters(paramLabel = "ID") String id, @Mixin SourceKeys keys, @Mixin PaceOptions pace) {
+    var body = pace.toBody();
+    if (keys.accessKey != null || keys.secretKeyFile != null) {
+      keys.addTo(body, root().environment());
+    }
+    return print(api().patch(path(id), body));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Forgets an import that has ended. Its buckets remain.")
+  int remove(@Parameters(paramLabel = "ID") String id) {
+    return printMessage(api().delete(path(id)), id + " removed");
+  }
+
+  private static String path(String id) {
+    return IMPORTS + "/" + AdminApiClient.escape(id);
+  }
+
+  private JsonNode control(String id, String action) {
+    return api().post(path(id) + "/actions", AdminApiClient.object().put("action", action));
+  }
+
+  /// Returns 1 unless the passes have ended without an error.
+  private int follow(JsonNode started, DetachOption detach) {
+    if (detach.enabled) {
+      return print(started);
+    }
+    var id = started.path("id").asText();
+    var bar = new ProgressBar(err(), id);
+    var task = started;
+    while (task.path("state").asText().equals("running")
+        && task.path("failed_attempts").asInt() < MAX_FAILED_ATTEMPTS) {
+      var pass = task.path("pass");
+      bar.show(
+          pass.path("buckets_done").asDouble() / Math.max(1, pass.path("buckets_total").asInt()),
+          task.hasNonNull("reason") ? task.path("reason").asText() : describe(pass));
+      TaskPoller.pause();
+      task = api().get(path(id));
+    }
+    bar.end();
+    print(task);
+    boolean ended = Set.of("idle", "finished").contains(task.path("state").asText());
+    return ended && task.path("pass").path("errors").asLong() == 0 ? 0 : 1;
+  }
+
+  private static String describe(JsonNode pass) {
+    var examined =
+        "%s (%s)"
+            .formatted(
+                UnitFormat.count(pass.path("versions").asLong(), "version"),
+                UnitFormat.bytes(pass.path("bytes").asLong()));
+    var kind = pass.path("kind").asText();
+    if (kind.equals("verify")) {
+      return "compared " + examined;
+    }
+    return (kind.equals("dry-run")
+            ? "examined %s; would copy %d (%s), update %d and delete %d"
+            : "examined %s; copied %d (%s), updated %d, deleted %d")
+        .formatted(
+            examined,
+            pass.path("copied").asLong(),
+            UnitFormat.bytes(pass.path("copied_bytes").asLong()),
+            pass.path("updated").asLong(),
+            pass.path("deleted").asLong());
+  }
+
+  private int print(JsonNode task) {
+    return root()
+        .print(
+            task,
+            () -> {
+              var id = task.path("id").asText();
+              var state = task.path("state").asText();
+              out().printf("%s from %s: %s%n", id, task.path("endpoint").asText(), state);
+              if (task.hasNonNull("reason")) {
+                out().println(task.path("reason").asText());
+              }
+              if (task.hasNonNull("pass")) {
+                printPass(task.path("pass"));
+              }
+              var advice =
+                  switch (state) {
+                    case "running" ->
+                        "It continues on the server. See `kintsugi import status %s`.";
+                    case "idle" -> "Lifecycle rules wait for `kintsugi import finish %s`.";
+                    case "failed" -> "Remove the cause, then run `kintsugi import resume %s`.";
+                    case "cancelled" -> "Lifecycle rules wait for `kintsugi import remove %s`.";
+                    default -> null;
+                  };
+              if (advice != null) {
+                out().println(advice.replace("%s", id));
+              }
+            });
+  }
+
+  private void printPass(JsonNode pass) {
+    long errors = pass.path("errors").asLong();
+    long notes = pass.path("notes").asLong();
+    out()
+        .printf(
+            "Pass %d (%s), %d of %d buckets: %s; %s, %s%n",
+            pass.path("number").asInt(),
+            pass.path("kind").asText(),
+            pass.path("buckets_done").asInt(),
+            pass.path("buckets_total").asInt(),
+            describe(pass),
+            UnitFormat.count(errors, "error"),
+            UnitFormat.count(notes, "note"));
+    var table = new TextTable("", "CODE", "WHERE", "MESSAGE");
+    for (var issue : pass.path("issues")) {
+      var version = issue.path("version_id").asText("null");
+      table.row(
+          issue.path("error").asBoolean() ? "error" : "note",
+          issue.path("code").asText(),
+          issue.path("bucket").asText()
+              + (issue.hasNonNull("key") ? "/" + issue.path("key").asText() : "")
+              + (version.equals("null") ? "" : " " + version),
+          issue.path("message").asText());
+    }
+    if (!table.isEmpty()) {
+      table.print(out(), "");
+    }
+    if (errors + notes > pass.path("issues").size()) {
+      out().println("The node's log lists the others as \"Import issue\".");
+    }
+  }
+
+  private static void putIfPresent(ObjectNode body, String name, @Nullable String value) {
+    if (value != null && !value.isEmpty()) {
+      body.put(name, value);
+    }
+  }
+
+  /// The error leaves out the name, which may be a secret that was passed in place of a file.
+  private static String read(String option, String file) {
+    try {
+      return file.equals("-")
+          ? new String(System.in.readAllBytes(), UTF_8)
+          : Files.readString(Path.of(file));
+    } catch (IOException e) {
+      throw new CliException(
+          "USAGE", "cannot read the " + option + " (" + e.getClass().getSimpleName() + ")", e);
+    }
+  }
+}

@@ -1,0 +1,278 @@
+package io.kintsugi.tool.cli.command.bucket;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.tool.cli.command.CommandContext;
+import io.kintsugi.tool.cli.command.ObjectArgument;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.connection.QueryString;
+import io.kintsugi.tool.cli.output.ProgressBar;
+import io.kintsugi.tool.cli.output.TaskPoller;
+import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.TreeVerificationPrinter;
+import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.output.ValueFormat;
+import io.kintsugi.tool.cli.support.CliException;
+import java.util.List;
+import java.util.StringJoiner;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi trees`: manages, lists and verifies trees.
+@Command(
+    name = "trees",
+    mixinStandardHelpOptions = true,
+    description = "Manages trees: buckets that merge existing directories.")
+public final class TreesCommand extends Subcommand implements Callable<Integer> {
+  private static final String PATH = "/api/v1/trees";
+
+  @Override
+  public Integer call() {
+    return list();
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Lists trees (the default).")
+  int list() {
+    var data = api().get(PATH);
+    var table = new TextTable("BUCKET", "CONFLICTS", "WRITES", "SOURCES (ORIGIN:PATH:PRIORITY)");
+    for (var tree : data.path("trees")) {
+      var sources = new StringJoiner(" ");
+      for (var source : tree.path("sources")) {
+        sources.add(
+            "%s:%s:%s"
+                .formatted(
+                    source.path("origin").asText(),
+                    source.path("path").asText(),
+                    source.path("priority").asText()));
+      }
+      table.row(
+          tree.path("name").asText(),
+          tree.path("conflicts").asText(),
+          tree.path("writes").asBoolean()
+              ? UnitFormat.count(tree.path("replication_factor").asInt(), "replica")
+              : "no",
+          sources.toString());
+    }
+    return printTable(data, table, "No trees.");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Creates or replaces a tree: 'add photos nas:pictures:10 disk:photos:20'.")
+  int add(
+      @Parameters(index = "0", paramLabel = "BUCKET") String name,
+      @Parameters(index = "1..*", arity = "1..*", paramLabel = "ORIGIN[:PATH[:PRIORITY]]")
+          List<String> sources,
+      @Option(
+              names = "--conflicts",
+              description = "Policy for differing replicas: priority, newest or keep_both.")
+          @Nullable String conflicts,
+      @Option(names = "--writes", description = "Allows writing and deleting files.")
+          boolean writes,
+      @Option(
+              names = "--partial-listings",
+              description = "Lets S3 listings omit unreadable sources instead of failing.")
+          boolean partialListings,
+      @Option(
+              names = "--replication-factor",
+              paramLabel = "N",
+              description = "Replicas required per write; default: 2.")
+          @Nullable Integer copies,
+      @Option(
+              names = "--mirror",
+              description =
+                  "off: report corruption; heal: also repair it (default with --writes); equal:"
+                      + " also keep all replicas in sync.")
+          @Nullable String mirror,
+      @Option(
+              names = "--verify",
+              description = "Interval between verifications, such as 30d, or off.")
+          @Nullable String verify,
+      @Option(
+              names = "--bandwidth",
+              description = "Limit for verification and mirroring in MB/s; 0 means unlimited.")
+          @Nullable Integer megabytes) {
+    var body = AdminApiClient.object().put("writes", writes);
+    body.put("partial_listings", partialListings);
+    body.put("mirror", mirror);
+    body.put("verify", verify);
+    body.put("bandwidth_limit_mbps", megabytes);
+    var list = body.putArray("sources");
+    for (var source : sources) {
+      var parts = source.split(":", -1);
+      if (parts.length > 3 || (parts.length == 3 && !parts[2].matches("\\d{1,7}"))) {
+        throw new CliException(
+            "USAGE", "invalid source '" + source + "'; expected ORIGIN[:PATH[:PRIORITY]]");
+      }
+      var entry = list.addObject().put("origin", parts[0]);
+      if (parts.length > 1) {
+        entry.put("path", parts[1]);
+      }
+      if (parts.length > 2) {
+        entry.put("priority", Integer.parseInt(parts[2]));
+      }
+    }
+    body.put("conflicts", conflicts);
+    body.put("replication_factor", copies);
+    api().put(PATH + "/" + AdminApiClient.escape(name), body, null);
+    return list();
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows a tree's settings.")
+  int show(@Parameters(paramLabel = "BUCKET") String name) {
+    return printFields(api().get(PATH + "/" + AdminApiClient.escape(name)));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows one file and its replicas.")
+  int file(@Mixin ObjectArgument argument) {
+    var file = argument.name();
+    var query = new QueryString().add("key", file.key());
+    return printFields(
+        api().get(PATH + "/" + AdminApiClient.escape(file.bucket()) + "/file" + query));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Lists one page of files and their replicas.")
+  int files(
+      @Parameters(index = "0", paramLabel = "BUCKET[/PREFIX]") String location,
+      @Option(names = "--after", description = "Starts after this key.") @Nullable String after) {
+    var start = ObjectArgument.ObjectName.parse(location);
+    var path = PATH + "/" + AdminApiClient.escape(start.bucket()) + "/files";
+    var query = new QueryString().add("prefix", start.key()).add("after", after);
+    var data = api().get(path + query);
+    return root()
+        .print(
+            data,
+            () -> {
+              var table = new TextTable("KEY", "SIZE", "REPLICAS");
+              for (var file : data.path("files")) {
+                var copies = new StringJoiner(" ");
+                for (var copy : file.path("copies")) {
+                  copies.add(copy.path("origin").asText() + "=" + copy.path("relation").asText());
+                }
+                table.row(
+                    file.path("key").asText(),
+                    ValueFormat.format("size", file.path("size")),
+                    copies.toString());
+              }
+              if (table.isEmpty()) {
+                out().println("No files.");
+              } else {
+                table.print(out(), "");
+              }
+              for (var skipped : data.path("skipped")) {
+                out()
+                    .println(
+                        "skipped (not a file, or a link that is not followed): "
+                            + skipped.asText());
+              }
+              for (var unreachable : data.path("unreachable_origins")) {
+                out()
+                    .println(
+                        "incomplete: %s: %s"
+                            .formatted(
+                                unreachable.path("origin").asText(),
+                                unreachable.path("reason").asText()));
+              }
+              if (data.hasNonNull("as_of")) {
+                out().println("cached listing as of " + data.path("as_of").asText());
+              }
+              if (data.hasNonNull("next")) {
+                out().println("more: --after '" + data.path("next").asText() + "'");
+              }
+            });
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Verifies all files now, healing and mirroring as configured.")
+  int verify(
+      @Parameters(paramLabel = "BUCKET") String name,
+      @Option(names = "--status", description = "Only shows progress.") boolean status,
+      @Option(names = "--watch", description = "Waits until verification ends.") boolean watch,
+      @Option(names = "--cancel", description = "Stops the running verification.") boolean cancel) {
+    var path = PATH + "/" + AdminApiClient.escape(name) + "/verify";
+    if (cancel) {
+      return printMessage(api().delete(path), "Cancelled the verification of " + name);
+    }
+    var data = status ? api().get(path) : api().post(path, AdminApiClient.object());
+    if (watch) {
+      var bar = new ProgressBar(root().json() ? err() : out(), name);
+      while (data.path("verification").path("status").asText().equals("running")) {
+        bar.show(0, TreeVerificationPrinter.summary(data.path("verification")));
+        TaskPoller.pause();
+        data = api().get(path);
+      }
+      bar.end();
+    }
+    var result = data;
+    root().print(result, () -> TreeVerificationPrinter.print(out(), result));
+    return watch ? verificationExitCode(result) : CommandContext.EXIT_OK;
+  }
+
+  /// Corruption is a failure even if it is already repaired, so that the result does not depend on
+  /// whether the repair or the verification ends first.
+  private static int verificationExitCode(JsonNode status) {
+    var corrupt = status.path("corrupt");
+    if (corrupt.findValuesAsText("status").contains("unrecoverable")) {
+      return CommandContext.EXIT_DATA_LOSS;
+    }
+    boolean intact = corrupt.isEmpty() && status.at("/verification/corrupt").asLong() == 0;
+    return intact && TreeVerificationPrinter.isComplete(status)
+        ? CommandContext.EXIT_OK
+        : CommandContext.EXIT_FAILED;
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Shows what is known about the safety of each tree's files.")
+  int durability() {
+    var data = api().get("/api/v1/durability/trees");
+    var table =
+        new TextTable(
+            "BUCKET", "SOURCES DOWN", "FILES", "FEWEST COPIES", "CORRUPT", "SKIPPED", "VERIFIED");
+    for (var tree : data.path("trees")) {
+      table.row(
+          tree.path("name").asText(),
+          tree.path("unreachable_origins").size() + " of " + tree.path("origins").size(),
+          tree.at("/replicas/files").asText("-"),
+          tree.at("/replicas/fewest_copies").asText("-"),
+          tree.path("corrupt").asText(),
+          tree.path("unreadable").asText(),
+          tree.path("verified_at").asText("never"));
+    }
+    return printTable(data, table, "No trees.");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Lists writes and deletes that have not reached every origin.")
+  int pending(@Parameters(paramLabel = "BUCKET") String name) {
+    var data = api().get(PATH + "/" + AdminApiClient.escape(name) + "/pending");
+    var table = new TextTable("KEY", "CHANGE", "CREATED", "ORIGINS");
+    for (var change : data.path("pending")) {
+      var origins = new StringJoiner(" ");
+      change.path("origins").forEach(origin -> origins.add(origin.asText()));
+      table.row(
+          change.path("key").asText(),
+          change.path("change").asText(),
+          change.path("created_at").asText(),
+          origins.toString());
+    }
+    return printTable(data, table, "Every change has reached all origins.");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Removes a tree without deleting its files.")
+  int remove(@Parameters(paramLabel = "BUCKET") String name) {
+    return printMessage(
+        api().delete(PATH + "/" + AdminApiClient.escape(name)),
+        "Removed tree " + name + ". Its files were kept.");
+  }
+}

@@ -1,0 +1,96 @@
+package io.kintsugi.tool.cli.command.maintenance;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.units.DurationFormat;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.UnitFormat;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/// `kintsugi gc`: inspects and triggers garbage collection.
+@Command(
+    name = "gc",
+    mixinStandardHelpOptions = true,
+    description = "Shows and runs garbage collection.")
+public final class GcCommand extends Subcommand implements Callable<Integer> {
+
+  @Override
+  public Integer call() {
+    return status();
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows pending garbage (the default).")
+  int status() {
+    return show(api().get("/api/v1/gc"));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Starts a pass now, including pack compaction.")
+  int run(
+      @Option(
+              names = "--confirm-orphans",
+              paramLabel = "ORIGIN",
+              description =
+                  "Lifts the safety limit on the number of orphans for this origin. All other"
+                      + " checks still apply.")
+          @Nullable String confirmedOrigin) {
+    var body = AdminApiClient.object();
+    body.put("confirm_orphans", confirmedOrigin);
+    return show(api().post("/api/v1/gc/run", body));
+  }
+
+  private int show(JsonNode data) {
+    return root()
+        .print(
+            data,
+            () -> {
+              out()
+                  .printf(
+                      "%s, last pass %s, %s awaiting removal, grace period %s%n",
+                      data.path("running").asBoolean() ? "running" : "idle",
+                      data.hasNonNull("last_pass") ? data.path("last_pass").asText() : "never",
+                      UnitFormat.count(data.path("dead_segments").asLong(), "deleted segment"),
+                      DurationFormat.format(data.path("grace_ms").asLong()));
+              table(data.path("origins")).print(out(), "");
+            });
+  }
+
+  private static TextTable table(Iterable<JsonNode> origins) {
+    var table =
+        new TextTable(
+            "ORIGIN",
+            "TO DELETE",
+            "SPARSE PACKS",
+            "ORPHANS",
+            "QUARANTINE",
+            "RECLAIMED",
+            "LAST PASS");
+    for (var origin : origins) {
+      table.row(
+          origin.path("id").asText(),
+          amount(origin, "pending_files", "pending_bytes"),
+          amount(origin, "sparse_packs", "reclaimable_bytes"),
+          origin.path("orphans").asText(),
+          amount(origin, "quarantined", "quarantined_bytes"),
+          amount(origin, "collected_files", "collected_bytes"),
+          state(origin));
+    }
+    return table;
+  }
+
+  private static String state(JsonNode origin) {
+    return origin.hasNonNull("compacting")
+        ? "compacting " + origin.path("compacting").asText()
+        : origin.path("state").asText();
+  }
+
+  private static String amount(JsonNode origin, String countField, String bytesField) {
+    long count = origin.path(countField).asLong();
+    return count == 0 ? "-" : count + ", " + UnitFormat.bytes(origin.path(bytesField).asLong());
+  }
+}

@@ -1,0 +1,212 @@
+package io.kintsugi.tool.cli.command.maintenance;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.support.CliException;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi retention`: manages retention policies and sweeps.
+@Command(
+    name = "retention",
+    mixinStandardHelpOptions = true,
+    synopsisSubcommandLabel = "COMMAND",
+    description = "Expires objects, versions, uploads and history.")
+public final class RetentionCommand extends Subcommand {
+  private static final String GLOBAL = "/admin/policy/retention";
+  private static final String SWEEP = GLOBAL + "/sweep";
+
+  /// Selects the policy that a command works on.
+  static final class Scope {
+    @Option(
+        names = "--bucket",
+        paramLabel = "NAME",
+        description = "Selects a bucket's policy instead of the global one.")
+    @Nullable String bucket;
+
+    String path() {
+      return bucket == null ? GLOBAL : GLOBAL + "/buckets/" + AdminApiClient.escape(bucket);
+    }
+  }
+
+  /// The options of the commands that change a policy.
+  static final class DryRunOption {
+    @Option(names = "--dry-run", description = "Shows what would be deleted, and changes nothing.")
+    boolean enabled;
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows a policy.")
+  int show(@Mixin Scope scope) {
+    return printPolicy(api().get(scope.path()));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Adds a rule, or replaces the one with that id and keeps its filter.")
+  int add(
+      @Mixin Scope scope,
+      @Mixin DryRunOption dryRun,
+      @Parameters(paramLabel = "ID", description = "The id of the rule.") String id,
+      @Option(
+              names = "--prefix",
+              required = true,
+              paramLabel = "PREFIX",
+              description = "The key prefix; '' selects every key.")
+          String prefix,
+      @Option(
+              names = "--set",
+              required = true,
+              paramLabel = "FIELD=VALUE",
+              description =
+                  "Sets expire_after, noncurrent_after, keep_noncurrent,"
+                      + " remove_delete_markers, abort_uploads_after, enabled, filter.tags,"
+                      + " filter.larger_than or filter.smaller_than. null clears a filter.")
+          Map<String, String> fields) {
+    var policy = api().get(scope.path());
+    var rule = PolicyCommand.parseFields(fields).put("id", id).put("prefix", prefix);
+    for (var replaced : policy.path("rules")) {
+      // Without its filter, the rule would expire every object below the prefix.
+      if (replaced.path("id").asText().equals(id) && !fields.containsKey("filter")) {
+        for (var field : replaced.path("filter").properties()) {
+          rule.withObjectProperty("filter").putIfAbsent(field.getKey(), field.getValue());
+        }
+      }
+    }
+    var change = withoutRule(policy, id);
+    change.withArrayProperty("rules").add(rule);
+    return apply(scope, dryRun, change);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Removes a rule.")
+  int remove(
+      @Mixin Scope scope,
+      @Mixin DryRunOption dryRun,
+      @Parameters(paramLabel = "ID", description = "The id of the rule.") String id) {
+    var policy = api().get(scope.path());
+    var change = withoutRule(policy, id);
+    if (change.path("rules").size() == policy.path("rules").size()) {
+      throw new CliException(
+          "NOT_FOUND", "The policy has no rule " + id + ". See `kintsugi retention show`.");
+    }
+    return apply(scope, dryRun, change);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Sets how long history is kept.")
+  int set(
+      @Mixin DryRunOption dryRun,
+      @Parameters(
+              arity = "1..*",
+              paramLabel = "FIELD=VALUE",
+              description = "Sets finished_tasks, alerts, audit or metrics, such as alerts=30d.")
+          Map<String, String> fields) {
+    return apply(new Scope(), dryRun, PolicyCommand.parseFields(fields));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Starts a sweep now.")
+  int run() {
+    return printSweep(api().post(SWEEP, null));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows the running or latest sweep.")
+  int status() {
+    return printSweep(api().get(SWEEP));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Cancels the running sweep.")
+  int cancel() {
+    return printSweep(api().delete(SWEEP));
+  }
+
+  /// The change carries the version that was read, so that it cannot undo a concurrent one.
+  private static ObjectNode withoutRule(JsonNode policy, String id) {
+    var change = AdminApiClient.object().put("version", policy.path("version").asLong());
+    var rules = change.putArray("rules");
+    for (var rule : policy.path("rules")) {
+      if (!rule.path("id").asText().equals(id)) {
+        rules.add(rule);
+      }
+    }
+    return change;
+  }
+
+  private int apply(Scope scope, DryRunOption dryRun, JsonNode change) {
+    return dryRun.enabled
+        ? printDryRun(api().post(scope.path() + "/dry-run", change))
+        : printPolicy(api().put(scope.path(), change, null));
+  }
+
+  private int printDryRun(JsonNode sweep) {
+    err().println("Dry run: nothing was changed or deleted.");
+    return printSweep(sweep);
+  }
+
+  private int printPolicy(JsonNode policy) {
+    return root()
+        .print(
+            policy,
+            () -> {
+              if (policy.has("audit")) {
+                out()
+                    .printf(
+                        "Finished tasks are kept for %s, alerts for %s, audit entries for %s"
+                            + " and metrics for %s.%n",
+                        policy.path("finished_tasks").asText(),
+                        policy.path("alerts").asText(),
+                        policy.path("audit").asText(),
+                        policy.path("metrics").asText());
+              }
+              if (policy.path("rules").isEmpty()) {
+                out()
+                    .println(
+                        policy.has("audit")
+                            ? "No global rules."
+                            : "No rules; the global rules apply.");
+              } else {
+                TextTable.ofObjects(policy.path("rules")).print(out(), "");
+              }
+            });
+  }
+
+  private int printSweep(JsonNode sweep) {
+    if (sweep.path("state").asText().equals("idle")) {
+      return printMessage(sweep, "No sweep has run since the node started.");
+    }
+    return root()
+        .print(
+            sweep,
+            () -> {
+              out()
+                  .printf(
+                      "%s: %d of %d buckets, %d entries examined%n",
+                      sweep.path("state").asText(),
+                      sweep.path("buckets_done").asInt(),
+                      sweep.path("buckets_total").asInt(),
+                      sweep.path("examined").asLong());
+              if (sweep.hasNonNull("error")) {
+                out().println("Error: " + sweep.path("error").asText());
+              }
+              var totals = new TextTable("EXPIRED", "COUNT", "SIZE");
+              for (var total : sweep.path("expired").properties()) {
+                totals.row(
+                    total.getKey(),
+                    total.getValue().path("count").asText(),
+                    UnitFormat.bytes(total.getValue().path("bytes").asLong()));
+              }
+              if (!totals.isEmpty()) {
+                totals.print(out(), "");
+              }
+              if (!sweep.path("examples").isEmpty()) {
+                out().println();
+                TextTable.ofObjects(sweep.path("examples")).print(out(), "");
+              }
+            });
+  }
+}

@@ -1,0 +1,44 @@
+package io.kintsugi.tool.cli.command.maintenance;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.tool.cli.command.CommandContext;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.TaskPoller;
+import java.io.PrintStream;
+import java.util.function.BiConsumer;
+import java.util.function.ToIntFunction;
+
+/// The status, watch and control logic shared by the `scan` and `heal` commands.
+///
+/// @param kind the path segment after `/admin/`
+/// @param exitCode maps a finished task to the process exit code
+record TaskCommandSupport(
+    CommandContext root,
+    String kind,
+    BiConsumer<PrintStream, JsonNode> printer,
+    ToIntFunction<JsonNode> exitCode) {
+  int onStarted(String id, JsonNode response, boolean watch, Runnable printSummary) {
+    return watch ? follow(id) : root.print(response, printSummary);
+  }
+
+  int status(String id, boolean watch) {
+    if (watch) {
+      return follow(id);
+    }
+    var data = root.api().get("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/status");
+    return root.print(data, () -> printer.accept(root.out(), data));
+  }
+
+  int control(String id, String action) {
+    var data =
+        root.api().post("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/" + action, null);
+    return root.print(data, () -> root.out().printf("%s %s%n", id, data.path("status").asText()));
+  }
+
+  private int follow(String id) {
+    var progressTo = root.json() ? root.err() : root.out();
+    var data = TaskPoller.await(root.api(), progressTo, kind, id, id);
+    root.print(data, () -> printer.accept(root.out(), data));
+    return exitCode.applyAsInt(data);
+  }
+}

@@ -1,0 +1,145 @@
+package io.kintsugi.tool.cli.command.pool;
+
+import static java.util.Objects.requireNonNullElse;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.config.StartupException;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.support.CliException;
+import io.kintsugi.tool.provision.ClusterDirectory;
+import io.kintsugi.tool.provision.ClusterPlan;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi cluster`: generates the files of a cluster's machines, and founds a new cluster.
+@Command(
+    name = "cluster",
+    mixinStandardHelpOptions = true,
+    description = "Prepares the machines of a cluster, and founds it.")
+public final class ClusterCommand extends Subcommand {
+  private static final String NEW_CREDENTIALS =
+      "create new ones with 'kintsugi tokens add --user admin' and 'kintsugi keys add --user admin"
+          + " --grant \"*=owner\"'.";
+
+  /// The error codes that are unrelated to a lost response.
+  private static final Set<String> NOTHING_FOUNDED = Set.of("CONFLICT", "NO_NODE", "TLS", "USAGE");
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description =
+          "Writes one directory per machine with its settings, secrets, services and an install"
+              + " script. Run it again with the new list to add or replace a machine, or to renew"
+              + " the certificates; secrets and options are kept.")
+  int init(
+      @Parameters(
+              paramLabel = "NAME=ADDRESS",
+              arity = "1..*",
+              description =
+                  "Three to nine machines, each with a private IP address or a host name.")
+          List<String> machines,
+      @Option(
+              names = "--output",
+              paramLabel = "DIRECTORY",
+              defaultValue = "kintsugi-cluster",
+              description = "Where to write, default ./${DEFAULT-VALUE}.")
+          Path output,
+      @Option(
+              names = "--disks",
+              paramLabel = "[NAME=]DIRECTORIES",
+              description =
+                  "Comma-separated mount points of every machine, or of the named one. Default:"
+                      + " /mnt/a to /mnt/d.")
+          @Nullable List<String> disks,
+      @Option(
+              names = "--tls-names",
+              paramLabel = "NAMES",
+              split = ",",
+              description =
+                  "Further host names and addresses under which clients reach the cluster.")
+          @Nullable List<String> tlsNames) {
+    var home = Path.of(root().environment().getOrDefault("KINTSUGI_HOME", ""));
+    var directory = new ClusterDirectory(output, home);
+    try {
+      var plan =
+          ClusterPlan.parse(
+              machines, requireNonNullElse(disks, List.of()), tlsNames, directory.readPlan());
+      var result = directory.write(plan, Instant.now());
+      result.warnings().forEach(warning -> err().println("kintsugi: warning: " + warning));
+      var data =
+          AdminApiClient.object()
+              .put("directory", result.directory().toString())
+              .put("created", result.created());
+      plan.machines().forEach(machine -> data.withArray("machines").add(machine.name()));
+      return root().print(data, () -> result.nextSteps().lines().forEach(out()::println));
+    } catch (StartupException e) {
+      throw new CliException("USAGE", String.valueOf(e.getMessage()), e);
+    } catch (IOException e) {
+      throw CliException.fileError("USAGE", "write", output, e);
+    }
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description =
+          "Founds a new, empty store on the blank disks of the running nodes. Never use it to"
+              + " recover an existing store.")
+  int found(
+      @Option(names = "--force", description = "Founds it although some origins cannot be read.")
+          boolean force) {
+    var data = requestFounding(force);
+    return root()
+        .print(
+            data,
+            () -> {
+              out()
+                  .printf(
+                      data.path("created").asBoolean()
+                          ? "Founded store %s.%n"
+                          : "Store %s already exists.%n",
+                      data.path("cluster_id").asText());
+              printCredentials(data);
+              if (!data.path("created").asBoolean() && !data.hasNonNull("access_key")) {
+                out().println("If its credentials were lost, " + NEW_CREDENTIALS);
+              }
+            });
+  }
+
+  /// Founding ends the temporary token, so a lost response leaves the operator without any.
+  private JsonNode requestFounding(boolean force) {
+    var remedy =
+        "\nIf the store was founded but you did not get its credentials, restart one node with"
+            + " KINTSUGI_ADMIN_TOKEN set to a token of your choice, use it there, and "
+            + NEW_CREDENTIALS;
+    try {
+      return api().post("/api/v1/cluster/found", AdminApiClient.object().put("force", force));
+    } catch (UncheckedIOException e) {
+      throw new CliException("FAILED", e.getMessage() + remedy, e);
+    } catch (CliException e) {
+      throw NOTHING_FOUNDED.contains(e.code())
+          ? e
+          : new CliException(e.code(), e.getMessage() + remedy, e);
+    }
+  }
+
+  private void printCredentials(JsonNode data) {
+    if (data.hasNonNull("token") || data.hasNonNull("access_key")) {
+      out().println("administrator credentials, shown only once; store them now:");
+    }
+    if (data.hasNonNull("token")) {
+      out().println("  KINTSUGI_TOKEN=" + data.path("token").asText());
+    }
+    if (data.hasNonNull("access_key")) {
+      out().println("  AWS_ACCESS_KEY_ID=" + data.path("access_key").asText());
+      out().println("  AWS_SECRET_ACCESS_KEY=" + data.path("secret_key").asText());
+    }
+  }
+}

@@ -1,0 +1,157 @@
+package io.kintsugi.tool.cli.command.pool;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.ValueFormat;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi nodes`: lists, drains and removes the nodes of a cluster.
+@Command(
+    name = "nodes",
+    mixinStandardHelpOptions = true,
+    description = "Lists, drains and removes cluster nodes.")
+public final class NodesCommand extends Subcommand implements Callable<Integer> {
+  private static final String YEAR_OF_NO_EXPIRY = "9999";
+
+  @Override
+  public Integer call() {
+    return list();
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Lists the nodes and the database servers (the default).")
+  int list() {
+    var data = api().get("/api/v1/nodes");
+    return root()
+        .print(
+            data,
+            () -> {
+              printTable(data.path("nodes"));
+              printUpgradeState(data);
+              printDatabaseState(data);
+            });
+  }
+
+  private void printUpgradeState(JsonNode data) {
+    var outdated = data.path("outdated").valueStream().map(JsonNode::asText).toList();
+    if (!outdated.isEmpty()) {
+      out().println("Upgrade unfinished. Still on an older build: " + String.join(", ", outdated));
+    }
+    for (var node : data.path("nodes")) {
+      var expires = node.path("certificate_expires_at");
+      if (expires.isTextual() && !expires.asText().startsWith(YEAR_OF_NO_EXPIRY)) {
+        out()
+            .printf(
+                "The bus certificate of %s expires at %s%n",
+                node.path("name").asText(), expires.asText());
+      }
+    }
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description =
+          "Moves all data off the disks of a node; 'kintsugi origins' shows the progress.")
+  int drain(
+      @Parameters(paramLabel = "NODE") String name,
+      @Option(names = "--cancel", description = "Cancels the drain.") boolean cancel) {
+    var body = AdminApiClient.object().put("action", cancel ? "cancel" : "start");
+    var data = api().post(nodePath(name) + "/drain", body);
+    return root().print(data, () -> printTable(List.of(data)));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Removes a drained and stopped node with its disks.")
+  int remove(
+      @Parameters(paramLabel = "NODE") String name,
+      @Option(
+              names = "--force",
+              description = "Removes a node that is lost for good; its shards are rebuilt.")
+          boolean force) {
+    return printFields(api().delete(nodePath(name) + (force ? "?force=true" : "")));
+  }
+
+  private void printDatabaseState(JsonNode data) {
+    if (data.path("stale").asBoolean()) {
+      out().println("warning: the database does not respond; these nodes were registered last");
+    }
+    if (data.path("database").isObject()) {
+      printDatabase(data.path("database"));
+    }
+  }
+
+  private void printDatabase(JsonNode database) {
+    var hosts = new TextTable("DATABASE", "ROLE");
+    for (var host : database.path("hosts")) {
+      hosts.row(
+          host.path("address").asText(),
+          host.path("role").asText(),
+          host.path("problem").asText(""));
+    }
+    out().println();
+    hosts.print(out(), "");
+    var replication = database.path("replication");
+    var standbys = new TextTable("STANDBY", "ADDRESS", "STATE", "SYNC", "LAG");
+    for (var standby : replication.path("standbys")) {
+      standbys.row(
+          standby.path("application_name").asText(),
+          standby.path("client_address").asText("-"),
+          standby.path("replication_state").asText("unknown"),
+          standby.path("sync_state").asText("unknown"),
+          ValueFormat.format("lag_bytes", standby.path("lag_bytes")));
+    }
+    if (!standbys.isEmpty()) {
+      out().println();
+      standbys.print(out(), "");
+    }
+    out().println();
+    var reason = database.hasNonNull("reason") ? " (" + database.path("reason").asText() + ")" : "";
+    out().println("commits: " + database.path("commits").asText() + reason);
+    int missing = replication.path("missing_standbys").asInt();
+    if (missing > 0) {
+      out().println("warning: standbys that are not connected: " + missing);
+    }
+  }
+
+  private static String nodePath(String name) {
+    return "/api/v1/nodes/" + AdminApiClient.escape(name);
+  }
+
+  private void printTable(Iterable<JsonNode> nodes) {
+    var table = new TextTable("NODE", "STATE", "ADDRESS", "VERSION", "ORIGINS", "RUNS");
+    for (var node : nodes) {
+      int draining = node.path("origins_draining").asInt();
+      table.row(
+          node.path("name").asText(),
+          node.path("state").asText(),
+          node.path("address").asText("-"),
+          node.path("version").asText(),
+          "%d/%d up%s"
+              .formatted(
+                  node.path("origins_up").asInt(),
+                  node.path("origins").size(),
+                  draining == 0 ? "" : ", " + draining + " draining"),
+          node.path("leases").valueStream().map(JsonNode::asText).collect(Collectors.joining(" ")));
+    }
+    table.print(out(), "");
+    for (var node : nodes) {
+      for (var failed : node.path("failed_services")) {
+        out()
+            .printf(
+                "%s on %s: %s%n",
+                failed.path("service").asText(),
+                failed.path("node").asText(),
+                failed.path("problem").asText());
+      }
+    }
+  }
+}

@@ -1,0 +1,68 @@
+package io.kintsugi.tool.cli.command.pool;
+
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.maintenance.PolicyCommand;
+import io.kintsugi.tool.cli.connection.QueryString;
+import io.kintsugi.tool.cli.output.TextTable;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi pool`: shows and changes the settings that apply to all origins.
+@Command(
+    name = "pool",
+    mixinStandardHelpOptions = true,
+    description = "Shows and changes placement settings.")
+public final class PoolCommand extends Subcommand implements Callable<Integer> {
+  private static final String PATH = "/api/v1/pool";
+
+  @Override
+  public Integer call() {
+    return show();
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows the settings (the default).")
+  int show() {
+    // The origins command shows the backends.
+    return printFields(api().get(PATH), "backends");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Changes settings: 'set strategy=LeastLoaded auto_failover=true'.")
+  int set(@Parameters(arity = "1..*", paramLabel = "FIELD=VALUE") Map<String, String> fields) {
+    return printFields(api().patch(PATH, PolicyCommand.parseFields(fields)));
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Explains where new shards would be placed.")
+  int explain(
+      @Option(names = "--size", description = "Size of each shard in bytes.") @Nullable Long size,
+      @Option(names = "--count", description = "Number of shards.") @Nullable Integer count,
+      @Option(names = "--strategy", description = "Default: the pool's strategy.")
+          @Nullable String strategy,
+      @Option(names = "--key", description = "The key that ConsistentHash places by.")
+          @Nullable String key) {
+    var query =
+        new QueryString()
+            .add("size", size)
+            .add("count", count)
+            .add("strategy", strategy)
+            .add("key", key);
+    var data = api().get(PATH + "/explain" + query);
+    return root()
+        .print(
+            data,
+            () -> {
+              out().println("strategy " + data.path("strategy").asText());
+              TextTable.ofObjects(data.path("origins")).print(out(), "");
+              if (data.hasNonNull("refused")) {
+                out().println("REFUSED: " + data.path("refused").asText());
+              }
+            });
+  }
+}

@@ -1,0 +1,5 @@
+/// Commands for origins, nodes and the cluster.
+@NullMarked
+package io.kintsugi.tool.cli.command.pool;
+
+import org.jspecify.annotations.NullMarked;

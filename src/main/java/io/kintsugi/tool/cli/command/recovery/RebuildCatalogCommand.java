@@ -1,0 +1,104 @@
+package io.kintsugi.tool.cli.command.recovery;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.tool.cli.command.CommandContext;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.RebuildPrinter;
+import io.kintsugi.tool.cli.support.CliException;
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/// `kintsugi rebuild-catalog`: restores the catalog from the journal on the origins and waits for
+/// the result.
+@Command(
+    name = "rebuild-catalog",
+    mixinStandardHelpOptions = true,
+    description = {
+      "Rebuilds the catalog of a running node from the origins.",
+      "Use it after the database was lost or restored from an old backup.",
+      "If no node is running, use 'kintsugi recover'."
+    })
+public final class RebuildCatalogCommand extends Subcommand implements Callable<Integer> {
+  private static final long POLL_MILLIS = 300;
+  private static final long REPLACEMENT_POLL_MILLIS = 5_000;
+  private static final int MAX_REPLACEMENT_POLLS = 360;
+
+  @Option(names = "--dry-run", description = "Only shows what would be restored.")
+  private boolean dryRun;
+
+  @Option(
+      names = "--accept-gap",
+      description = "Continues although changes are missing or may be on unreadable origins.")
+  private boolean acceptGap;
+
+  @Option(
+      names = "--from-empty",
+      description =
+          "Discards the current catalog first, including changes that were never journaled.")
+  private boolean fromEmpty;
+
+  @Option(
+      names = "--discard-journal",
+      paramLabel = "ORIGIN",
+      split = ",",
+      description = "Resolves a fork by deleting the journals on these origins.")
+  private List<String> discardJournals = new ArrayList<>();
+
+  @Override
+  public Integer call() throws InterruptedException {
+    var api = api();
+    var request =
+        AdminApiClient.object()
+            .put("dry_run", dryRun)
+            .put("accept_gap", acceptGap)
+            .put("from_empty", fromEmpty);
+    discardJournals.forEach(id -> request.withArrayProperty("discard_journals").add(id));
+    var view = api.post("/admin/catalog/rebuild", request);
+    if (view.path("rebuild").isNull()) {
+      view = awaitNewDatabase(api);
+    }
+    var printer = new RebuildPrinter(root().err());
+    while (view.path("rebuild").path("ended").isNull()) {
+      printer.showProgress(view.path("rebuild"));
+      Thread.sleep(POLL_MILLIS);
+      view = api.get("/admin/catalog");
+    }
+    printer.showProgress(view.path("rebuild"));
+    var result = view;
+    root().print(result, () -> print(out(), result));
+    return result.at("/rebuild/phase").asText().equals("done")
+        ? CommandContext.EXIT_OK
+        : CommandContext.EXIT_FAILED;
+  }
+
+  private void print(PrintStream out, JsonNode view) {
+    RebuildPrinter.printResult(out, view.path("rebuild"));
+    if (!dryRun && view.at("/rebuild/phase").asText().equals("done")) {
+      out.printf("catalog: %s%n", view.path("state").asText());
+    }
+  }
+
+  /// The node replaces a damaged embedded database before it rebuilds. Meanwhile its API is
+  /// unavailable, and does not know the tokens that were stored in the database.
+  private JsonNode awaitNewDatabase(AdminApiClient api) throws InterruptedException {
+    root().err().println("The node is setting the damaged database aside");
+    for (int polls = 0; polls < MAX_REPLACEMENT_POLLS; polls++) {
+      Thread.sleep(REPLACEMENT_POLL_MILLIS);
+      try {
+        var view = api.get("/admin/catalog");
+        if (view.path("rebuild").isObject() && !view.at("/rebuild/dry_run").asBoolean()) {
+          return view;
+        }
+      } catch (CliException e) {
+        root().err().println("Waiting for the node: " + e.getMessage());
+      }
+    }
+    throw new CliException(
+        "TIMEOUT", "the node has not reported the rebuild; follow it in the node's log");
+  }
+}

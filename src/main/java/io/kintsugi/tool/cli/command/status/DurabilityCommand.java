@@ -1,0 +1,97 @@
+package io.kintsugi.tool.cli.command.status;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.bucket.BucketsCommand;
+import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.UnitFormat;
+import java.io.PrintStream;
+import java.util.List;
+import java.util.StringJoiner;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+
+/// `kintsugi durability`: shows how many more shard losses each bucket can tolerate.
+@Command(
+    name = "durability",
+    mixinStandardHelpOptions = true,
+    description = "Shows how many more shard losses each bucket tolerates.")
+public final class DurabilityCommand extends Subcommand implements Callable<Integer> {
+  @Override
+  public Integer call() {
+    var data = api().get("/api/v1/durability");
+    return root()
+        .print(
+            data,
+            () -> {
+              print(out(), data, "");
+              for (var device : data.path("shared_devices")) {
+                out().println("WARNING: " + device.path("warning").asText());
+              }
+              data.path("warnings").forEach(text -> out().println("WARNING: " + text.asText()));
+            });
+  }
+
+  /// Returns the node and zone tolerance in a cluster, such as ` (nodes: 1)`.
+  private static String describeGroupLosses(JsonNode bucket) {
+    var parts = new StringJoiner(", ", " (", ")").setEmptyValue("");
+    for (var unit : List.of("node", "zone")) {
+      var field = "survives_" + unit + "_losses";
+      if (bucket.hasNonNull(field)) {
+        parts.add(unit + "s: " + bucket.path(field).asInt());
+      }
+    }
+    return parts.toString();
+  }
+
+  public static void print(PrintStream out, JsonNode durability, String indent) {
+    var table =
+        new TextTable(
+            "BUCKET", "LAYOUT", "OBJECTS", "SIZE", "ROOM", "SURVIVES", "OLDEST VERIFICATION");
+    for (var bucket : durability.path("buckets")) {
+      int survives = bucket.path("survives_losses").asInt();
+      table.row(
+          bucket.path("bucket").asText(),
+          BucketsCommand.formatLayout(bucket.path("layout")),
+          bucket.path("objects").asText(),
+          UnitFormat.bytes(bucket.path("bytes").asLong()),
+          StatusCommand.formatRoom(bucket.path("usable_bytes")),
+          survives < 0
+              ? "UNREADABLE objects"
+              : survives
+                  + (survives == 1 ? " further loss" : " further losses")
+                  + describeGroupLosses(bucket),
+          bucket.hasNonNull("oldest_verified") ? bucket.path("oldest_verified").asText() : "never");
+    }
+    if (table.isEmpty()) {
+      out.println(indent + "No buckets.");
+    } else {
+      table.print(out, indent);
+    }
+    for (var bucket : durability.path("buckets")) {
+      long uploading = bucket.at("/awaiting_upload/objects").asLong();
+      long waiting = uploading - bucket.at("/awaiting_upload/otherwise_intact").asLong();
+      if (uploading > 0) {
+        out.printf(
+            "%sUPLOADING in %s: %d %s (%s) not yet on remote origins%s%n",
+            indent,
+            bucket.path("bucket").asText(),
+            uploading,
+            uploading == 1 ? "object" : "objects",
+            UnitFormat.bytes(bucket.at("/awaiting_upload/bytes").asLong()),
+            waiting > 0 ? "; " + waiting + " of them wait for an origin or a repair" : "");
+      }
+      if (bucket.hasNonNull("warning") && bucket.path("unreachable_origins").isEmpty()) {
+        out.println(indent + "WARNING: " + bucket.path("warning").asText());
+      } else if (bucket.hasNonNull("warning")) {
+        out.printf(
+            "%sUNKNOWN in %s: %s%n",
+            indent, bucket.path("bucket").asText(), bucket.path("warning").asText());
+      }
+    }
+    long backlogBytes = durability.at("/upload_backlog/bytes").asLong();
+    if (backlogBytes > 0) {
+      out.println(indent + "Upload backlog: " + UnitFormat.bytes(backlogBytes));
+    }
+  }
+}

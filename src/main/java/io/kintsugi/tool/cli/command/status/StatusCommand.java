@@ -1,0 +1,177 @@
+package io.kintsugi.tool.cli.command.status;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.recovery.ClusterKeyCommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.output.ValueFormat;
+import io.kintsugi.tool.cli.support.CliException;
+import java.io.UncheckedIOException;
+import java.util.LinkedHashSet;
+import java.util.concurrent.Callable;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+
+/// `kintsugi status`: shows capacity, objects, durability and the health of each subsystem.
+@Command(
+    name = "status",
+    mixinStandardHelpOptions = true,
+    description = "Shows capacity, objects, durability and subsystem health.")
+public final class StatusCommand extends Subcommand implements Callable<Integer> {
+  private static final int MAX_BUCKET_WARNINGS = 5;
+
+  @Override
+  public Integer call() {
+    var api = api();
+    var status = (ObjectNode) api.get("/status/health");
+    status.set("capacity", fetchSection(() -> api.get("/api/v1/pool/capacity")));
+    status.set("durability", fetchSection(() -> api.get("/api/v1/durability")));
+    status.set("cluster_key", fetchSection(() -> api.get(ClusterKeyCommand.PATH)));
+    return root().print(status, () -> print(status));
+  }
+
+  /// The health must still be shown when the catalog is fenced or down.
+  private static JsonNode fetchSection(Supplier<JsonNode> request) {
+    try {
+      return request.get();
+    } catch (CliException | UncheckedIOException e) {
+      return AdminApiClient.object().put("error", e.getMessage());
+    }
+  }
+
+  private void print(JsonNode status) {
+    out()
+        .printf(
+            "%s  version %s  up %s%n",
+            status.path("status").asText(),
+            status.path("version").asText("-"),
+            ValueFormat.format("uptime_seconds", status.path("uptime_seconds")));
+    var durability = status.path("durability");
+    status.at("/capacity/layouts").forEach(layout -> printLine("Usable", describeUsable(layout)));
+    printSection("Capacity", status.path("capacity"), StatusCommand::describeCapacity);
+    printSection("Objects", durability, StatusCommand::describeObjects);
+    printSection("Durability", durability, StatusCommand::describeDurability);
+    var warnings = new LinkedHashSet<String>();
+    for (var bucket : durability.path("buckets")) {
+      if (bucket.hasNonNull("warning")) {
+        warnings.add(bucket.path("warning").asText());
+      }
+    }
+    if (warnings.size() > MAX_BUCKET_WARNINGS) {
+      int omitted = warnings.size() - MAX_BUCKET_WARNINGS;
+      warnings.retainAll(warnings.stream().limit(MAX_BUCKET_WARNINGS).toList());
+      warnings.add(omitted + " more; see 'kintsugi durability'");
+    }
+    warnings.addAll(durability.path("shared_devices").findValuesAsText("warning"));
+    durability.path("warnings").forEach(warning -> warnings.add(warning.asText()));
+    warnings.forEach(warning -> printLine("Warning", warning));
+    if (!status.at("/cluster_key/copy_confirmed").asBoolean(true)) {
+      printLine("Reminder", ClusterKeyCommand.reminder(status.path("cluster_key")));
+    }
+    out().println();
+    var table = new TextTable("SUBSYSTEM", "STATUS", "LAST CHECK", "ERROR");
+    for (var subsystem : status.path("subsystems").properties()) {
+      var state = subsystem.getValue();
+      table.row(
+          subsystem.getKey(),
+          state.path("status").asText(),
+          state.path("last_check").asText("-"),
+          state.path("error_message").asText("-"));
+    }
+    table.print(out(), "  ");
+  }
+
+  private void printSection(String label, JsonNode section, Function<JsonNode, String> describe) {
+    printLine(
+        label,
+        section.has("error")
+            ? "unknown: " + section.path("error").asText().lines().findFirst().orElse("")
+            : describe.apply(section));
+  }
+
+  private void printLine(String label, String text) {
+    out().printf("  %-11s %s%n", label, text);
+  }
+
+  private static String describeCapacity(JsonNode capacity) {
+    var unknown = capacity.path("unknown_origins");
+    return capacity.path("total_bytes").asLong() == 0
+        ? "unknown"
+        : "%s free of %s before parity%s"
+            .formatted(
+                UnitFormat.bytes(capacity.path("free_bytes").asLong()),
+                UnitFormat.bytes(capacity.path("total_bytes").asLong()),
+                unknown.isEmpty() ? "" : "; unknown on " + join(unknown));
+  }
+
+  /// Describes the room of one layout. Names the limiting origins if they waste a tenth of it.
+  static String describeUsable(JsonNode layout) {
+    var usable = layout.path("usable_bytes");
+    var name = layout.path("layout").asText();
+    if (!usable.isNumber()) {
+      return "no known limit for " + name;
+    }
+    long capacityBytes = layout.path("capacity_bytes").asLong();
+    if (capacityBytes == 0) {
+      return "nothing fits as " + name + ": too few origins accept writes";
+    }
+    var text =
+        "%s more fits as %s (%d%% full)"
+            .formatted(
+                formatRoom(usable),
+                name,
+                Math.max(0, Math.round(100 - 100 * usable.asDouble() / capacityBytes)));
+    long unusableBytes = layout.path("unusable_bytes").asLong();
+    return unusableBytes > usable.asLong() / 10 && !layout.path("limited_by").isEmpty()
+        ? "%s; limited by %s, which leaves %s of the others unused"
+            .formatted(text, join(layout.path("limited_by")), UnitFormat.bytes(unusableBytes))
+        : text;
+  }
+
+  static String formatRoom(JsonNode bytes) {
+    if (bytes.isMissingNode()) {
+      return "unknown";
+    }
+    return bytes.isNumber() ? UnitFormat.bytes(bytes.asLong()) : "no known limit";
+  }
+
+  static String join(JsonNode names) {
+    return names.valueStream().map(JsonNode::asText).collect(Collectors.joining(", "));
+  }
+
+  private static String describeObjects(JsonNode durability) {
+    return "%d (%s)"
+        .formatted(
+            durability.path("objects").asLong(),
+            UnitFormat.bytes(durability.path("bytes").asLong()));
+  }
+
+  private static String describeDurability(JsonNode durability) {
+    int losses = Integer.MAX_VALUE;
+    var weakest = "";
+    for (var bucket : durability.path("buckets")) {
+      if (bucket.path("objects").asLong() > 0 && bucket.path("survives_losses").asInt() < losses) {
+        losses = bucket.path("survives_losses").asInt();
+        weakest = bucket.path("bucket").asText();
+      }
+    }
+    if (weakest.isEmpty()) {
+      return "no objects";
+    }
+    return losses < 0
+        ? "UNREADABLE objects in bucket " + weakest + "; see 'kintsugi durability'"
+        : "survives %d further shard %s (weakest bucket: %s)%s"
+            .formatted(
+                losses, losses == 1 ? "loss" : "losses", weakest, describeBacklog(durability));
+  }
+
+  private static String describeBacklog(JsonNode durability) {
+    long bytes = durability.at("/upload_backlog/bytes").asLong();
+    return bytes == 0 ? "" : "; " + UnitFormat.bytes(bytes) + " to upload to remote origins";
+  }
+}

@@ -1,0 +1,186 @@
+package io.kintsugi.tool.cli.command.status;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.units.DurationFormat;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.bucket.ImportCommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.support.CliException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.StringJoiner;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi tasks`: lists and controls the background work of the cluster.
+@Command(
+    name = "tasks",
+    mixinStandardHelpOptions = true,
+    description = "Lists and controls scans, heals, drains and periodic jobs.")
+public final class TasksCommand extends Subcommand implements Callable<Integer> {
+  private static final String SWEEP = "/admin/policy/retention/sweep";
+  private static final String RESTRIPE = "auto/restripe";
+  private static final String VERIFICATION_PREFIX = "tree-verification/";
+  private static final String DRAIN_PREFIX = "drain/";
+
+  private static final String ALL_DESCRIPTION = "Also lists the periodic jobs that are idle.";
+
+  @Option(names = "--all", description = ALL_DESCRIPTION)
+  private boolean all;
+
+  @Override
+  public Integer call() {
+    return list(all);
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Lists unfinished tasks and busy or failing jobs (the default).")
+  int list(@Option(names = "--all", description = ALL_DESCRIPTION) boolean includeIdle) {
+    var data = api().get("/api/v1/tasks");
+    var table =
+        new TextTable("ID", "KIND", "STATE", "PROGRESS", "ETA", "LAST SUCCESS", "NODE", "DETAIL");
+    var listed =
+        data.path("tasks")
+            .valueStream()
+            .filter(task -> includeIdle || !task.path("state").asText().equals("idle"))
+            .toList();
+    for (var task : listed) {
+      var eta = task.at("/progress/eta_seconds");
+      table.row(
+          task.path("id").asText(),
+          task.path("kind").asText(),
+          task.path("state").asText(),
+          formatProgress(task.path("progress")),
+          eta.isNumber() ? formatSeconds(eta.asLong()) : "-",
+          formatAge(task.at("/runs/last_success")),
+          task.path("node").asText("-"),
+          formatDetail(task));
+    }
+    return listed.isEmpty()
+        ? printMessage(data, "No unfinished tasks. --all lists the idle periodic jobs.")
+        : printTable(data, table);
+  }
+
+  private static String formatProgress(JsonNode progress) {
+    if (!progress.isObject()) {
+      return "-";
+    }
+    var unit = progress.path("unit").asText();
+    long done = progress.path("done").asLong();
+    long remaining = progress.path("remaining").asLong();
+    if (!progress.hasNonNull("done")) {
+      return formatAmount(remaining, unit) + " left";
+    }
+    return progress.hasNonNull("remaining")
+        ? done + " of " + formatAmount(done + remaining, unit)
+        : formatAmount(done, unit);
+  }
+
+  private static String formatAmount(long amount, String unit) {
+    return unit.equals("bytes")
+        ? UnitFormat.bytes(amount)
+        : UnitFormat.count(amount, unit.substring(0, unit.length() - 1));
+  }
+
+  private static String formatAge(JsonNode time) {
+    if (!time.isTextual()) {
+      return "-";
+    }
+    long seconds = Duration.between(Instant.parse(time.asText()), Instant.now()).toSeconds();
+    return seconds < 1 ? "just now" : formatSeconds(seconds) + " ago";
+  }
+
+  private static String formatSeconds(long seconds) {
+    return DurationFormat.format(seconds * 1_000);
+  }
+
+  /// Names the subject unless the id does.
+  private static String formatDetail(JsonNode task) {
+    var details = new StringJoiner(": ").setEmptyValue("-");
+    if (task.hasNonNull("subject")
+        && !task.path("id").asText().endsWith("/" + task.path("subject").asText())) {
+      details.add(task.path("subject").asText());
+    }
+    if (task.hasNonNull("reason")) {
+      details.add(task.path("reason").asText());
+    }
+    return details.toString();
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Pauses a scan, drain, rebalance, import or restripe.")
+  int pause(@Parameters(paramLabel = "ID") String id) {
+    return control(id, "pause");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Resumes a scan, drain, rebalance, import or restripe.")
+  int resume(@Parameters(paramLabel = "ID") String id) {
+    return control(id, "resume");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description =
+          "Cancels a scan, heal request, drain, import, rebalance, tree verification or retention sweep.")
+  int cancel(@Parameters(paramLabel = "ID") String id) {
+    return control(id, "cancel");
+  }
+
+  private int control(String id, String action) {
+    var body = AdminApiClient.object().put("action", action);
+    boolean cancel = action.equals("cancel");
+    if (!cancel && id.equals(RESTRIPE)) {
+      boolean pause = action.equals("pause");
+      var change = AdminApiClient.object().put("restripe_paused", pause);
+      return printMessage(
+          api().put("/admin/policy/heal", change, null), id + (pause ? " paused" : " resumed"));
+    }
+    JsonNode data;
+    if (id.startsWith("scan-") || (cancel && id.startsWith("heal-"))) {
+      var kind = id.substring(0, id.indexOf('-'));
+      data = api().post("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/" + action, null);
+    } else if (id.startsWith("import-")) {
+      data = api().post(ImportCommand.IMPORTS + "/" + AdminApiClient.escape(id) + "/actions", body);
+    } else if (id.startsWith(DRAIN_PREFIX)) {
+      data = api().post(drainPath(id.substring(DRAIN_PREFIX.length())), body);
+    } else if (id.equals("rebalance")) {
+      data = api().post("/api/v1/pool/rebalance", body);
+    } else if (cancel && id.startsWith(VERIFICATION_PREFIX)) {
+      var tree = AdminApiClient.escape(id.substring(VERIFICATION_PREFIX.length()));
+      data = api().delete("/api/v1/trees/" + tree + "/verify").path("verification");
+    } else if (cancel && id.equals("retention")) {
+      data = api().delete(SWEEP);
+    } else if (!isListed(id)) {
+      throw new CliException(
+          "NOT_FOUND", "Task " + id + " does not exist. 'kintsugi tasks --all' lists the tasks.");
+    } else {
+      throw new CliException(
+          "INVALID_REQUEST",
+          "Cannot "
+              + action
+              + " task "
+              + id
+              + ". Scans, drains, rebalances, imports and restripes can be paused. Scans, drains,"
+              + " rebalances, imports, heal requests, tree verifications and retention sweeps can"
+              + " be cancelled.");
+    }
+    return printMessage(
+        data, id + " " + data.path(data.has("status") ? "status" : "state").asText());
+  }
+
+  private boolean isListed(String id) {
+    return api().get("/api/v1/tasks").path("tasks").findValuesAsText("id").contains(id);
+  }
+
+  private static String drainPath(String originId) {
+    return "/api/v1/origins/" + AdminApiClient.escape(originId) + "/drain";
+  }
+}

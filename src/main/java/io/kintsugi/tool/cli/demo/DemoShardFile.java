@@ -1,0 +1,169 @@
+package io.kintsugi.tool.cli.demo;
+
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// The location and identity of a shard on disk, parsed from its header and footer so that the demo
+/// can damage specific parts of it.
+///
+/// @param offset the shard's position in its file
+/// @param bytes the shard's length
+/// @param packed whether the file is a pack
+/// @param object the owning object as `bucket/key`
+record DemoShardFile(
+    Path path,
+    String origin,
+    String writeId,
+    int index,
+    int k,
+    int m,
+    long offset,
+    long bytes,
+    int footerBytes,
+    boolean packed,
+    String object) {
+  static final int HEADER_BYTES = 128;
+  static final int BLOCKS_OFFSET = 4096;
+
+  private static final Pattern NAME = Pattern.compile("([0-9a-f]{32})\\.([0-9]{2})\\.[0-9a-f]{32}");
+  private static final Pattern PACK = Pattern.compile("packs/[0-9a-f]{16}-[0-9]+");
+  private static final String MAGIC = "KTSGSHRD";
+  private static final int INDEX_OFFSET = 10;
+  private static final int K_OFFSET = 11;
+  private static final int M_OFFSET = 12;
+  private static final int WRITE_ID_OFFSET = 16;
+  private static final int WRITE_ID_BYTES = 16;
+  private static final int BLOCK_COUNT_OFFSET = 44;
+  private static final int LAST_CELL_OFFSET = 48;
+  private static final int FOOTER_BYTES_OFFSET = 52;
+  private static final int BLOCK_BYTES = 256 * 1024;
+  private static final int BLOCK_HEAD_BYTES = 64;
+  private static final int PACK_ALIGN_BYTES = 64;
+
+  /// The fixed-size end of the footer, which starts with the length of the preceding JSON.
+  private static final int FOOTER_TAIL_BYTES = 48;
+
+  /// Returns the complete shards in a shard file or pack, or an empty list for other files.
+  static List<DemoShardFile> read(Path root, Path path, String origin) throws IOException {
+    if (PACK.matcher(root.relativize(path).toString()).matches()) {
+      return readPack(path, origin);
+    }
+    var name = NAME.matcher(path.getFileName().toString());
+    if (!name.matches()) {
+      return List.of();
+    }
+    try (var file = FileChannel.open(path, StandardOpenOption.READ)) {
+      long bytes = file.size();
+      if (bytes < BLOCKS_OFFSET) {
+        return List.of();
+      }
+      var shard = read(path, origin, file, 0, bytes, false);
+      return shard == null ? List.of() : List.of(shard);
+    }
+  }
+
+  private static List<DemoShardFile> readPack(Path path, String origin) throws IOException {
+    var shards = new ArrayList<DemoShardFile>();
+    try (var file = FileChannel.open(path, StandardOpenOption.READ)) {
+      long offset = 0;
+      while (offset + HEADER_BYTES <= file.size()) {
+        var header = readFully(file, offset, HEADER_BYTES);
+        long bytes = packedBytes(header);
+        if (!MAGIC.equals(text(header, MAGIC.length())) || offset + bytes > file.size()) {
+          break;
+        }
+        var shard = read(path, origin, file, offset, bytes, true);
+        if (shard != null) {
+          shards.add(shard);
+        }
+        offset += Math.ceilDiv(bytes, PACK_ALIGN_BYTES) * PACK_ALIGN_BYTES;
+      }
+    }
+    return shards;
+  }
+
+  private static long packedBytes(ByteBuffer header) {
+    long blocks = header.getInt(BLOCK_COUNT_OFFSET);
+    long last = header.getInt(LAST_CELL_OFFSET) + (long) BLOCK_HEAD_BYTES;
+    return HEADER_BYTES
+        + (blocks == 0 ? 0 : (blocks - 1) * BLOCK_BYTES + last)
+        + header.getInt(FOOTER_BYTES_OFFSET);
+  }
+
+  /// Returns null if the shard is incomplete.
+  private static @Nullable DemoShardFile read(
+      Path path, String origin, FileChannel file, long offset, long bytes, boolean packed)
+      throws IOException {
+    var header = readFully(file, offset, HEADER_BYTES);
+    int footerBytes = header.getInt(FOOTER_BYTES_OFFSET);
+    if (footerBytes <= FOOTER_TAIL_BYTES || footerBytes > bytes - HEADER_BYTES) {
+      return null;
+    }
+    var footer = readFully(file, offset + bytes - footerBytes, footerBytes);
+    int jsonBytes = footer.getInt(footerBytes - FOOTER_TAIL_BYTES);
+    if (jsonBytes <= 0 || jsonBytes > footerBytes - FOOTER_TAIL_BYTES) {
+      return null;
+    }
+    var manifest = AdminApiClient.readTree(text(footer, jsonBytes));
+    var writeId = new byte[WRITE_ID_BYTES];
+    header.get(WRITE_ID_OFFSET, writeId);
+    return new DemoShardFile(
+        path,
+        origin,
+        HexFormat.of().formatHex(writeId),
+        header.get(INDEX_OFFSET),
+        header.get(K_OFFSET),
+        header.get(M_OFFSET),
+        offset,
+        bytes,
+        footerBytes,
+        packed,
+        manifest.path("bucket").asText() + "/" + manifest.path("key").asText());
+  }
+
+  private static String text(ByteBuffer from, int bytes) {
+    var text = new byte[bytes];
+    from.get(0, text);
+    return new String(text, StandardCharsets.UTF_8);
+  }
+
+  private static ByteBuffer readFully(FileChannel file, long offset, int count) throws IOException {
+    var buffer = ByteBuffer.allocate(count);
+    while (buffer.hasRemaining()) {
+      if (file.read(buffer, offset + buffer.position()) < 0) {
+        throw new IOException("unexpected end of file");
+      }
+    }
+    return buffer.flip();
+  }
+
+  boolean isData() {
+    return index < k;
+  }
+
+  boolean hasBlocks() {
+    return blocksEnd() > blocksStart();
+  }
+
+  long blocksStart() {
+    return offset + (packed ? HEADER_BYTES : BLOCKS_OFFSET);
+  }
+
+  long blocksEnd() {
+    return end() - footerBytes;
+  }
+
+  long end() {
+    return offset + bytes;
+  }
+}

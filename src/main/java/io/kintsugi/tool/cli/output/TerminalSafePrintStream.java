@@ -1,0 +1,32 @@
+package io.kintsugi.tool.cli.output;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/// Prints control characters other than tab and line feed as JSON escapes. Object keys and error
+/// texts come from tenants, origins and the server, and must not control the operator's terminal.
+///
+/// Only [#write(int)] passes a control character through.
+public final class TerminalSafePrintStream extends PrintStream {
+  private static final Pattern CONTROL_CHARACTER = Pattern.compile("[\\p{Cc}&&[^\\t\\n]]");
+
+  public TerminalSafePrintStream(OutputStream target) {
+    super(target, true, UTF_8);
+  }
+
+  /// All printed text arrives here, in whole characters.
+  @Override
+  public void write(byte[] bytes, int offset, int length) {
+    var escaped =
+        CONTROL_CHARACTER
+            .matcher(new String(bytes, offset, length, UTF_8))
+            .replaceAll(found ->
+                Matcher.quoteReplacement("\\u%04X".formatted((int) found.group().charAt(0))))
+            .getBytes(UTF_8);
+    super.write(escaped, 0, escaped.length);
+  }
+}

@@ -1,0 +1,91 @@
+package io.kintsugi.tool.cli.output;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.units.DurationFormat;
+import java.math.BigDecimal;
+import java.math.MathContext;
+import java.math.RoundingMode;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/// Formats the values of a response for people. The unit of a number follows from the name of its
+/// field or metric, such as `free_bytes` or `latency_p99_ms`.
+public final class ValueFormat {
+  /// Sizes whose names do not contain their unit.
+  private static final Set<String> SIZES =
+      Set.of("size", "size_threshold", "capacity", "used", "total_capacity", "total_used");
+
+  /// A number with more decimals is a measurement. One with fewer may be a setting, and is exact.
+  private static final int MAX_EXACT_DECIMALS = 6;
+
+  private static final MathContext THREE_DIGITS = new MathContext(3);
+
+  private ValueFormat() {}
+
+  /// Returns `-` for a value that is null, absent or empty.
+  public static String format(String name, JsonNode value) {
+    if (value.isNumber()) {
+      return withUnit(name, value.doubleValue());
+    }
+    if (isLayout(value)) {
+      return value.path("k").asText() + "+" + value.path("m").asText();
+    }
+    var text =
+        switch (value.getNodeType()) {
+          case ARRAY ->
+              value.valueStream().map(item -> format(name, item)).collect(Collectors.joining(", "));
+          case OBJECT ->
+              value
+                  .propertyStream()
+                  .map(field -> field.getKey() + "=" + format(field.getKey(), field.getValue()))
+                  .collect(Collectors.joining(","));
+          default -> value.asText("").replace('\n', ' ');
+        };
+    return text.isEmpty() ? "-" : text;
+  }
+
+  static boolean isLayout(JsonNode value) {
+    return value.size() == 2 && value.path("k").isInt() && value.path("m").isInt();
+  }
+
+  private static String withUnit(String name, double value) {
+    var words = List.of(name.split("[_.{]", -1));
+    var per = name.contains("_per_second") ? "/s" : "";
+    if (words.contains("bytes") || SIZES.contains(name)) {
+      return value < 0 ? "unknown" : UnitFormat.bytes(Math.round(value)) + per;
+    }
+    if (words.contains("seconds") && per.isEmpty() && value >= 0) {
+      return value < 1 ? millis(value * 1_000) : DurationFormat.format(Math.round(value * 1_000));
+    }
+    if (words.contains("ms")) {
+      return millis(value);
+    }
+    if (words.contains("percent")) {
+      return String.format(Locale.ROOT, "%.1f %%", value);
+    }
+    return number(value) + per;
+  }
+
+  private static String millis(double value) {
+    return rounded(BigDecimal.valueOf(value)) + " ms";
+  }
+
+  /// Formats a number without an exponent or trailing zeros.
+  public static String number(double value) {
+    if (!Double.isFinite(value)) {
+      return Double.toString(value);
+    }
+    var exact = BigDecimal.valueOf(value).stripTrailingZeros();
+    return exact.scale() <= MAX_EXACT_DECIMALS ? exact.toPlainString() : rounded(exact);
+  }
+
+  private static String rounded(BigDecimal value) {
+    var rounded =
+        value.abs().compareTo(BigDecimal.ONE) < 0
+            ? value.round(THREE_DIGITS)
+            : value.setScale(2, RoundingMode.HALF_UP);
+    return rounded.stripTrailingZeros().toPlainString();
+  }
+}

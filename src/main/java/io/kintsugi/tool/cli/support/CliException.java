@@ -1,0 +1,41 @@
+package io.kintsugi.tool.cli.support;
+
+import java.io.IOException;
+import java.nio.charset.CharacterCodingException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+
+/// A command failure whose message is printed to the user without a stack trace.
+public final class CliException extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  private final String code;
+
+  public CliException(String code, String message) {
+    super(message);
+    this.code = code;
+  }
+
+  public CliException(String code, String message, Throwable cause) {
+    super(message, cause);
+    this.code = code;
+  }
+
+  /// Describes a failed file operation. The common exceptions have only the path as their message.
+  public static CliException fileError(String code, String verb, Path file, IOException cause) {
+    var reason =
+        switch (cause) {
+          case NoSuchFileException _ -> "no such file or directory";
+          case AccessDeniedException _ -> "permission denied";
+          case CharacterCodingException _ -> "it is not UTF-8 text";
+          default -> String.valueOf(cause.getMessage());
+        };
+    return new CliException(code, "cannot " + verb + " " + file + ": " + reason, cause);
+  }
+
+  /// Returns the node's error code, or a client-side code such as `USAGE` or `NO_NODE`.
+  public String code() {
+    return code;
+  }
+}

@@ -1,0 +1,5 @@
+/// Errors, JSON parsing and private files of the command line.
+@NullMarked
+package io.kintsugi.tool.cli.support;
+
+import org.jspecify.annotations.NullMarked;

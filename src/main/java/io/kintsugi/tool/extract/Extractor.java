@@ -1,0 +1,148 @@
+package io.kintsugi.tool.extract;
+
+import io.kintsugi.contract.model.object.CustomerKey;
+import io.kintsugi.core.format.ClusterKey;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/// Lists and copies the objects on the directories of local origins, without a node or a database.
+/// The design is described in `docs/design/extract.md`.
+public final class Extractor {
+  private final OriginSet origins;
+  private final ExtractSelection selection;
+  private final ExtractListener listener;
+  private final StoreIndex index = new StoreIndex();
+  private final VersionDecoder decoder;
+  private final ExtractTally tally = new ExtractTally();
+  private List<String> journalProblems = List.of();
+
+  /// Checks that the directories belong to one store and the key to them. An instance performs one
+  /// listing or extraction.
+  ///
+  /// @param clusterKey null to verify only checksums
+  /// @param customerKeys the SSE-C keys to try
+  public Extractor(
+      List<Path> directories,
+      @Nullable ClusterKey clusterKey,
+      List<CustomerKey> customerKeys,
+      ExtractSelection selection,
+      ExtractListener listener) {
+    origins = OriginSet.open(directories, clusterKey, listener);
+    this.selection = selection;
+    this.listener = listener;
+    decoder = new VersionDecoder(origins, index, customerKeys);
+  }
+
+  public static Path manifestPath(Path directory) {
+    return directory.resolve(TargetDirectory.WORK_DIRECTORY).resolve(VersionCopier.MANIFEST);
+  }
+
+  public static Path reportPath(Path directory) {
+    return directory.resolve(TargetDirectory.WORK_DIRECTORY).resolve(VersionCopier.REPORT);
+  }
+
+  /// Lists by bucket and key, and the newest version first. It does not verify the data.
+  public ExtractSummary list(Consumer<ManifestEntry> action) {
+    for (var incomplete : load()) {
+      tally.add(incomplete);
+      listener.onNotRestored(incomplete);
+    }
+    forEachSelected(object -> {
+      tally.add(object.version(), false);
+      action.accept(object.toEntry(null));
+    });
+    return tally.toSummary(journalProblems);
+  }
+
+  public ExtractSummary copyTo(Path directory) {
+    try (var target = TargetDirectory.open(directory, origins.origins())) {
+      try (var copier =
+          new VersionCopier(target, decoder, origins.key() != null, tally, listener)) {
+        for (var incomplete : load()) {
+          copier.recordFailure(incomplete);
+        }
+        var progress = new CopyProgress();
+        forEachSelected(progress::expect);
+        forEachSelected(object -> {
+          try {
+            copier.copy(object, progress::show);
+          } catch (IOException e) {
+            throw target.writeFailed(e);
+          }
+          progress.complete(object);
+        });
+        copier.finish(selection);
+      } catch (IOException e) {
+        throw target.writeFailed(e);
+      }
+    }
+    return tally.toSummary(journalProblems);
+  }
+
+  private List<ExtractListener.NotRestored> load() {
+    journalProblems = new JournalLoader(origins, index, listener).load();
+    var incomplete = new FooterImporter(origins, index, decoder, listener).run(selection);
+    var bucket = selection.bucket();
+    if (bucket != null && !index.buckets.containsKey(bucket) && incomplete.isEmpty()) {
+      throw new ExtractException(
+          ExtractException.Code.NO_SUCH_BUCKET,
+          "Cannot extract: the disks hold no bucket \""
+              + bucket
+              + "\". Their buckets are "
+              + index.buckets.keySet()
+              + ".");
+    }
+    return incomplete;
+  }
+
+  private void forEachSelected(Consumer<SelectedVersion> action) {
+    index.buckets.forEach((name, bucket) ->
+        bucket.keys.forEach((key, history) -> {
+          if (!selection.includes(name, key)) {
+            return;
+          }
+          boolean current = true;
+          for (var version : history.versions.reversed()) {
+            if (!selection.allVersions() && (!current || version.marker())) {
+              break;
+            }
+            action.accept(
+                new SelectedVersion(
+                    name, key, version, current, current && bucket.hasDataUnder(key + "/")));
+            current = false;
+          }
+        }));
+  }
+
+  private final class CopyProgress {
+    /// Creating a file takes about as long as copying this much.
+    private static final long FILE_COST_BYTES = 64 * 1024;
+
+    private long totalObjects;
+    private long totalBytes;
+    private long doneObjects;
+    private long doneBytes;
+
+    void expect(SelectedVersion object) {
+      totalObjects += object.version().marker() ? 0 : 1;
+      totalBytes += object.version().sizeBytes();
+    }
+
+    void complete(SelectedVersion object) {
+      doneObjects += object.version().marker() ? 0 : 1;
+      doneBytes += object.version().sizeBytes();
+      show(0);
+    }
+
+    void show(long currentBytes) {
+      double total = Math.max(1, totalBytes + totalObjects * FILE_COST_BYTES);
+      listener.onProgress(
+          "Copying",
+          (doneBytes + currentBytes + doneObjects * FILE_COST_BYTES) / total,
+          doneObjects + " of " + totalObjects + " objects");
+    }
+  }
+}

@@ -1,0 +1,85 @@
+package io.kintsugi.tool.extract;
+
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.format.WriteId;
+import io.kintsugi.metadata.catalog.object.VersioningMode;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// An object version or delete marker, in a form that is small enough to hold millions.
+///
+/// @param id names the owner of the segments, unless there are `partIds`
+/// @param order sorts the versions of a key from oldest to newest
+/// @param attributesJson interned, because many objects have the same
+record IndexedVersion(
+    WriteId id,
+    List<WriteId> partIds,
+    long order,
+    long sizeBytes,
+    String etag,
+    long createdMillis,
+    String attributesJson,
+    boolean marker,
+    boolean nullVersion,
+    boolean uncertain) {
+
+  record Attributes(
+      @Nullable String type, Map<String, String> headers, Map<String, String> metadata) {}
+
+  static IndexedVersion of(
+      WriteId id,
+      List<WriteId> partIds,
+      long order,
+      ObjectInfo info,
+      boolean marker,
+      boolean nullVersion) {
+    var headers = new TreeMap<>(info.headers());
+    headers.keySet().removeIf(name -> name.startsWith("x-amz-checksum-"));
+    var attributes = new Attributes(info.contentType(), headers, new TreeMap<>(info.metadata()));
+    return new IndexedVersion(
+        id,
+        List.copyOf(partIds),
+        order,
+        info.sizeBytes(),
+        info.etag(),
+        info.created().toEpochMilli(),
+        JsonCodec.encodeToString(attributes).intern(),
+        marker,
+        nullVersion,
+        false);
+  }
+
+  /// Returns this version as one that the journal does not confirm.
+  IndexedVersion asUncertain(boolean isNullVersion) {
+    return new IndexedVersion(
+        id,
+        partIds,
+        order,
+        sizeBytes,
+        etag,
+        createdMillis,
+        attributesJson,
+        marker,
+        isNullVersion,
+        true);
+  }
+
+  String publicId() {
+    return nullVersion ? VersioningMode.NULL_ID : id.toString();
+  }
+
+  ObjectInfo info() {
+    var attributes = JsonCodec.decode(attributesJson, Attributes.class);
+    return new ObjectInfo(
+        sizeBytes,
+        etag,
+        attributes.type(),
+        attributes.headers(),
+        attributes.metadata(),
+        Instant.ofEpochMilli(createdMillis));
+  }
+}

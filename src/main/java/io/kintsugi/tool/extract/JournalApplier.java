@@ -1,0 +1,323 @@
+package io.kintsugi.tool.extract;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.changelog.BucketChanges;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges;
+import io.kintsugi.core.changelog.ShardChanges;
+import io.kintsugi.core.changelog.StoredChange;
+import io.kintsugi.core.changelog.StoredObjectInfo;
+import io.kintsugi.core.changelog.StoredSegment;
+import io.kintsugi.core.changelog.StoredSnapshotRow;
+import io.kintsugi.core.format.ErasureGeometry;
+import io.kintsugi.core.format.StripeLayout;
+import io.kintsugi.core.format.WriteId;
+import io.kintsugi.metadata.catalog.object.VersioningMode;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/// Applies snapshot rows and changes to a [StoreIndex]. It ignores those that do not affect the
+/// content of objects, which includes all that are encrypted.
+final class JournalApplier {
+  private final StoreIndex index;
+  private final Map<Integer, StoreIndex.BucketState> bucketsById = new HashMap<>();
+
+  JournalApplier(StoreIndex index) {
+    this.index = index;
+  }
+
+  /// Rows may come in any order.
+  void applyRow(StoredSnapshotRow stored) {
+    switch (stored.table()) {
+      case "bucket" -> loadBucket(parse(stored));
+      case "version" -> loadVersion(parse(stored));
+      case "segment" -> loadSegment(parse(stored));
+      case "upload" -> {
+        var row = parse(stored);
+        var uploads =
+            row.path("state").asText().equals("open") ? index.openUploads : index.endedUploads;
+        uploads.add(hex(row, "upload_id"));
+      }
+      case "part" -> {
+        var row = parse(stored);
+        addPart(hex(row, "upload_id"), id(row, "part_id"));
+      }
+      case "refused_write" -> index.discardedVersions.add(id(parse(stored), "write_id"));
+      case "write_session" -> {
+        var row = parse(stored);
+        index.advanceSession(
+            row.path("session_id").asText(),
+            row.path("low_watermark").asLong(),
+            row.hasNonNull("closed"));
+      }
+      default -> {}
+    }
+  }
+
+  private static JsonNode parse(StoredSnapshotRow stored) {
+    return JsonCodec.decode(stored.rowJson(), JsonNode.class);
+  }
+
+  private StoreIndex.BucketState bucketOf(JsonNode row) {
+    return bucketsById.computeIfAbsent(
+        row.path("bucket_id").asInt(), _ -> new StoreIndex.BucketState());
+  }
+
+  private void loadBucket(JsonNode row) {
+    var bucket = bucketOf(row);
+    bucket.createdMillis = created(row).toEpochMilli();
+    bucket.versioning = VersioningMode.fromStatus(row.path("versioning").textValue());
+    index.buckets.put(row.path("name").asText(), bucket);
+  }
+
+  private void loadVersion(JsonNode row) {
+    var history = bucketOf(row).history(row.path("key").asText());
+    var created = created(row);
+    history.recordChange(created.toEpochMilli());
+    if (row.hasNonNull("deleted_seq")) {
+      index.discardedVersions.add(id(row, "version_id"));
+    } else {
+      var info =
+          new ObjectInfo(
+              row.path("size_bytes").asLong(),
+              row.path("etag").asText(),
+              row.path("content_type").textValue(),
+              toMap(row.path("headers")),
+              toMap(row.path("metadata")),
+              created);
+      history.add(
+          IndexedVersion.of(
+              id(row, "version_id"),
+              List.of(),
+              row.path("seq").asLong(),
+              info,
+              row.path("marker").asBoolean(),
+              row.path("null_version").asBoolean()));
+    }
+  }
+
+  private void loadSegment(JsonNode row) {
+    var writeId = id(row, "write_id");
+    var owner = id(row, "owner_id");
+    var layout =
+        new StripeLayout(
+            new ErasureGeometry(row.path("k").asInt(), row.path("m").asInt()),
+            row.path("size_bytes").asLong());
+    index.addWrite(
+        row.path("live").asBoolean() ? share(owner, writeId) : null,
+        new SegmentWrite(
+            writeId, row.path("ordinal").asInt(), layout, row.path("footer_bytes").asInt()));
+  }
+
+  /// Returns false if the change is of a kind that this build does not know.
+  boolean applyChange(StoredChange change) {
+    var kind = ChangeKind.of(change.kind());
+    switch (kind) {
+      case BUCKET_CREATED, BUCKET_UPDATED ->
+          saveBucket(decode(change, BucketChanges.BucketSaved.class), kind);
+      case BUCKET_DELETED -> {
+        var name = decode(change, BucketChanges.BucketDeleted.class).name();
+        index.buckets.remove(name);
+        index.bucketDeletedMillis.put(name, change.at().toEpochMilli());
+      }
+      case OBJECT_COMMITTED -> commit(change, decode(change, ObjectChanges.ObjectCommitted.class));
+      case UPLOAD_COMPLETED ->
+          complete(change, decode(change, ObjectChanges.UploadCompleted.class));
+      case DELETE_MARKER_ADDED -> {
+        var body = decode(change, ObjectChanges.DeleteMarkerAdded.class);
+        var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), body.created());
+        addVersion(
+            touch(change, body.bucket(), body.key()),
+            IndexedVersion.of(
+                WriteId.parse(body.versionId()),
+                List.of(),
+                change.seq(),
+                info,
+                true,
+                body.nullVersion()),
+            body.deletedVersionIds());
+      }
+      case OBJECT_DELETED -> {
+        var body = decode(change, ObjectChanges.VersionDeleted.class);
+        delete(touch(change, body.bucket(), body.key()), WriteId.parse(body.versionId()));
+      }
+      case UPLOAD_CREATED ->
+          index.openUploads.add(decode(change, ObjectChanges.UploadCreated.class).uploadId());
+      case UPLOAD_ABORTED ->
+          endUpload(decode(change, ObjectChanges.UploadAborted.class).uploadId());
+      case PART_COMMITTED -> {
+        var body = decode(change, ObjectChanges.PartCommitted.class);
+        var partId = WriteId.parse(body.segments().getFirst().writeId());
+        addSegments(partId, body.segments());
+        addPart(body.uploadId(), partId);
+      }
+      case WRITES_REJECTED ->
+          decode(change, ObjectChanges.WritesRejected.class)
+              .versionIds()
+              .forEach(id -> index.discardedVersions.add(WriteId.parse(id)));
+      case SESSION_ADVANCED -> {
+        var body = decode(change, ObjectChanges.SessionAdvanced.class);
+        index.advanceSession(body.sessionId(), body.lowWatermark(), body.closed());
+      }
+      case SEGMENT_RESTRIPED -> restripe(decode(change, ShardChanges.SegmentRestriped.class));
+      // The shards are found by scanning, and trees keep their files on their own origins.
+      case SHARDS_MOVED,
+          SHARDS_TRIMMED,
+          ORIGIN_LOST_MARK_SET,
+          ORIGIN_RECOVERED,
+          ORIGIN_SAVED,
+          ORIGIN_DROPPED,
+          TREE_OBJECT_SAVED,
+          WRITE_INTENT_RETAINED,
+          WRITE_INTENT_COMPLETED,
+          BUCKET_DOCUMENT_SET,
+          VERSION_ATTRIBUTES_SET,
+          ROW_CHANGED,
+          UNKNOWN -> {}
+      // Makes the compiler check that every kind is handled.
+      case null -> throw new AssertionError();
+    }
+    return kind != ChangeKind.UNKNOWN;
+  }
+
+  private void saveBucket(BucketChanges.BucketSaved body, ChangeKind kind) {
+    if (kind == ChangeKind.BUCKET_CREATED) {
+      // The deletion of an earlier bucket with this name may be among the missing changes.
+      index.buckets.remove(body.name());
+    }
+    var bucket = index.bucket(body.name());
+    bucket.createdMillis = body.created().toEpochMilli();
+    bucket.versioning = VersioningMode.fromStatus(body.versioning());
+  }
+
+  private void commit(StoredChange change, ObjectChanges.ObjectCommitted body) {
+    var id = WriteId.parse(body.versionId());
+    addSegments(id, body.segments());
+    addVersion(
+        touch(change, body.bucket(), body.key()),
+        toVersion(change, id, List.of(), body.info(), body.nullVersion()),
+        body.deletedVersionIds());
+  }
+
+  private void complete(StoredChange change, ObjectChanges.UploadCompleted body) {
+    var partIds = body.parts().stream().map(part -> WriteId.parse(part.partId())).toList();
+    endUpload(body.uploadId());
+    addVersion(
+        touch(change, body.bucket(), body.key()),
+        toVersion(
+            change, WriteId.parse(body.versionId()), partIds, body.info(), body.nullVersion()),
+        body.deletedVersionIds());
+  }
+
+  /// If the old write is among the missing changes, the footers have to describe both.
+  private void restripe(ShardChanges.SegmentRestriped body) {
+    var oldWriteId = WriteId.parse(body.oldWriteId());
+    if (index.writes.containsKey(oldWriteId)) {
+      index.addReplacement(
+          oldWriteId, toWrite(WriteId.parse(body.segment().writeId()), body.segment()));
+    }
+  }
+
+  private StoreIndex.KeyHistory touch(StoredChange change, String bucket, String key) {
+    var history = index.bucket(bucket).history(key);
+    history.recordChange(change.at().toEpochMilli());
+    return history;
+  }
+
+  /// A key has at most one null version. The change that deleted the previous one may be missing.
+  private void addVersion(
+      StoreIndex.KeyHistory history, IndexedVersion version, List<String> deletedIds) {
+    deletedIds.forEach(id -> delete(history, WriteId.parse(id)));
+    if (version.nullVersion()) {
+      history.versions.stream()
+          .filter(IndexedVersion::nullVersion)
+          .toList()
+          .forEach(old -> delete(history, old.id()));
+    }
+    history.add(version);
+  }
+
+  private void delete(StoreIndex.KeyHistory history, WriteId id) {
+    for (int i = history.versions.size() - 1; i >= 0; i--) {
+      if (history.versions.get(i).id().equals(id)) {
+        index.releaseSegments(history.versions.remove(i));
+        break;
+      }
+    }
+    index.discardedVersions.add(id);
+  }
+
+  private void addSegments(WriteId owner, List<StoredSegment> segments) {
+    segments.forEach(segment ->
+        index.addWrite(owner, toWrite(share(WriteId.parse(segment.writeId()), owner), segment)));
+  }
+
+  private void addPart(String uploadId, WriteId partId) {
+    index.partsByUpload.computeIfAbsent(uploadId, _ -> new ArrayList<>()).add(partId);
+  }
+
+  private void endUpload(String uploadId) {
+    index.partsByUpload.remove(uploadId);
+    index.openUploads.remove(uploadId);
+    index.endedUploads.add(uploadId);
+  }
+
+  private static SegmentWrite toWrite(WriteId writeId, StoredSegment segment) {
+    var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
+    return new SegmentWrite(
+        writeId,
+        segment.ordinal(),
+        new StripeLayout(geometry, segment.sizeBytes()),
+        segment.footerBytes());
+  }
+
+  private static IndexedVersion toVersion(
+      StoredChange change,
+      WriteId id,
+      List<WriteId> partIds,
+      StoredObjectInfo stored,
+      boolean nullVersion) {
+    var info =
+        new ObjectInfo(
+            stored.sizeBytes(),
+            stored.etag(),
+            stored.contentType(),
+            stored.headers(),
+            stored.metadata(),
+            stored.created());
+    return IndexedVersion.of(id, partIds, change.seq(), info, false, nullVersion);
+  }
+
+  /// Saves memory: most versions have the id of their only write.
+  private static WriteId share(WriteId id, WriteId retained) {
+    return id.equals(retained) ? retained : id;
+  }
+
+  private static <T> T decode(StoredChange change, Class<T> type) {
+    return JsonCodec.decode(change.bodyJson(), type);
+  }
+
+  private static String hex(JsonNode row, String column) {
+    return row.path(column).asText().replace("-", "");
+  }
+
+  private static WriteId id(JsonNode row, String column) {
+    return WriteId.parse(hex(row, column));
+  }
+
+  private static Instant created(JsonNode row) {
+    return OffsetDateTime.parse(row.path("created").asText()).toInstant();
+  }
+
+  private static Map<String, String> toMap(JsonNode object) {
+    var map = new HashMap<String, String>();
+    object.properties().forEach(entry -> map.put(entry.getKey(), entry.getValue().asText()));
+    return map;
+  }
+}

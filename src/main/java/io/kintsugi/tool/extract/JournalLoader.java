@@ -1,0 +1,238 @@
+package io.kintsugi.tool.extract;
+
+import io.kintsugi.core.changelog.JournalBodyFormat;
+import io.kintsugi.core.changelog.StoredChange;
+import io.kintsugi.core.changelog.StoredSnapshotRow;
+import io.kintsugi.core.format.JournalFileName;
+import io.kintsugi.core.format.JournalRecord;
+import io.kintsugi.metadata.journal.PoolMembership;
+import io.kintsugi.metadata.journal.recovery.JournalCoverage;
+import io.kintsugi.metadata.journal.recovery.JournalFileIndexer;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Reads the newest snapshot and the later changes into a [StoreIndex]. Unlike a rebuild, it never
+/// stops at damage: it continues and describes what is missing.
+final class JournalLoader {
+  private static final String PHASE = "Reading the journal";
+  private static final int MAX_LISTED_DOUBTS = 10;
+
+  private final OriginSet origins;
+  private final StoreIndex index;
+  private final JournalApplier applier;
+  private final ExtractListener listener;
+  private final Map<Long, List<RecordLocation>> recordsByInstance = new TreeMap<>();
+  private final List<Snapshot> snapshots = new ArrayList<>();
+  private final Map<String, Path> rootsByName = new HashMap<>();
+  private final Set<String> doubts = new LinkedHashSet<>();
+  private long seq;
+
+  JournalLoader(OriginSet origins, StoreIndex index, ExtractListener listener) {
+    this.origins = origins;
+    this.index = index;
+    this.listener = listener;
+    applier = new JournalApplier(index);
+  }
+
+  /// Returns the reasons why the index may differ from the catalog.
+  List<String> load() {
+    listener.onProgress(PHASE, 0, "");
+    for (var origin : origins.origins()) {
+      rootsByName.put(origin.root().toString(), origin.root());
+      origin.forEachEntry(
+          origin.root().resolve(JournalFileName.DIRECTORY),
+          listener,
+          file ->
+              JournalFileName.parse(file.getFileName().toString())
+                  .ifPresent(name -> indexFile(origin, file, name)));
+    }
+    discardAbandonedHistories();
+    var snapshot = snapshots.stream().max(Comparator.comparingLong(Snapshot::seq)).orElse(null);
+    var parts = snapshot == null ? List.<RecordLocation>of() : snapshot.records();
+    seq = snapshot == null ? 0 : snapshot.seq();
+    var path =
+        JournalCoverage.replayPath(
+            seq + 1, recordsByInstance.values().stream().flatMap(List::stream).toList());
+    double total = parts.size() + path.size();
+    int done = 0;
+    for (var part : parts) {
+      read(part, StoredSnapshotRow.class).forEach(this::applyRow);
+      listener.onProgress(PHASE, ++done / total, "");
+    }
+    for (var record : path) {
+      for (var change : read(record, StoredChange.class)) {
+        if (change.seq() > seq && change.seq() <= record.lastSeq()) {
+          applyChange(change);
+        }
+      }
+      listener.onProgress(PHASE, ++done / total, "");
+    }
+    checkEnd();
+    return List.copyOf(doubts);
+  }
+
+  private void indexFile(SourceDisk origin, Path file, JournalFileName name) {
+    var indexer =
+        new JournalFileIndexer(
+            origins::decodeRecord, origin.root().toString(), origins.clusterId(), name);
+    try (var channel = SourceDisk.open(file)) {
+      int length = JournalFileIndexer.CHUNK_BYTES;
+      while (length > 0) {
+        var chunk = SourceDisk.read(channel, indexer.offset(), length);
+        length = indexer.index(chunk, chunk.length < length);
+      }
+    } catch (IOException | RuntimeException e) {
+      listener.onWarning("Cannot read " + file + ": " + ExtractException.describe(e) + ".");
+    }
+    if (indexer.rejection() != null) {
+      listener.onWarning("Skipped an invalid journal record: " + indexer.rejection() + ".");
+    }
+    recordsByInstance
+        .computeIfAbsent(name.instanceId(), _ -> new ArrayList<>())
+        .addAll(indexer.changes());
+    var snapshot = indexer.snapshot();
+    if (snapshot != null) {
+      snapshots.add(snapshot);
+    }
+  }
+
+  /// A disk that was absent during a rebuild holds changes that the store has abandoned. Where two
+  /// processes disagree about their last common change, the one that wrote it later is followed.
+  private void discardAbandonedHistories() {
+    var spans = new HashMap<Long, JournalCoverage.Span>();
+    recordsByInstance.values().removeIf(List::isEmpty);
+    recordsByInstance.forEach((instance, records) ->
+        spans.put(
+            instance,
+            new JournalCoverage.Span(
+                records.stream().mapToLong(RecordLocation::firstSeq).min().orElseThrow(),
+                records.stream().mapToLong(RecordLocation::lastSeq).max().orElseThrow())));
+    spans.forEach((instance, span) ->
+        spans.forEach((other, otherSpan) -> {
+          long common = Math.min(span.last(), otherSpan.last());
+          if (instance.equals(other) || common < Math.max(span.first(), otherSpan.first())) {
+            return;
+          }
+          var change = findChange(instance, common);
+          var otherChange = findChange(other, common);
+          if (change != null && otherChange != null && change.at().isBefore(otherChange.at())) {
+            addDoubt(
+                "the disks hold two histories that differ at change "
+                    + common
+                    + "; the newer one was used");
+            truncate(instance, otherSpan.first() - 1);
+          }
+        }));
+  }
+
+  private void truncate(long instance, long lastSeq) {
+    var records = Objects.requireNonNull(recordsByInstance.get(instance));
+    records.removeIf(record -> record.firstSeq() > lastSeq);
+    records.replaceAll(record ->
+        new RecordLocation(
+            record.originId(),
+            record.file(),
+            record.offset(),
+            record.bytes(),
+            record.bodyChars(),
+            record.firstSeq(),
+            Math.min(record.lastSeq(), lastSeq)));
+    snapshots.removeIf(snapshot ->
+        snapshot.seq() > lastSeq
+            && JournalFileName.parse(snapshot.file()).orElseThrow().instanceId() == instance);
+  }
+
+  private @Nullable StoredChange findChange(long instance, long wanted) {
+    return recordsByInstance.getOrDefault(instance, List.of()).stream()
+        .filter(record -> record.firstSeq() <= wanted && wanted <= record.lastSeq())
+        .limit(1)
+        .flatMap(record -> read(record, StoredChange.class).stream())
+        .filter(change -> change.seq() == wanted)
+        .findFirst()
+        .orElse(null);
+  }
+
+  private <T extends Record> List<T> read(RecordLocation location, Class<T> type) {
+    var file =
+        Objects.requireNonNull(rootsByName.get(location.originId()))
+            .resolve(JournalFileName.DIRECTORY)
+            .resolve(location.file());
+    var problem = "it has changed";
+    try {
+      var bytes = SourceDisk.read(file, location.offset(), location.bytes());
+      if (origins.decodeRecord(bytes, 0, bytes.length)
+              instanceof JournalRecord.Decoded.Ok(var record, _)
+          && record.firstSeq() == location.firstSeq()) {
+        return JournalBodyFormat.decodeEntries(record.body(), type);
+      }
+    } catch (IOException | IllegalArgumentException e) {
+      problem = ExtractException.describe(e);
+    }
+    addGap("a record in " + file + " cannot be read: " + problem);
+    return List.of();
+  }
+
+  // Without the key, an entry can contain anything, so any exception means that it is invalid.
+  private void applyRow(StoredSnapshotRow row) {
+    try {
+      applier.applyRow(row);
+    } catch (RuntimeException _) {
+      addGap("a snapshot row is invalid");
+    }
+  }
+
+  private void applyChange(StoredChange change) {
+    if (change.seq() > seq + 1) {
+      addGap(
+          "changes "
+              + new JournalCoverage.Span(seq + 1, change.seq() - 1)
+              + " are on none of the disks");
+    }
+    seq = change.seq();
+    try {
+      if (!applier.applyChange(change)) {
+        addDoubt("a newer version of Kintsugi wrote changes that this one does not know");
+      }
+    } catch (RuntimeException _) {
+      addGap("change " + seq + " is invalid");
+    }
+  }
+
+  private void checkEnd() {
+    var membership = origins.membership();
+    if (seq == 0) {
+      addGap("none of the disks holds a journal");
+    } else if (membership != null) {
+      if (membership.seq() > seq) {
+        addGap("it ends at change " + seq + ", but change " + membership.seq() + " was written");
+      }
+      var unread = membership.possiblyNewerMembers(origins::wasRead);
+      if (!unread.isEmpty()) {
+        addGap(
+            "later changes may be on the origins "
+                + unread.stream().map(PoolMembership.Member::id).toList());
+      }
+    }
+  }
+
+  private void addGap(String description) {
+    index.markGap();
+    addDoubt(description);
+  }
+
+  private void addDoubt(String description) {
+    doubts.add(doubts.size() < MAX_LISTED_DOUBTS ? description : "and more");
+  }
+}

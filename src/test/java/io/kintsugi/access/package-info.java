@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.access;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.alert.delivery;
-
-import org.jspecify.annotations.NullMarked;

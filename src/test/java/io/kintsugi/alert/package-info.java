@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.alert;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.alert.rule;
-
-import org.jspecify.annotations.NullMarked;

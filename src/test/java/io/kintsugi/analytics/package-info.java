@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.analytics;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.analytics.store;
-
-import org.jspecify.annotations.NullMarked;

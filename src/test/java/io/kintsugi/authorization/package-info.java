@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.authorization;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.backup;
-
-import org.jspecify.annotations.NullMarked;

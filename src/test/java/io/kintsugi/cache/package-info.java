@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.cache;
-
-import org.jspecify.annotations.NullMarked;

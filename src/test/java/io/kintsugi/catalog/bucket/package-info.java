@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.catalog.bucket;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.catalog.changelog;
-
-import org.jspecify.annotations.NullMarked;

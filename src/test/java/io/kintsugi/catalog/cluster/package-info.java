@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.catalog.cluster;
-
-import org.jspecify.annotations.NullMarked;

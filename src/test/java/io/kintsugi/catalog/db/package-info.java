@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.catalog.db;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.catalog.gc;
-
-import org.jspecify.annotations.NullMarked;

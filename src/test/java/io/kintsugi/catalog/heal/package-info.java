@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.catalog.heal;
-
-import org.jspecify.annotations.NullMarked;

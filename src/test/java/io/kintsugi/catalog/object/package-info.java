@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.catalog.object;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.cli.demo;
-
-import org.jspecify.annotations.NullMarked;

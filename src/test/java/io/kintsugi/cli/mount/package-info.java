@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.cli.mount;
-
-import org.jspecify.annotations.NullMarked;

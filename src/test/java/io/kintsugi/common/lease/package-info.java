@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.common.lease;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.common;
-
-import org.jspecify.annotations.NullMarked;

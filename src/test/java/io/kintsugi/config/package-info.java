@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.config;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.contract;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.core.bus;
-
-import org.jspecify.annotations.NullMarked;

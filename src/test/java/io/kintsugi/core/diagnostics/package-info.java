@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.core.diagnostics;
-
-import org.jspecify.annotations.NullMarked;

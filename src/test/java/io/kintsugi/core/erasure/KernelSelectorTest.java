@@ -1,0 +1,140 @@
+package io.kintsugi.core.erasure;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("slow")
+class KernelSelectorTest {
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+  private static Process withoutVectors;
+  private static Process withNarrowVectors;
+
+  /// Selection takes seconds, so all JVMs run it concurrently.
+  @BeforeAll
+  static void startChildJvms() throws IOException {
+    withNarrowVectors =
+        startJvm(
+            "--add-modules=jdk.incubator.vector",
+            "-XX:+IgnoreUnrecognizedVMOptions",
+            "-XX:UseAVX=2");
+    withoutVectors = startJvm();
+    KernelSelector.warmUp();
+  }
+
+  @AfterAll
+  static void stopChildJvms() {
+    withoutVectors.destroyForcibly();
+    withNarrowVectors.destroyForcibly();
+  }
+
+  @Test
+  void selectsSupportedKernel() {
+    KernelSelector.awaitSelection(TIMEOUT);
+
+    assertThat(KernelSelector.candidates())
+        .extracting(CodingKernel::name)
+        .contains(KernelSelector.activeName())
+        .doesNotHaveDuplicates()
+        .last()
+        .isEqualTo("scalar");
+  }
+
+  @Test
+  void neverSelectsIncorrectKernel() {
+    assertThat(KernelSelfTest.selectFastest(List.of(new WrongKernel(), ScalarKernel.INSTANCE)))
+        .isSameAs(ScalarKernel.INSTANCE);
+  }
+
+  @Test
+  void usesScalarKernelWithoutVectorModule() throws Exception {
+    assertThat(readOutput(withoutVectors)).isEqualTo("scalar, scalar, parity correct");
+  }
+
+  @Test
+  void usesNarrowerKernelWithoutAvx512() throws Exception {
+    assertThat(readOutput(withNarrowVectors))
+        .startsWith("scalar, ")
+        .doesNotContain("512")
+        .endsWith(", parity correct");
+  }
+
+  private static Process startJvm(String... flags) throws IOException {
+    var command = new ArrayList<String>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(Arrays.asList(flags));
+    command.addAll(
+        List.of("-cp", System.getProperty("java.class.path"), SelectionReporter.class.getName()));
+    return new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+  }
+
+  private static String readOutput(Process process) throws IOException, InterruptedException {
+    var output = new String(process.getInputStream().readAllBytes(), UTF_8);
+    assertThat(process.waitFor()).isZero();
+    return output.strip();
+  }
+
+  /// Prints the active kernel before and after selection, and whether its output is correct.
+  static final class SelectionReporter {
+    private SelectionReporter() {}
+
+    public static void main(String[] arguments) {
+      String atStart = KernelSelector.activeName();
+      KernelSelector.awaitSelection(TIMEOUT);
+      var shards = new byte[8][5000];
+      for (byte[] shard : shards) {
+        new Random(5).nextBytes(shard);
+      }
+      ReedSolomonCodec.of(6, 2).encode(shards, 64, 4900);
+      byte[] parity = Arrays.copyOfRange(shards[7], 64, 4964);
+      boolean correct = Arrays.equals(parity, ReferenceReedSolomon.parity(6, 1, shards, 64, 4900));
+      System.out.println(
+          atStart
+              + ", "
+              + KernelSelector.activeName()
+              + ", parity "
+              + (correct ? "correct" : "wrong"));
+    }
+  }
+
+  /// Does nothing, so it is the fastest kernel but produces wrong output.
+  private static final class WrongKernel implements CodingKernel {
+    @Override
+    public String name() {
+      return "wrong";
+    }
+
+    @Override
+    public int stepBytes() {
+      return 1;
+    }
+
+    @Override
+    public void sum(int count, byte[][] sources, byte[] target, int from, int to) {}
+
+    @Override
+    public void weightedSum(
+        CoefficientTables weights, byte[][] sources, byte[] target, int from, int to) {}
+
+    @Override
+    public void bothSums(
+        CoefficientTables weights,
+        byte[][] sources,
+        byte[] plain,
+        byte[] weighted,
+        int from,
+        int to) {}
+  }
+}

@@ -1,0 +1,146 @@
+package io.kintsugi.core.format;
+
+import static io.kintsugi.core.format.ShardSamples.KEY;
+import static io.kintsugi.core.format.ShardSamples.OTHER_WRITE;
+import static io.kintsugi.core.format.ShardSamples.WRITE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.core.format.ShardBlock.BlockStatus;
+import io.kintsugi.testing.BlockForgery;
+import java.nio.ByteBuffer;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.zip.CRC32C;
+import org.junit.jupiter.api.Test;
+
+final class ShardBlockTest {
+  private static final int PAYLOAD = 100;
+  private static final int OFFSET = 10;
+  private static final int LENGTH = 64 + PAYLOAD;
+  private static final Position POSITION = new Position(WRITE, 3, 4, 2, 9);
+
+  private record Position(WriteId writeId, int index, int k, int m, int number) {
+    /// Describes a shard that ends with this block.
+    ShardHeader header(int payloadBytes) {
+      long segmentBytes = (long) k * (number * StripeLayout.PAYLOAD_BYTES + payloadBytes);
+      var layout = new StripeLayout(new ErasureGeometry(k, m), segmentBytes);
+      return ShardHeader.of(writeId, index, layout, 500);
+    }
+  }
+
+  private static byte[] block(Position position, ClusterKey key) {
+    var bytes = new byte[OFFSET + LENGTH + 5];
+    System.arraycopy(ShardSamples.data(PAYLOAD), 0, bytes, OFFSET + 64, PAYLOAD);
+    ShardBlock.encodeHeader(bytes, OFFSET, position.header(PAYLOAD), position.number(), key);
+    return bytes;
+  }
+
+  private static byte[] block() {
+    return block(POSITION, KEY);
+  }
+
+  @Test
+  void layoutMatchesSpecification() {
+    assertThat(HexFormat.of().formatHex(block(), OFFSET + 4, OFFSET + 64))
+        .isEqualTo(
+            "4b54424b" // KTBK
+                + "0000000000000009" // number
+                + "0123456789abcdeffedcba9876543210"
+                + "03040200" // index, k, m
+                + "00000064" // payload bytes
+                + "89f892040a9e098cb86fa5b6a291969615ffbc5a457068df"); // tag
+  }
+
+  @Test
+  void detectsMisplacedBlock() {
+    var bytes = block();
+    assertThat(verify(bytes, POSITION)).isEqualTo(BlockStatus.GOOD);
+    assertThat(otherPositions())
+        .map(position -> verify(bytes, position))
+        .containsExactly(
+            BlockStatus.WRONG_WRITE,
+            BlockStatus.WRONG_INDEX,
+            BlockStatus.WRONG_GEOMETRY,
+            BlockStatus.WRONG_GEOMETRY,
+            BlockStatus.WRONG_NUMBER);
+    var shorter = ByteBuffer.wrap(bytes, OFFSET, LENGTH - 1);
+    assertThat(ShardBlock.verify(shorter, POSITION.header(PAYLOAD), 9, KEY))
+        .isEqualTo(BlockStatus.WRONG_LENGTH);
+    assertThat(ShardBlock.verify(shorter, POSITION.header(PAYLOAD - 1), 9, KEY))
+        .isEqualTo(BlockStatus.BAD_CHECKSUM);
+  }
+
+  @Test
+  void detectsInvalidHeaderDespiteValidChecksum() {
+    var length = block();
+    length[OFFSET + 39]++;
+    assertThat(verify(withUpdatedChecksum(length), POSITION)).isEqualTo(BlockStatus.WRONG_LENGTH);
+    var reserved = block();
+    reserved[OFFSET + 35] = 1;
+    assertThat(verify(withUpdatedChecksum(reserved), POSITION)).isEqualTo(BlockStatus.BAD_RESERVED);
+  }
+
+  @Test
+  void detectsBitFlips() {
+    for (int bit = 0; bit < LENGTH * 8; bit++) {
+      var bytes = block();
+      bytes[OFFSET + bit / 8] ^= (byte) (1 << bit % 8);
+      assertThat(verify(bytes, POSITION)).isIn(BlockStatus.BAD_CHECKSUM, BlockStatus.BAD_MAGIC);
+    }
+  }
+
+  @Test
+  void tagDetectsEveryBitFlipBehindValidChecksum() {
+    for (int bit = 40 * 8; bit < LENGTH * 8; bit++) {
+      var bytes = block();
+      bytes[OFFSET + bit / 8] ^= (byte) (1 << bit % 8);
+      assertThat(verify(withUpdatedChecksum(bytes), POSITION)).isEqualTo(BlockStatus.NOT_AUTHENTIC);
+    }
+  }
+
+  @Test
+  void tagIsBoundToPosition() {
+    for (var other : otherPositions()) {
+      var relabeled = block(other, KEY);
+      System.arraycopy(block(), OFFSET, relabeled, OFFSET, 40);
+      assertThat(verify(withUpdatedChecksum(relabeled), POSITION))
+          .as("%s", other)
+          .isEqualTo(BlockStatus.NOT_AUTHENTIC);
+    }
+  }
+
+  @Test
+  void rejectsStrippedTagAndTagOfAnotherCluster() {
+    var stripped = block();
+    BlockForgery.stripTag(stripped, OFFSET);
+    assertThat(verify(stripped, POSITION)).isEqualTo(BlockStatus.NOT_AUTHENTIC);
+    assertThat(verify(block(POSITION, ShardSamples.OTHER_KEY), POSITION))
+        .isEqualTo(BlockStatus.NOT_AUTHENTIC);
+  }
+
+  @Test
+  void rejectsZeroedBlock() {
+    assertThat(verify(new byte[OFFSET + LENGTH], POSITION)).isEqualTo(BlockStatus.BAD_MAGIC);
+  }
+
+  private static List<Position> otherPositions() {
+    return List.of(
+        new Position(OTHER_WRITE, 3, 4, 2, 9),
+        new Position(WRITE, 2, 4, 2, 9),
+        new Position(WRITE, 3, 5, 2, 9),
+        new Position(WRITE, 3, 4, 1, 9),
+        new Position(WRITE, 3, 4, 2, 8));
+  }
+
+  private static BlockStatus verify(byte[] bytes, Position position) {
+    return ShardBlock.verify(
+        ByteBuffer.wrap(bytes, OFFSET, LENGTH), position.header(PAYLOAD), position.number(), KEY);
+  }
+
+  private static byte[] withUpdatedChecksum(byte[] bytes) {
+    var checksum = new CRC32C();
+    checksum.update(bytes, OFFSET + 4, LENGTH - 4);
+    ByteBuffer.wrap(bytes).putInt(OFFSET, (int) checksum.getValue());
+    return bytes;
+  }
+}

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.core;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.core.stream;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.delta;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.driver.local;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.driver;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.driver.sftp;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.driver.smb;
-
-import org.jspecify.annotations.NullMarked;

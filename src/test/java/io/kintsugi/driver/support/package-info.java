@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.driver.support;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,186 @@
+package io.kintsugi.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.logging.Level;
+import java.util.stream.Stream;
+import org.awaitility.core.ConditionTimeoutException;
+import org.awaitility.core.ThrowingRunnable;
+import org.openqa.selenium.By;
+import org.openqa.selenium.WebDriverException;
+import org.openqa.selenium.chrome.ChromeDriver;
+import org.openqa.selenium.chrome.ChromeDriverService;
+import org.openqa.selenium.chrome.ChromeOptions;
+import org.openqa.selenium.logging.LogEntry;
+import org.openqa.selenium.logging.LogType;
+
+/// Drives the Chromium on the PATH. Every action waits until its element exists.
+final class HeadlessBrowser implements AutoCloseable {
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+  private static final Path AXE =
+      Path.of("target/servers/axe-core/node_modules/axe-core/axe.min.js");
+
+  /// Colours in transition have no defined contrast, so transitions are ended first.
+  private static final String FIND_VIOLATIONS =
+      """
+      const [theme, done] = arguments;
+      document.documentElement.dataset.bsTheme = theme;
+      requestAnimationFrame(() => requestAnimationFrame(async () => {
+        document.getAnimations().forEach((animation) => animation instanceof CSSTransition && animation.finish());
+        const { violations } = await axe.run({ resultTypes: ['violations'], preload: false });
+        const found = violations.flatMap(({ id, nodes }) =>
+          nodes.map((node) => `${location.hash} (${theme}) ${id}: ${node.html} ${node.failureSummary}`));
+        const { scrollWidth, clientWidth } = document.documentElement;
+        if (scrollWidth > clientWidth) found.push(`${location.hash} is ${scrollWidth} px wide in ${clientWidth} px`);
+        done(found.join('\\n'));
+      }));
+      """;
+
+  private final ChromeDriver driver;
+
+  HeadlessBrowser(Path downloads) {
+    var options =
+        new ChromeOptions()
+            .setBinary(findProgram("chromium"))
+            .addArguments(
+                "--headless",
+                "--window-size=1280,900",
+                "--disable-gpu",
+                "--disable-quic",
+                "--disable-dev-shm-usage",
+                "--disable-background-networking",
+                "--disable-component-update",
+                "--disable-sync",
+                "--no-first-run")
+            .setExperimentalOption(
+                "prefs", Map.of("download.default_directory", downloads.toString()));
+    if ("root".equals(System.getProperty("user.name"))) {
+      options.addArguments("--no-sandbox");
+    }
+    var service =
+        new ChromeDriverService.Builder()
+            .usingDriverExecutable(findProgram("chromedriver"))
+            .build();
+    driver = new ChromeDriver(service, options);
+    driver.manage().timeouts().scriptTimeout(TIMEOUT);
+  }
+
+  private static File findProgram(String name) {
+    return Stream.of(
+            Objects.requireNonNullElse(System.getenv("PATH"), "").split(File.pathSeparator))
+        .map(directory -> Path.of(directory, name))
+        .filter(Files::isExecutable)
+        .findFirst()
+        .orElseThrow(() -> new AssertionError(name + " is not on the PATH; see bin/verify"))
+        .toFile();
+  }
+
+  ChromeDriver driver() {
+    return driver;
+  }
+
+  /// Repeats a step until it succeeds. The error says what the page showed instead.
+  private void eventually(ThrowingRunnable step) {
+    try {
+      await()
+          .atMost(TIMEOUT)
+          .pollDelay(Duration.ZERO)
+          .pollInSameThread()
+          .ignoreExceptionsInstanceOf(WebDriverException.class)
+          .untilAsserted(step);
+    } catch (ConditionTimeoutException e) {
+      var text = driver.findElement(By.tagName("body")).getText().replace("\n", " | ");
+      throw new AssertionError("The page shows: " + text + " " + takeConsoleErrors(), e);
+    }
+  }
+
+  void awaitText(String selector, String text) {
+    eventually(
+        () -> assertThat(driver.findElement(By.cssSelector(selector)).getText()).contains(text));
+  }
+
+  void awaitAbsent(String selector) {
+    eventually(() -> assertThat(driver.findElements(By.cssSelector(selector))).isEmpty());
+  }
+
+  /// Clicks the link or button with this text, in the open dialog if there is one.
+  void click(String text) {
+    var control = "*[self::a or self::button][normalize-space()='" + text + "']";
+    eventually(() -> {
+      boolean modal = !driver.findElements(By.tagName("dialog")).isEmpty();
+      driver.findElement(By.xpath((modal ? "//dialog//" : "//") + control)).click();
+    });
+  }
+
+  void click(By control) {
+    eventually(() -> driver.findElement(control).click());
+  }
+
+  /// Clicks the button with this text in the list item that has the given title.
+  void clickInItem(String title, String text) {
+    var button = "//li[.//strong='%s']//button[normalize-space()='%s']".formatted(title, text);
+    click(By.xpath(button));
+  }
+
+  void type(String selector, CharSequence... keys) {
+    eventually(() -> {
+      var field = driver.findElement(By.cssSelector(selector));
+      if (field.isDisplayed()) {
+        field.clear();
+      }
+      field.sendKeys(keys);
+    });
+  }
+
+  /// Chooses the option with this text in the `select` element with this name.
+  void select(String name, String text) {
+    var option = "//select[@name='%s']//option[normalize-space()='%s']".formatted(name, text);
+    eventually(() -> driver.findElement(By.xpath(option)).click());
+  }
+
+  /// Checks what is on screen with axe-core: in the light theme at the usual width, and in the dark
+  /// theme on a phone, where nothing may be wider than the screen.
+  void assertAccessible() {
+    if (!Boolean.TRUE.equals(driver.executeScript("return 'axe' in window"))) {
+      try {
+        driver.executeScript(Files.readString(AXE));
+      } catch (IOException e) {
+        throw new UncheckedIOException("axe-core is not installed; see bin/verify", e);
+      }
+    }
+    awaitAbsent("main .spinner-border");
+    driver.executeCdpCommand(
+        "Emulation.setDeviceMetricsOverride",
+        Map.of("width", 375, "height", 740, "deviceScaleFactor", 1, "mobile", false));
+    try {
+      assertThat(driver.executeAsyncScript(FIND_VIOLATIONS, "dark")).isEqualTo("");
+    } finally {
+      driver.executeCdpCommand("Emulation.clearDeviceMetricsOverride", Map.of());
+    }
+    assertThat(driver.executeAsyncScript(FIND_VIOLATIONS, "light")).isEqualTo("");
+  }
+
+  /// Returns the errors that the page has logged since the previous call.
+  List<String> takeConsoleErrors() {
+    return driver.manage().logs().get(LogType.BROWSER).getAll().stream()
+        .filter(entry -> entry.getLevel().equals(Level.SEVERE))
+        .map(LogEntry::getMessage)
+        .toList();
+  }
+
+  @Override
+  public void close() {
+    driver.quit();
+  }
+}

@@ -1,0 +1,455 @@
+package io.kintsugi.e2e;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.gateway.rest.OpenApiValidator;
+import io.kintsugi.monitoring.alert.WebhookReceiver;
+import io.kintsugi.testing.ScriptedS3Source;
+import io.kintsugi.testing.ScriptedS3Source.Entry;
+import io.kintsugi.testing.ScriptedS3Source.Fault;
+import io.kintsugi.testing.ScriptedS3Source.SourceData;
+import io.kintsugi.tool.cli.CliResult;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.vertx.core.json.JsonObject;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+
+/// Imports from a scripted source, through the CLI and the REST API (F6).
+@ExtendWith(NodeLogs.class)
+class ImportIT {
+  private static final String IMPORTS = "/api/v1/imports";
+  private static final String AWS_ID =
+      "3HL4kqtJlcpXroDTDmJ+rmSpXd3dIbrHY/MTRCxf3vjVBH40Nr8X8gdRQBpUMLUo";
+  private static final String LOCK =
+      "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule>"
+          + "<DefaultRetention><Mode>COMPLIANCE</Mode><Days>9</Days></DefaultRetention>"
+          + "</Rule></ObjectLockConfiguration>";
+  private static final String LEGAL_HOLD = "x-amz-object-lock-legal-hold";
+  private static final byte[] PART = NodeS3Client.randomBytes(1, 5 << 20);
+
+  @TempDir private static Path data;
+  private static RunningNode node;
+  private static NodeS3Client store;
+  private static ScriptedS3Source source;
+
+  @BeforeAll
+  static void start() throws Exception {
+    source = new ScriptedS3Source();
+    node = RunningNode.start(data);
+    store = new NodeS3Client(node.s3Url());
+  }
+
+  @AfterAll
+  static void stop() {
+    store.close();
+    node.close();
+    source.close();
+    assertThat(source.methods).isSubsetOf("GET", "HEAD");
+    assertThat(node.outputLines()).noneMatch(line -> line.contains(ScriptedS3Source.SECRET_KEY));
+  }
+
+  private static S3Client s3() {
+    return store.client();
+  }
+
+  private static String uuid() {
+    return UUID.randomUUID().toString();
+  }
+
+  private static byte[] bytes(String text) {
+    return text.getBytes(UTF_8);
+  }
+
+  private static CliResult cli(String command) {
+    var environment =
+        Map.of(
+            "KINTSUGI_URL", node.httpUrl(),
+            "KINTSUGI_SOURCE_ACCESS_KEY", ScriptedS3Source.ACCESS_KEY,
+            "KINTSUGI_SOURCE_SECRET_KEY", ScriptedS3Source.SECRET_KEY);
+    var result = CliResult.run(environment, command.split(" ", -1));
+    assertThat(result.toString()).doesNotContain(ScriptedS3Source.SECRET_KEY);
+    return result;
+  }
+
+  private static JsonNode run(int exitCode, String command) {
+    var result = cli("--json import " + command);
+    assertThat(result.code()).as("%s: %s", command, result).isEqualTo(exitCode);
+    return AdminApiClient.readTree(result.out());
+  }
+
+  private static String begin(int exitCode, String bucketAndOptions) {
+    return run(exitCode, "start " + source.url() + " --bucket " + bucketAndOptions)
+        .path("id")
+        .asText();
+  }
+
+  private static List<String> issues(JsonNode task) {
+    var found = new ArrayList<String>();
+    task.at("/pass/issues")
+        .forEach(
+            issue -> found.add(issue.path("code").asText() + " " + issue.path("key").asText("")));
+    return found;
+  }
+
+  /// Lists one entry per page, which shows their order and pages by the imported ids.
+  private static List<String> history(String bucket) {
+    var lines = new ArrayList<String>();
+    for (var page : s3().listObjectVersionsPaginator(r -> r.bucket(bucket).maxKeys(1))) {
+      page.versions()
+          .forEach(
+              v -> lines.add(v.key() + " " + v.versionId() + " " + v.lastModified() + v.eTag()));
+      page.deleteMarkers()
+          .forEach(m -> lines.add(m.key() + " " + m.versionId() + " " + m.lastModified()));
+    }
+    return lines;
+  }
+
+  private static void assertEqualToSource(String bucket) {
+    var entries = source.bucket(bucket).listed();
+    assertThat(history(bucket))
+        .containsExactlyElementsOf(
+            entries.stream()
+                .map(e ->
+                    e.key + " " + e.id + " " + e.modified + (e.isMarker() ? "" : e.quotedEtag()))
+                .toList());
+    for (var entry : entries) {
+      if (!entry.isMarker()) {
+        var read = s3().getObjectAsBytes(r -> r.bucket(bucket).key(entry.key).versionId(entry.id));
+        assertThat(Arrays.equals(read.asByteArray(), entry.content())).as(entry.key).isTrue();
+      }
+    }
+  }
+
+  private static void sweep() throws Exception {
+    var path = "/admin/policy/retention/sweep";
+    node.rest().post(path, "");
+    await().until(() -> node.rest().get(path).path("state").asText().equals("completed"));
+  }
+
+  private static Entry addHistory(SourceData bucket) {
+    bucket.add("a b+ü", "null", bytes("before versioning"));
+    bucket.add("a b+ü", AWS_ID, bytes("second"));
+    bucket.add("a b+ü", uuid());
+    bucket.add("a b+ü", "0123456789abcdef0123456789abcdef", bytes(""));
+    bucket.add("a b+ü", uuid());
+    return bucket.add("big", uuid(), PART, bytes("tail"));
+  }
+
+  @Test
+  @Tag("smoke")
+  void keepsHistoryLocksAndSettingsAndClientsUseTheOldIds() throws Exception {
+    var bucket = source.bucket("records").versioned();
+    bucket.settings.put("object-lock", LOCK);
+    bucket.settings.put(
+        "lifecycle",
+        "<LifecycleConfiguration><Rule><ID>old</ID><Status>Enabled</Status><Prefix>tmp</Prefix>"
+            + "<Expiration><Days>1</Days></Expiration>"
+            + "<Transition><Days>1</Days></Transition></Rule></LifecycleConfiguration>");
+    bucket.settings.put(
+        "tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>");
+    bucket.settings.put(
+        "encryption",
+        "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>"
+            + "<SSEAlgorithm>aws:kms</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule>"
+            + "</ServerSideEncryptionConfiguration>");
+    var big = addHistory(bucket);
+    big.fault = Fault.CUT_ONCE;
+    big.tags.put("team", "blue");
+    big.headers.putAll(
+        Map.of(
+            "x-amz-meta-camera",
+            "old",
+            "cache-control",
+            "no-cache",
+            LEGAL_HOLD,
+            "ON",
+            "x-amz-object-lock-mode",
+            "GOVERNANCE",
+            "x-amz-object-lock-retain-until-date",
+            "2099-01-01T00:00:00.000Z"));
+    bucket.add("tmp", uuid(), bytes("expired long ago"));
+
+    var dryRun = run(0, "start " + source.url() + " --bucket records --dry-run");
+    assertThat(dryRun.at("/pass/copied").asInt()).isEqualTo(7);
+    assertThat(issues(dryRun)).containsExactly("setting ", "setting ");
+    node.rest().expectError("GET", "/api/v1/buckets/records", 404);
+    var id = begin(0, "records");
+    sweep();
+
+    assertEqualToSource("records");
+    var head = s3().headObject(r -> r.bucket("records").key("big").partNumber(1));
+    assertThat(head.versionId()).isEqualTo(big.id);
+    assertThat(head.contentLength()).isEqualTo(PART.length);
+    assertThat(head.metadata()).containsEntry("camera", "old");
+    assertThat(head.cacheControl()).isEqualTo("no-cache");
+    assertThat(head.serverSideEncryptionAsString()).isEqualTo("AES256");
+    assertThat(head.objectLockRetainUntilDate()).isEqualTo("2099-01-01T00:00:00Z");
+    assertThat(
+            s3().getObjectTagging(r -> r.bucket("records").key("big").versionId(big.id)).tagSet())
+        .hasSize(1);
+    assertThat(s3().getBucketTagging(r -> r.bucket("records")).tagSet()).hasSize(1);
+    assertThatThrownBy(
+            () -> s3().deleteObject(r -> r.bucket("records").key("big").versionId(big.id)))
+        .isInstanceOf(S3Exception.class);
+    assertThat(new NodeDatabase(data).query("SELECT t::text FROM import_task t").toString())
+        .doesNotContain(ScriptedS3Source.SECRET_KEY);
+    new OpenApiValidator(new JsonObject(node.rest().text("/openapi.json")))
+        .assertConforms(
+            "GET", IMPORTS + "/{id}", 200, new JsonObject(node.rest().text(IMPORTS + "/" + id)));
+
+    int downloads = source.downloads.get();
+    assertThat(run(0, "finish " + id).path("state").asText()).isEqualTo("finished");
+    assertThat(source.downloads).hasValue(downloads);
+    sweep();
+    assertThat(store.find("records", "tmp")).isNull();
+    // The default retention has not been added to the imported versions.
+    var marker = bucket.listed().getFirst();
+    var deleted = s3().deleteObject(r -> r.bucket("records").key(marker.key).versionId(marker.id));
+    assertThat(deleted.deleteMarker()).isTrue();
+    s3().deleteObject(r -> r.bucket("records").key(marker.key).versionId(AWS_ID));
+    assertThat(history("records").toString()).doesNotContain(AWS_ID, marker.id);
+  }
+
+  @Test
+  void catchUpFollowsTheSourceButKeepsWhatClientsWrote() throws Exception {
+    var bucket = source.bucket("plain");
+    for (var key : List.of("both", "gone", "hidden", "replaced", "retagged", "tagged-here")) {
+      bucket.add(key, "null", bytes("old " + key));
+    }
+    var id = begin(0, "plain");
+    store.put("plain", "both", bytes("client"));
+    store.put("plain", "only-here", bytes("client"));
+    var tag = software.amazon.awssdk.services.s3.model.Tag.builder().key("a").value("b").build();
+    s3().putObjectTagging(r -> r.bucket("plain").key("tagged-here").tagging(t -> t.tagSet(tag)));
+    bucket.add("both", "null", bytes("new"));
+    bucket.add("replaced", "null", bytes("new"));
+    bucket.entries.removeIf(entry -> Set.of("gone", "tagged-here").contains(entry.key));
+    bucket.listed().get(3).tags.put("k", "v");
+    bucket.listed().get(1).fault = Fault.UNLISTED;
+
+    assertThat(issues(run(1, "finish " + id)))
+        .containsOnly("different both", "different hidden", "different tagged-here");
+    assertThat(issues(run(1, "sync " + id)))
+        .containsOnly("conflict both", "changed hidden", "conflict tagged-here");
+
+    assertThat(s3().listObjectsV2(r -> r.bucket("plain")).contents())
+        .extracting(
+            object -> object.key() + "=" + new String(store.get("plain", object.key()), UTF_8))
+        .containsExactly(
+            "both=client",
+            "hidden=old hidden",
+            "only-here=client",
+            "replaced=new",
+            "retagged=old retagged",
+            "tagged-here=old tagged-here");
+    assertThat(s3().getObjectTagging(r -> r.bucket("plain").key("retagged")).tagSet()).hasSize(1);
+  }
+
+  @Test
+  void eventsNameVersionsByTheIdsOfTheSource() throws Exception {
+    var bucket = source.bucket("announced").versioned();
+    var id = begin(0, "announced");
+    try (var webhook = new WebhookReceiver()) {
+      BucketEvents.subscribe(
+          node, "announced", webhook, "s3:ObjectCreated:*", "s3:ObjectRemoved:*");
+      bucket.add("key", "null", bytes("before versioning"));
+      bucket.add("key", AWS_ID, bytes("second"));
+      var parts = bucket.add("key", uuid(), PART, bytes("tail"));
+      var marker = bucket.add("key", uuid());
+
+      run(0, "sync " + id);
+      var tag = software.amazon.awssdk.services.s3.model.Tag.builder().key("a").value("b").build();
+      for (var version : List.of(AWS_ID, "null")) {
+        s3().putObjectTagging(r ->
+            r.bucket("announced").key("key").versionId(version).tagging(t -> t.tagSet(tag)));
+        s3().deleteObject(r -> r.bucket("announced").key("key").versionId(version));
+      }
+
+      await().atMost(BucketEvents.TIMEOUT).until(() -> webhook.requests.size() >= 8);
+      assertThat(webhook.requests)
+          .extracting(request -> BucketEvents.objectOf(request.json()).getString("versionId", ""))
+          .containsExactly("", AWS_ID, parts.id, marker.id, AWS_ID, AWS_ID, "", "");
+    }
+  }
+
+  @Test
+  void copyThatKeptTheCompositeChecksumOfItsOriginalIsImported() {
+    var copy = source.bucket("renamed").add("copy", "null", bytes("once in two parts"));
+    copy.headers.put("x-amz-checksum-crc32", "AAAAAA==-2");
+
+    var id = begin(0, "renamed");
+
+    assertEqualToSource("renamed");
+    run(0, "finish " + id);
+  }
+
+  @Test
+  void bucketThatLeftTheSourceFailsTheVerificationUntilItIsDeletedHere() throws Exception {
+    try (var other = new ScriptedS3Source()) {
+      other.bucket("scratch");
+      var id = run(0, "start " + other.url()).path("id").asText();
+      other.removeBucket("scratch");
+      assertThat(issues(run(1, "finish " + id))).containsExactly("different ");
+
+      s3().deleteBucket(r -> r.bucket("scratch"));
+
+      assertThat(issues(run(0, "finish " + id))).isEmpty();
+    }
+  }
+
+  @Test
+  void damagedOrUnreadableVersionIsListedAndInsertedLater() {
+    var bucket = source.bucket("gaps").versioned();
+    var damaged = bucket.add("key", uuid(), bytes("first"));
+    var secret = bucket.add("sse-c", uuid(), bytes("secret"));
+    bucket.add("key", uuid(), bytes("second"));
+    damaged.fault = Fault.WRONG_BYTES;
+    secret.fault = Fault.CUSTOMER_KEY;
+
+    var id = begin(1, "gaps");
+
+    assertThat(issues(run(0, "status " + id))).containsOnly("corrupt key", "customer-key sse-c");
+    assertThat(history("gaps")).hasSize(1);
+    damaged.fault = Fault.NONE;
+    secret.fault = Fault.NONE;
+    assertThat(issues(run(1, "verify " + id))).containsOnly("different key", "different sse-c");
+    run(0, "sync " + id);
+    assertEqualToSource("gaps");
+  }
+
+  @Test
+  void badInputIsRefusedAndFailedImportResumes() throws Exception {
+    source.bucket("taken").add("key", "null", bytes("more than the quota"));
+    store.createBucket("taken");
+    var start = "import start " + source.url() + " --bucket taken";
+    assertThat(cli(start).err()).contains("exist here: taken");
+    assertThat(cli(start + " --access-key wrong").err()).contains("rejects the credentials");
+    assertThat(cli(start + "-not").err()).contains("NoSuchBucket");
+    assertThat(cli("import start http://user:password@host").err())
+        .contains("credentials")
+        .doesNotContain("password");
+    assertThat(cli("buckets set taken --quota 5").code()).isZero();
+
+    var id = begin(1, "taken --merge");
+
+    assertThat(cli("import status " + id).out()).contains("failed", "quota");
+    assertThat(cli("tasks").out()).containsPattern(id + ".*failing");
+    assertThat(cli("buckets set taken --quota 500").code()).isZero();
+    run(0, "resume " + id);
+    run(0, "status --wait " + id);
+    assertEqualToSource("taken");
+  }
+
+  @Test
+  @Tag("long")
+  void continuesAfterPauseAndAfterKillInTheMiddleOfAnUpload() throws Exception {
+    var big = addHistory(source.bucket("crash").versioned());
+    big.fault = Fault.STALL;
+    var id = begin(0, "crash --detach");
+    await().until(() -> big.stalled);
+    assertThat(cli("tasks pause " + id).code()).isZero();
+    assertThat(s3().listMultipartUploads(r -> r.bucket("crash")).uploads()).isEmpty();
+    big.stalled = false;
+    run(0, "resume " + id);
+    await().until(() -> big.stalled);
+    var upload = s3().listMultipartUploads(r -> r.bucket("crash")).uploads().getFirst().uploadId();
+    var parts =
+        await()
+            .until(
+                () -> s3().listParts(r -> r.bucket("crash").key("big").uploadId(upload)).parts(),
+                found -> !found.isEmpty());
+    var part = CompletedPart.builder().partNumber(1).eTag(parts.getFirst().eTag()).build();
+    assertThatThrownBy(() ->
+            s3().completeMultipartUpload(r ->
+                r.bucket("crash").key("big").uploadId(upload).multipartUpload(u -> u.parts(part))))
+        .hasMessageContaining("Status Code: 404");
+
+    node.killJvm();
+    big.fault = Fault.NONE;
+    restart();
+
+    assertThat(issues(run(0, "status --wait " + id))).isEmpty();
+    assertEqualToSource("crash");
+    assertThat(s3().listMultipartUploads(r -> r.bucket("crash")).uploads()).isEmpty();
+  }
+
+  private static void restart() {
+    node.restart();
+    store.close();
+    store = new NodeS3Client(node.s3Url());
+    await().atMost(Duration.ofSeconds(30)).until(() -> cli("import list").code() == 0);
+  }
+
+  @Test
+  @Tag("long")
+  void idsTimesAndTheImportItselfSurviveTheLossOfTheDatabase() throws Exception {
+    var bucket = source.bucket("recovered").versioned();
+    addHistory(bucket);
+    var id = begin(0, "recovered");
+    // The node dies with a version that only its shards describe.
+    node.terminate();
+    assertThat(node.restartWithCrashPoint("write.durable")).isTrue();
+    await().atMost(Duration.ofSeconds(30)).until(() -> cli("import list").code() == 0);
+    bucket.add("big", uuid(), NodeS3Client.randomBytes(2, 300_000));
+    cli("import sync --detach " + id);
+    assertThat(node.awaitExit(Duration.ofSeconds(30))).isTrue();
+    node.killPostgres();
+    Files.move(data.resolve("postgres"), data.resolve("lost"));
+    RunningNode.forgetDatabase(data);
+    List<String> disks;
+    try (var origins = Files.list(data.resolve("origins"))) {
+      disks = origins.map(Path::toString).sorted().toList();
+    }
+
+    var recovery = RunningNode.recover(data, disks);
+
+    assertThat(recovery.exitCode()).as("%s", recovery.lines()).isZero();
+    int downloads = source.downloads.get();
+    restart();
+    run(0, "status --wait " + id);
+    run(0, "finish " + id);
+    assertEqualToSource("recovered");
+    assertThat(source.downloads).hasValue(downloads);
+  }
+
+  @Test
+  @Tag("long")
+  void waitsForASourceThatIsDownAndObeysTheLimit() throws Exception {
+    var bucket = source.bucket("outage");
+    var id = begin(0, "outage --limit 64KiB --every 5s");
+    source.error = "SlowDown";
+    bucket.add("key", "null", PART);
+    await()
+        .atMost(Duration.ofSeconds(60))
+        .until(() -> run(0, "status " + id).path("reason").asText().contains("SlowDown"));
+    int downloads = source.downloads.get();
+    source.error = null;
+    await().atMost(Duration.ofSeconds(60)).until(() -> source.downloads.get() > downloads);
+    await().during(Duration.ofSeconds(2)).until(() -> store.find("outage", "key") == null);
+
+    run(0, "set " + id + " --limit 0 --every off");
+
+    run(0, "status --wait " + id);
+    assertEqualToSource("outage");
+  }
+}

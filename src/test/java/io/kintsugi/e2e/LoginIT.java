@@ -1,0 +1,383 @@
+package io.kintsugi.e2e;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.e2e.LoginClient.Session;
+import io.kintsugi.gateway.rest.OpenApiValidator;
+import io.kintsugi.gateway.rest.RestTestClient.Response;
+import io.kintsugi.metadata.access.oidc.ExternalOidcProvider;
+import io.kintsugi.tool.cli.CliResult;
+import io.vertx.core.json.JsonObject;
+import java.io.ByteArrayInputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.openqa.selenium.Keys;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+
+/// Tests passwords, OpenID Connect and temporary keys on a node in `serve` mode, with a real
+/// provider and real clients.
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@ExtendWith(NodeLogs.class)
+class LoginIT {
+  private static final String PASSWORD = "correct horse battery";
+  private static final String NEW_PASSWORD = "another long password";
+
+  private Path temp;
+  private ExternalOidcProvider provider;
+  private RunningNode node;
+  private LoginClient client;
+  private OpenApiValidator openApi;
+
+  @BeforeAll
+  void start(@TempDir Path directory) throws Exception {
+    temp = directory;
+    provider = new ExternalOidcProvider();
+    provider.setDown(true);
+    node =
+        RunningNode.start(
+            temp.resolve("data"),
+            List.of(
+                "env",
+                "KINTSUGI_ADMIN_TOKEN=" + LoginClient.ADMIN_TOKEN,
+                "KINTSUGI_OIDC_ISSUER=" + provider.issuer(),
+                "KINTSUGI_OIDC_NAME=Example ID",
+                "KINTSUGI_OIDC_CLIENT_ID=" + ExternalOidcProvider.CLIENT_ID,
+                "KINTSUGI_OIDC_CLIENT_SECRET=" + ExternalOidcProvider.CLIENT_SECRET),
+            "serve",
+            "--listen=127.0.0.1",
+            "--tls=off",
+            "--origins=3");
+    provider.setDown(false);
+    provider.allowRedirectsTo(node.httpUrl() + "/");
+    client = new LoginClient(node);
+    openApi = new OpenApiValidator(client.call("GET", "/openapi.json", null).json());
+    client.createGroupWithBucket("staff");
+    client.admin("PUT", "buckets/private", new JsonObject());
+  }
+
+  @AfterAll
+  void stop() {
+    try (var _ = provider;
+        var _ = node) {
+      assertThat(String.join("\n", node.outputLines()))
+          .doesNotContain(PASSWORD, NEW_PASSWORD, ExternalOidcProvider.CLIENT_SECRET);
+    }
+  }
+
+  private void awaitEnded(Session session) {
+    await().until(() -> client.statusOf(session) == 401);
+  }
+
+  private void awaitEnded(String key) {
+    await().until(() -> client.tryKey(key), "InvalidToken"::equals);
+  }
+
+  private String auditLog() {
+    return client.admin("GET", "audit?limit=1000", null).encode();
+  }
+
+  private String cli(String input, String token, String... args) {
+    var original = System.in;
+    System.setIn(new ByteArrayInputStream(input.getBytes(UTF_8)));
+    try {
+      var result =
+          CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", token), args);
+      assertThat(result.code()).as(result.toString()).isZero();
+      return result.out();
+    } finally {
+      System.setIn(original);
+    }
+  }
+
+  @Test
+  void changingAPasswordEndsItsOtherSessions() {
+    client.createUser("bob", PASSWORD);
+    var signedIn = client.signIn("Bob", PASSWORD);
+    openApi.assertConforms("POST", "/api/v1/login/password", 200, signedIn.json());
+    var current = Session.of(signedIn);
+    var other = Session.of(client.signIn("bob", PASSWORD));
+    assertThat(client.call(other, "GET", "/api/v1/users", null).status()).isEqualTo(403);
+
+    var change = JsonObject.of("user", "bob", "password", PASSWORD, "new_password", NEW_PASSWORD);
+    var changed = client.call(current, "PUT", "/api/v1/login/password", change);
+
+    openApi.assertConforms("PUT", "/api/v1/login/password", 200, changed.json());
+    awaitEnded(other);
+    awaitEnded(current);
+    var renewed = new Session(Session.cookieOf(changed), current.key());
+    assertThat(client.statusOf(renewed)).isEqualTo(200);
+    assertThat(client.signIn("bob", PASSWORD).status()).isEqualTo(401);
+
+    client.admin("PATCH", "users/bob", JsonObject.of("disabled", true));
+    awaitEnded(renewed);
+    assertThat(auditLog())
+        .contains("setPassword", "signInWithPassword", "changePassword")
+        .doesNotContain(PASSWORD, NEW_PASSWORD);
+  }
+
+  @Test
+  @Tag("long")
+  void commandsSetChangeAndRemoveAPassword() {
+    var admin = LoginClient.ADMIN_TOKEN;
+    cli(PASSWORD + "\n", admin, "passwords", "set", "admin");
+    cli(PASSWORD + "\n" + NEW_PASSWORD + "\n", "", "passwords", "change", "admin");
+    assertThat(cli("", admin, "--json", "passwords", "show", "admin")).contains("true");
+    var session = Session.of(client.signIn("admin", NEW_PASSWORD));
+    assertThat(client.call(session, "GET", "/api/v1/users", null).status()).isEqualTo(200);
+
+    cli("", admin, "passwords", "remove", "admin");
+
+    awaitEnded(session);
+    var path = "/api/v1/users/admin/password";
+    var status = client.call("GET", path, null, "Authorization", "Bearer " + admin);
+    openApi.assertConforms("GET", "/api/v1/users/{name}/password", 200, status.json());
+    assertThat(status.data().getBoolean("has_password")).isFalse();
+  }
+
+  @Test
+  void failuresLookAlikeAndAreAudited() {
+    client.createUser("carol", PASSWORD);
+    client.createUser("disabled", PASSWORD);
+    client.admin("PATCH", "users/disabled", JsonObject.of("disabled", true));
+
+    var failures =
+        List.of(
+            client.signIn("carol", NEW_PASSWORD),
+            client.signIn("disabled", PASSWORD),
+            client.signIn("made-up\0name", PASSWORD));
+
+    assertThat(failures).allMatch(response -> response.status() == 401);
+    assertThat(failures.stream().map(response -> response.json().put("timestamp", "")).distinct())
+        .hasSize(1);
+    await().untilAsserted(() -> assertThat(auditLog()).contains("reason=wrong-password"));
+    assertThat(auditLog()).doesNotContain("made-up");
+  }
+
+  @Test
+  void userWithoutAPermissionSignsInButSeesNoStatus() {
+    client.admin("POST", "users", JsonObject.of("name", "guest"));
+    client.admin("PUT", "users/guest/password", JsonObject.of("password", PASSWORD));
+
+    var session = Session.of(client.signIn("guest", PASSWORD));
+
+    assertThat(client.statusOf(session)).isEqualTo(200);
+    for (var path : List.of("/api/v1/buckets", "/api/v1/tasks", "/eventbus/info")) {
+      assertThat(client.call(session, "GET", path, null).status()).as(path).isEqualTo(403);
+    }
+  }
+
+  @Test
+  void narrowedTokenCannotSetThePasswordOfItsUser() {
+    var policy = "{\"Statement\":[{\"Effect\":\"Allow\",\"Action\":\"s3:*\",\"Resource\":\"*\"}]}";
+    for (var narrowing :
+        List.of(
+            JsonObject.of("permissions", List.of("monitoring:read", "monitoring:write")),
+            JsonObject.of("policy", policy))) {
+      var bearer = "Bearer " + client.admin("POST", "tokens", narrowing).getString("token");
+      var set = JsonObject.of("password", PASSWORD);
+      var change = JsonObject.of("user", "admin", "password", "", "new_password", PASSWORD);
+      assertThat(
+              List.of(
+                  client.call("PUT", "/api/v1/users/admin/password", set, "Authorization", bearer),
+                  client.call("PUT", "/api/v1/login/password", change, "Authorization", bearer)))
+          .extracting(Response::status)
+          .containsExactly(403, 401);
+    }
+  }
+
+  @Test
+  void refusesAShortPasswordAndALoginFromAnotherOrigin() {
+    var bearer = "Bearer " + LoginClient.ADMIN_TOKEN;
+    var login = JsonObject.of("user", "admin", "password", PASSWORD);
+    assertThat(
+            List.of(
+                client.call(
+                    "PUT",
+                    "/api/v1/users/admin/password",
+                    JsonObject.of("password", "short"),
+                    "Authorization",
+                    bearer),
+                client.call("POST", "/api/v1/login/password", login, "Origin", node.s3Url())))
+        .extracting(Response::status)
+        .containsExactly(400, 403);
+  }
+
+  @Test
+  void externalIdentityHasTheRightsOfItsGroupsAndNotThoseOfANamesake() throws Exception {
+    client.admin(
+        "POST",
+        "groups",
+        JsonObject.of("name", "viewers", "permissions", List.of("monitoring:read")));
+    provider.useAccount("admin", "unknown-group");
+    assertThat(client.finish(client.visit(provider)).status()).isEqualTo(403);
+
+    provider.useAccount("admin", "unknown-group", "viewers");
+    var signedIn = client.finish(client.visit(provider));
+
+    openApi.assertConforms("POST", "/api/v1/login/oidc/callback", 200, signedIn.json());
+    assertThat(signedIn.data().getString("user")).isEqualTo("oidc:admin");
+    var session = Session.of(signedIn);
+    assertThat(client.statusOf(session)).isEqualTo(200);
+    assertThat(client.call(session, "GET", "/api/v1/users", null).status()).isEqualTo(403);
+    var key = client.assumeRoleWithWebIdentity(provider.issueToken("admin", "viewers"));
+    assertThat(client.tryKey(key)).isEqualTo("AccessDenied");
+
+    client.admin("PATCH", "groups/viewers", JsonObject.of("add_policies", List.of("shared")));
+    await().until(() -> client.tryKey(key), "OK"::equals);
+
+    client.admin("PUT", "buckets/shared/content?key=lent", new JsonObject());
+    var share = "/api/v1/buckets/shared/share?key=lent";
+    var issued =
+        await()
+            .until(
+                () -> client.call(session, "POST", share, JsonObject.of("expires_in", "7d")),
+                response -> response.status() == 200)
+            .data();
+    assertThat(Instant.parse(issued.getString("expires_at")))
+        .isBeforeOrEqualTo(Instant.now().plus(Duration.ofHours(12)));
+    var link = issued.getString("path");
+    assertThat(client.call("GET", link, null).status()).isEqualTo(200);
+
+    client.admin("DELETE", "groups/viewers", null);
+    await().until(() -> client.call("GET", link, null).status(), status -> status == 403);
+    awaitEnded(session);
+    awaitEnded(key);
+  }
+
+  @Test
+  void temporaryKeyOfAnAdministratorsGroupHasOnlyItsPolicies() throws Exception {
+    client.admin("POST", "groups", JsonObject.of("name", "root", "permissions", List.of("admin")));
+
+    assertThat(client.tryKey(client.assumeRoleWithWebIdentity(provider.issueToken("eve", "root"))))
+        .isEqualTo("AccessDenied");
+  }
+
+  @Test
+  void boto3ObtainsAndUsesTemporaryKeys() throws Exception {
+    client.admin("POST", "users", JsonObject.of("name", "python"));
+    var parent = client.createKey("python");
+    new CommandRunner(temp)
+        .withEnv("AWS_CONFIG_FILE", "/dev/null")
+        .withEnv("AWS_ACCESS_KEY_ID", parent.accessKeyId())
+        .withEnv("AWS_SECRET_ACCESS_KEY", parent.secretAccessKey())
+        .runChecked(
+            "/usr/bin/python3",
+            Path.of("src/test/resources/oidc/sts_client.py").toAbsolutePath().toString(),
+            node.s3Url(),
+            provider.issueToken("ann", "staff"));
+  }
+
+  @Test
+  void temporaryKeyEndsWithItsParentAndItsUser() throws Exception {
+    client.admin("POST", "users", JsonObject.of("name", "app"));
+    var parent = client.createKey("app");
+    var first = client.assumeRole(parent);
+    var second = client.assumeRole(client.createKey("app"));
+    try (var s3 = client.s3(first)) {
+      // Over plain HTTP the SDK signs each chunk.
+      var content = NodeS3Client.randomBytes(1, 300_000);
+      s3.put("shared", "streamed", content);
+      assertThat(s3.get("shared", "streamed")).isEqualTo(content);
+    }
+
+    client.admin("DELETE", "keys/" + parent.accessKeyId(), null);
+    awaitEnded(first);
+    assertThat(client.tryKey(second)).isEqualTo("OK");
+
+    client.admin("PATCH", "users/app", JsonObject.of("disabled", true));
+    awaitEnded(second);
+  }
+
+  @Test
+  void temporaryKeyDoesNotOutliveItsParent() throws Exception {
+    var key = client.admin("POST", "keys", JsonObject.of("expires_in", "5m"));
+    var parent =
+        AwsBasicCredentials.create(key.getString("access_key"), key.getString("secret_key"));
+
+    assertThat(Instant.parse(LoginClient.element(client.assumeRole(parent), "Expiration")))
+        .isBeforeOrEqualTo(Instant.parse(key.getString("expires_at")));
+  }
+
+  @Test
+  void securityTokenServiceRefusesWithTheCodesOfAws() throws Exception {
+    var expired = provider.sign(provider.validClaims().put("exp", 1));
+    var form = "Action=AssumeRole";
+    assertThat(
+            List.of(
+                client.assumeRoleWithWebIdentity(expired),
+                client.assumeRoleWithWebIdentity(provider.issueToken("ann")),
+                client.assumeRoleWithWebIdentity("x".repeat(40_000)),
+                client.callSts(null, "", form),
+                client.callSts(client.createKey("admin"), form + "&DurationSeconds=900", form)))
+        .map(xml -> LoginClient.element(xml, "Code"))
+        .containsExactly(
+            "ExpiredTokenException",
+            "AccessDenied",
+            "ValidationError",
+            "MissingAuthenticationToken",
+            "SignatureDoesNotMatch");
+  }
+
+  @Test
+  @Tag("long")
+  void commandLineClientsUseAnIdentityTokenFile() throws Exception {
+    var token =
+        Files.writeString(temp.resolve("token"), provider.issueToken("ann", "staff") + "\n");
+    var runner =
+        new CommandRunner(temp)
+            .withEnv("HOME", temp.toString())
+            .withEnv("MC_HOST_k", node.s3Url().replace("//", "//:@"))
+            .withEnv("MC_STS_ENDPOINT_k", node.s3Url())
+            .withEnv("MC_WEB_IDENTITY_TOKEN_FILE_k", token.toString());
+    var mc = runner.run("sh", "-c", "command -v minio-client || command -v mc").output().strip();
+    runner.runChecked(mc, "cp", token.toString(), "k/shared/from-mc");
+
+    assertThat(
+            runner.runChecked(
+                "aws",
+                "--endpoint-url=" + node.s3Url(),
+                "--region=us-east-1",
+                "sts",
+                "assume-role-with-web-identity",
+                "--role-arn=arn:aws:iam::123456789012:role/any",
+                "--role-session-name=test",
+                "--web-identity-token=file://" + token))
+        .contains("SessionToken");
+  }
+
+  @Test
+  @Tag("long")
+  void browserSignsInWithAPasswordAndThroughTheProvider() throws Exception {
+    client.createUser("dora", PASSWORD);
+    try (var browser = new HeadlessBrowser(temp)) {
+      browser.driver().get(node.httpUrl() + "/?state=planted&code=planted");
+      browser.awaitText("[role=alert]", "did not start the login");
+      browser.type("[name=user]", "dora");
+      browser.type("[name=password]", "wrong", Keys.ENTER);
+      browser.awaitText("form [role=alert]", "user name or password is wrong");
+      browser.type("[name=password]", PASSWORD, Keys.ENTER);
+      browser.awaitText(".account", "dora");
+      browser.awaitText("#connection", "Live");
+      browser.click("Sign out");
+
+      provider.useAccount("ann", "staff");
+      browser.click("Continue with Example ID");
+      browser.awaitText(".account", "oidc:ann");
+      browser.awaitText("#connection", "Live");
+      assertThat(browser.driver().getCurrentUrl()).doesNotContain("code=");
+    }
+  }
+}

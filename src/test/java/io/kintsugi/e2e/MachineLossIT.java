@@ -1,0 +1,68 @@
+package io.kintsugi.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Installs three machines from the files of `kintsugi cluster init`, with real systemd, etcd,
+/// Patroni and HAProxy, and switches off that of the database's primary (F3).
+///
+/// `-Dkintsugi.machines` selects other [MachineScenarios], separated by commas, or `all`.
+class MachineLossIT {
+  private static final Path LOGS = Path.of("target/test-reports/machines").toAbsolutePath();
+  private static final long MINUTES_PER_SCENARIO = 15;
+
+  @Test
+  void clusterServesAndLosesNothing(@TempDir Path directory) throws Exception {
+    new CommandRunner(directory).runChecked("rm", "-rf", LOGS.toString());
+    Files.createDirectories(LOGS);
+    var command =
+        new ArrayList<>(
+            List.of(
+                TestMachine.SCRIPTS.resolve("isolate").toString(),
+                directory.toString(),
+                Path.of(System.getProperty("java.home"), "bin/java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
+                "-XX:-UsePerfData",
+                "-Xmx1g",
+                "-Dkintsugi.node=" + System.getProperty("kintsugi.node"),
+                "-cp",
+                System.getProperty("java.class.path"),
+                MachineScenarios.class.getName(),
+                directory.toString(),
+                LOGS.toString()));
+    var scenarios = selectedScenarios();
+    command.addAll(scenarios);
+    var process = new ProcessBuilder(command).redirectErrorStream(true).start();
+    var printer =
+        Thread.ofPlatform().start(() -> process.inputReader().lines().forEach(System.out::println));
+    boolean ended;
+    try {
+      ended = process.waitFor(MINUTES_PER_SCENARIO * scenarios.size(), TimeUnit.MINUTES);
+    } finally {
+      // The process exits at the end of its input, which it also reaches if this one is killed.
+      process.getOutputStream().close();
+      process.waitFor();
+      printer.join();
+    }
+    assertThat(ended).as("ended in time").isTrue();
+    assertThat(process.exitValue())
+        .as("exit code; see this test's output and the machines' logs in %s", LOGS)
+        .isZero();
+  }
+
+  private static List<String> selectedScenarios() {
+    var selection = System.getProperty("kintsugi.machines", "KILL_PRIMARY");
+    return selection.equals("all")
+        ? Arrays.stream(MachineScenarios.Scenario.values()).map(Enum::name).toList()
+        : List.of(selection.split(",", -1));
+  }
+}

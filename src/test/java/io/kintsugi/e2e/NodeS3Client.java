@@ -1,0 +1,98 @@
+package io.kintsugi.e2e;
+
+import java.net.URI;
+import java.util.Random;
+import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.core.ResponseBytes;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.retries.DefaultRetryStrategy;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.GetObjectResponse;
+import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
+import software.amazon.awssdk.services.s3.presigner.S3Presigner;
+
+/// AWS SDK client for end-to-end tests, with retries disabled.
+final class NodeS3Client implements AutoCloseable {
+  static final String ACCESS_KEY = "kintsugi";
+  static final String SECRET_KEY = "kintsugi-secret";
+  private static final StaticCredentialsProvider CREDENTIALS =
+      StaticCredentialsProvider.create(AwsBasicCredentials.create(ACCESS_KEY, SECRET_KEY));
+
+  private final S3Client client;
+
+  NodeS3Client(String url) {
+    this(url, CREDENTIALS);
+  }
+
+  NodeS3Client(String url, StaticCredentialsProvider credentials) {
+    client =
+        S3Client.builder()
+            .endpointOverride(URI.create(url))
+            .region(Region.US_EAST_1)
+            .credentialsProvider(credentials)
+            .forcePathStyle(true)
+            // The JDK discards the body of an error that is sent instead of 100 Continue.
+            .serviceConfiguration(c -> c.expectContinueEnabled(false))
+            .httpClientBuilder(UrlConnectionHttpClient.builder())
+            .overrideConfiguration(o -> o.retryStrategy(DefaultRetryStrategy.doNotRetry()))
+            .build();
+  }
+
+  static S3Presigner presigner(String url) {
+    return presigner(url, CREDENTIALS);
+  }
+
+  static S3Presigner presigner(String url, StaticCredentialsProvider credentials) {
+    return S3Presigner.builder()
+        .endpointOverride(URI.create(url))
+        .region(Region.US_EAST_1)
+        .credentialsProvider(credentials)
+        .serviceConfiguration(
+            software.amazon.awssdk.services.s3.S3Configuration.builder()
+                .pathStyleAccessEnabled(true)
+                .build())
+        .build();
+  }
+
+  S3Client client() {
+    return client;
+  }
+
+  void createBucket(String bucket) {
+    client.createBucket(b -> b.bucket(bucket));
+  }
+
+  void put(String bucket, String key, byte[] body) {
+    client.putObject(b -> b.bucket(bucket).key(key), RequestBody.fromBytes(body));
+  }
+
+  byte[] get(String bucket, String key) {
+    ResponseBytes<GetObjectResponse> response =
+        client.getObjectAsBytes(b -> b.bucket(bucket).key(key));
+    return response.asByteArray();
+  }
+
+  /// Returns null if the key does not exist.
+  byte @Nullable [] find(String bucket, String key) {
+    try {
+      return get(bucket, key);
+    } catch (NoSuchKeyException e) {
+      return null;
+    }
+  }
+
+  static byte[] randomBytes(long seed, int count) {
+    var bytes = new byte[count];
+    new Random(seed).nextBytes(bytes);
+    return bytes;
+  }
+
+  @Override
+  public void close() {
+    client.close();
+  }
+}

@@ -1,0 +1,134 @@
+package io.kintsugi.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+
+/// Unpacks the release archive and runs its `bin/kintsugi` as an unprivileged user.
+final class ReleaseInstallation {
+  private static final Duration TIMEOUT = Duration.ofMinutes(3);
+  private static final List<String> AS_NOBODY =
+      List.of("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups");
+
+  /// A `kintsugi serve` process, with its standard output and its log in separate files.
+  record Server(Process process, Path outputFile, Path logFile) {
+    String output() throws IOException {
+      return Files.readString(outputFile);
+    }
+
+    String log() throws IOException {
+      return Files.readString(logFile);
+    }
+
+    /// Returns the value of a `name=value` pair in the standard output.
+    String printed(String name) throws IOException {
+      var pair = Pattern.compile(" " + name + "=(\\S+)").matcher(output());
+      assertThat(pair.find()).as("%s in %s", name, output()).isTrue();
+      return pair.group(1);
+    }
+
+    void awaitLog(String text) {
+      await().atMost(TIMEOUT).untilAsserted(() -> assertThat(log()).contains(text));
+    }
+
+    void signal(String name) throws IOException, InterruptedException {
+      new ProcessBuilder("kill", "-" + name, Long.toString(process.pid())).start().waitFor();
+    }
+
+    void stop() throws InterruptedException {
+      process.destroy();
+      assertThat(process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
+    }
+  }
+
+  private final Path directory;
+  private final Path launcher;
+
+  /// The installation path contains a space, and is not writable by the user that runs the node.
+  ReleaseInstallation(Path directory) throws Exception {
+    this.directory = directory;
+    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxrwxrwx"));
+    var home = Files.createDirectory(directory.resolve("program files"));
+    new CommandRunner(directory)
+        .runChecked(
+            "tar", "-xf", findArchive().toString(), "-C", home.toString(), "--strip-components=1");
+    launcher = home.resolve("bin/kintsugi");
+  }
+
+  static Path findArchive() throws IOException {
+    try (var files = Files.list(Path.of("target").toAbsolutePath())) {
+      return files
+          .filter(file -> file.getFileName().toString().matches("kintsugi-.*\\.tar(\\.gz)?"))
+          .max(Comparator.comparingLong(file -> file.toFile().lastModified()))
+          .orElseThrow(() -> new AssertionError("No release archive in target; run mvn package"));
+    }
+  }
+
+  private List<String> command(String... args) {
+    // A node cannot handle SIGHUP if it inherits it as ignored, as when the tests run under nohup.
+    var command = new ArrayList<>(List.of("env", "--default-signal=HUP"));
+    if ("root".equals(System.getProperty("user.name"))) {
+      command.addAll(AS_NOBODY);
+    }
+    command.add(launcher.toString());
+    command.addAll(List.of(args));
+    return command;
+  }
+
+  private Map<String, String> environment() {
+    return Map.of(
+        "JAVA_HOME",
+        System.getProperty("java.home"),
+        "HOME",
+        directory.toString(),
+        "JDK_JAVA_OPTIONS",
+        RunningNode.PRODUCTION ? "" : RunningNode.FAST_LAUNCHER_OPTIONS,
+        "KINTSUGI_HEAP",
+        "512m",
+        "KINTSUGI_NO_BUILD",
+        "1",
+        "KINTSUGI_PARENT",
+        Long.toString(ProcessHandle.current().pid()));
+  }
+
+  CommandRunner.Result run(Map<String, String> variables, String... args) throws Exception {
+    var runner = new CommandRunner(directory);
+    environment().forEach(runner::withEnv);
+    variables.forEach(runner::withEnv);
+    return runner.run(command(args).toArray(String[]::new));
+  }
+
+  /// Starts a node and waits for its `ready` line.
+  Server start(Map<String, String> variables, String... args) throws IOException {
+    var output = Files.createTempFile(directory, "output", ".txt");
+    var log = Files.createTempFile(directory, "log", ".txt");
+    var builder =
+        new ProcessBuilder(command(args))
+            .directory(directory.toFile())
+            .redirectOutput(output.toFile())
+            .redirectError(log.toFile());
+    builder.environment().keySet().removeIf(name -> name.startsWith("KINTSUGI_"));
+    builder.environment().putAll(environment());
+    builder.environment().putAll(variables);
+    var server = new Server(builder.start(), output, log);
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(() ->
+            assertThat(server.output().contains("ready http=") || !server.process().isAlive())
+                .as(server.log())
+                .isTrue());
+    assertThat(server.process().isAlive()).as(server.log()).isTrue();
+    return server;
+  }
+}

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.federation.maintenance;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.federation;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.federation.registry;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.federation.write;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,90 @@
+package io.kintsugi.gateway.rest;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.maintenance.HealContract;
+import io.kintsugi.contract.maintenance.ScanContract;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.LogCapture;
+import io.vertx.ext.web.RoutingContext;
+import java.net.InetAddress;
+import java.net.Socket;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// Tests the logging of failed REST requests (F10).
+class RestLogTest extends RestFixture {
+  @ParameterizedTest
+  @CsvSource({"UNAVAILABLE,503", "STORAGE_ERROR,507", "INTERNAL_ERROR,500"})
+  @DisplayName("F10: a failed PUT logs bucket, code and trace")
+  void failedPutLogsBucketCodeAndTrace(FailureCode code, int status) {
+    stubs.fail(CatalogContract.UPDATE_BUCKET, KintsugiException.of(code, "injected failure"));
+    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+      var response = client.call("PUT", "/api/v1/buckets/photos", "{}");
+      assertThat(response.status()).isEqualTo(status);
+      var line = log.only("request failed method=PUT path=/api/v1/buckets/photos");
+      assertThat(line.getString("bucket")).isEqualTo("photos");
+      assertThat(line.getString("code")).isEqualTo(code.name());
+      assertThat(line.getString("trace")).isEqualTo(response.header("X-Request-Id"));
+    }
+  }
+
+  @Test
+  void failedHealRequestLogsObject() {
+    stubs.fail(HealContract.REQUEST_HEAL, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
+    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+      client.call("POST", "/admin/heal/request", "{\"bucket\":\"photos\",\"object\":\"a/b\"}");
+      var line = log.only("request failed method=POST");
+      assertThat(line.getString("bucket")).isEqualTo("photos");
+      assertThat(line.getString("object")).isEqualTo("a/b");
+      assertThat(line.getString("code")).isEqualTo("UNAVAILABLE");
+    }
+  }
+
+  @Test
+  void failedStatusRequestLogsTask() {
+    stubs.fail(ScanContract.GET_SCAN, KintsugiException.of(FailureCode.TIMEOUT, "late"));
+    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+      client.get("/admin/scan/scan-7/status");
+      assertThat(log.only("request failed").getString("task")).isEqualTo("scan-7");
+    }
+  }
+
+  @Test
+  void clientErrorsAreNotLogged() {
+    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+      client.call("PUT", "/api/v1/buckets/photos", "{\"colour\":1}");
+      assertThat(log.all()).isEmpty();
+    }
+    try (var log = LogCapture.of(RoutingContext.class)) {
+      assertThat(raw("GET /api/v1/trees/photos/files?prefix=%", "localhost", "")).contains(" 400 ");
+      assertThat(log.all()).isEmpty();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void disconnectDuringTheBodyIsNotLogged(boolean reset) throws Exception {
+    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+      try (var socket = new Socket(InetAddress.ofLiteral("127.0.0.1"), port)) {
+        var head =
+            "PUT /api/v1/buckets/photos HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n"
+                + "Content-Type: application/json\r\nExpect: 100-continue\r\n\r\n{";
+        socket.getOutputStream().write(head.getBytes(UTF_8));
+        assertThat(new String(socket.getInputStream().readNBytes(12), UTF_8)).endsWith(" 100");
+        socket.getInputStream().readNBytes(" Continue\r\n\r\n".length());
+        socket.setSoLinger(reset, 0);
+      }
+      // The server's event loop sees the disconnect before these requests end.
+      client.get("/livez");
+      client.get("/livez");
+      assertThat(log.all()).isEmpty();
+    }
+  }
+}

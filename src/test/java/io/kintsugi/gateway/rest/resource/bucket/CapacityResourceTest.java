@@ -1,0 +1,132 @@
+package io.kintsugi.gateway.rest.resource.bucket;
+
+import static io.kintsugi.testing.TestPools.GB;
+import static io.kintsugi.testing.TestPools.bucket;
+import static io.kintsugi.testing.TestPools.disk;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.withinPercentage;
+
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+import io.kintsugi.contract.model.bucket.LayoutMode;
+import io.kintsugi.contract.origin.OriginCapacityContract;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.gateway.rest.RestFixture;
+import io.kintsugi.testing.TestPools;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/// Tests the capacity report, plans and the return of a bucket to an automatic layout.
+class CapacityResourceTest extends RestFixture {
+  private static final String PLAN = "/api/v1/pool/plan";
+
+  /// Stores 120 GB in a bucket on three disks of 100 GB.
+  private void givenBucket(String layout, LayoutMode mode) {
+    var pool = TestPools.of(disk("a", 100, 60), disk("b", 100, 60), disk("c", 100, 60));
+    stubs.respondWith(OriginCapacityContract.GET_POOL_SPACE, pool.space());
+    stubs.respondWith(
+        CatalogContract.LIST_BUCKETS,
+        new BucketList(List.of(bucket("user-uploads", layout, mode, 120))));
+  }
+
+  private JsonObject plan(String body) {
+    var response = client.call("POST", PLAN, body.replace('\'', '"'));
+    openApi.assertConforms("POST", PLAN, 200, response.json());
+    return response.data().getJsonObject("planned");
+  }
+
+  private static JsonObject firstLayout(JsonObject report) {
+    return report.getJsonArray("layouts").getJsonObject(0);
+  }
+
+  @Test
+  void reportsUsableSpaceAndRawSpaceWithoutTheCatalog() {
+    givenBucket("2+1", LayoutMode.AUTO);
+    var response = client.get("/api/v1/pool/capacity");
+    openApi.assertConforms("GET", "/api/v1/pool/capacity", 200, response.json());
+    assertThat(firstLayout(response.data()).getLong("usable_bytes"))
+        .isCloseTo(80 * GB, withinPercentage(1));
+    stubs.fail(
+        CatalogContract.LIST_BUCKETS, KintsugiException.of(FailureCode.UNAVAILABLE, "fenced"));
+    assertThat(client.get("/api/v1/pool/capacity").data().getLong("free_bytes"))
+        .isEqualTo(120 * GB);
+  }
+
+  @Test
+  void layoutsAreComparedWithThatOfTheBucket() {
+    givenBucket("1+2", LayoutMode.FIXED);
+    stubs.respondWith(
+        CatalogContract.GET_BUCKET, bucket("user-uploads", "1+2", LayoutMode.FIXED, 120));
+    var response = client.get("/api/v1/pool/layouts?bucket=user-uploads&k=3&m=2");
+    openApi.assertConforms("GET", "/api/v1/pool/layouts", 200, response.json());
+    var layouts = response.data().getJsonArray("layouts");
+    assertThat(layouts.stream().map(JsonObject.class::cast))
+        .map(layout ->
+            "%s+%s fits=%s lowers=%s"
+                .formatted(
+                    layout.getValue("k"),
+                    layout.getValue("m"),
+                    layout.getValue("fits"),
+                    layout.getValue("lowers_protection")))
+        .containsExactly(
+            "2+1 fits=true lowers=true",
+            "3+2 fits=false lowers=false",
+            "1+2 fits=true lowers=false");
+    assertThat(layouts.getJsonObject(0).getLong("usable_bytes"))
+        .isCloseTo(80 * GB, withinPercentage(1));
+    assertThat(layouts.getJsonObject(2).getBoolean("holds_bucket")).isFalse();
+    assertThat(client.get("/api/v1/pool/layouts?k=3").status()).isEqualTo(400);
+  }
+
+  @Test
+  void addedDisksRaiseTheToleranceOfAutomaticBuckets() {
+    givenBucket("2+1", LayoutMode.AUTO);
+    var layout = firstLayout(plan("{'add':[{'size':'100GB'},{'size':'100GB'}]}"));
+    assertThat(layout.getMap()).containsEntry("layout", "3+2").containsEntry("survives_losses", 2);
+    assertThat(layout.getLong("usable_bytes")).isCloseTo(180 * GB, withinPercentage(1));
+  }
+
+  @Test
+  void planTellsWhetherThePresentDataFits() {
+    givenBucket("2+1", LayoutMode.FIXED);
+    assertThat(plan("{'replace':[{'id':'a','size':'70GB'}]}").getBoolean("data_fits")).isTrue();
+    assertThat(plan("{'replace':[{'id':'a','size':'50GB'}]}").getBoolean("data_fits")).isFalse();
+    var smaller = plan("{'remove':['a']}");
+    assertThat(smaller.getBoolean("data_fits")).isFalse();
+    assertThat(firstLayout(smaller).getMap())
+        .containsEntry("fits", false)
+        .containsEntry("survives_losses", 0);
+    assertThat(firstLayout(plan("{'remove':['a','b','c']}")).getInteger("survives_losses"))
+        .isEqualTo(-1);
+  }
+
+  @Test
+  void planRejectsUnknownOriginsAndBadSizes() {
+    assertThat(client.call("POST", PLAN, "{\"remove\":[\"z\"]}").status()).isEqualTo(404);
+    assertThat(client.call("POST", PLAN, "{\"add\":[{\"size\":0}]}").status()).isEqualTo(400);
+    assertThat(client.call("POST", PLAN, "{\"add\":[{\"size\":\"big\"}]}").status()).isEqualTo(400);
+  }
+
+  @Test
+  void automaticLayoutKeepsTheParityUnlessConfirmed() {
+    givenBucket("1+2", LayoutMode.FIXED);
+    var path = "/api/v1/buckets/user-uploads";
+    client.call("PUT", path, "{\"layout\":\"auto\"}");
+    var update = stubs.lastRequest(CatalogContract.UPDATE_BUCKET);
+    assertThat(update.layoutMode()).isEqualTo(LayoutMode.AUTO);
+    assertThat(update.layout()).isNull();
+    client.call("PUT", path, "{\"layout\":\"auto\",\"confirm_lower_protection\":true}");
+    assertThat(stubs.lastRequest(CatalogContract.UPDATE_BUCKET).layout()).hasToString("2+1");
+    assertThat(client.call("PUT", path, "{\"layout\":\"2+1\"}").status()).isEqualTo(400);
+  }
+
+  @Test
+  void durabilityWarnsAboutABucketThatCouldBeSafer() {
+    givenBucket("1+0", LayoutMode.FIXED);
+    var response = client.get("/api/v1/durability");
+    openApi.assertConforms("GET", "/api/v1/durability", 200, response.json());
+    assertThat(response.response().body()).contains("could survive 1 as 2+1", "usable_bytes");
+  }
+}

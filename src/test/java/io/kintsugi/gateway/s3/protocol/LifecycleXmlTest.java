@@ -1,0 +1,135 @@
+package io.kintsugi.gateway.s3.protocol;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.contract.retention.RetentionFilter;
+import io.kintsugi.contract.retention.RetentionRule;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class LifecycleXmlTest {
+  @Test
+  void writtenRulesParseToSameRules() {
+    long day = Duration.ofDays(1).toMillis();
+    var rules =
+        List.of(
+            new RetentionRule("a", true, " a&b/", day, 2 * day, 3, false, 4 * day),
+            new RetentionRule("plain", true, "p", day, null, 0, false, null, null, null, true),
+            new RetentionRule(
+                "tag",
+                true,
+                "",
+                day,
+                null,
+                0,
+                false,
+                null,
+                new RetentionFilter(Map.of("k", ""), null, null),
+                null,
+                false),
+            new RetentionRule(
+                "and",
+                true,
+                "p",
+                null,
+                null,
+                0,
+                false,
+                null,
+                new RetentionFilter(Map.of("k", "v", "l", "w"), 0L, 9L),
+                Instant.EPOCH,
+                false),
+            new RetentionRule("b", false, "", null, null, 0, true, null));
+    assertThat(LifecycleXml.parse(LifecycleXml.write(rules).toString().getBytes(UTF_8)).rules())
+        .isEqualTo(rules);
+  }
+
+  private static LifecycleXml.Parsed parseRule(String elements) {
+    var document =
+        "<LifecycleConfiguration><Rule>%s<Status>Enabled</Status></Rule></LifecycleConfiguration>"
+            .formatted(elements);
+    return LifecycleXml.parse(document.getBytes(UTF_8));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "",
+        "<Filter></Filter>",
+        "<Filter><And><Prefix> a&amp;b</Prefix></And></Filter>",
+        "<Filter><And><ObjectSizeGreaterThan>0</ObjectSizeGreaterThan><Prefix></Prefix></And></Filter>",
+        "<Filter><And><Tag><Key>z</Key><Value></Value></Tag><Tag><Key>a</Key></Tag></And></Filter>",
+        "<Expiration><ExpiredObjectDeleteMarker>false</ExpiredObjectDeleteMarker></Expiration>"
+      })
+  void equivalentFormsReadBackAsSent(String elements) {
+    assertThat(LifecycleXml.copy(parseRule(elements).xml()).body())
+        .contains("<Rule><ID>rule-1</ID>" + elements + "<Status>");
+  }
+
+  @Test
+  void prefixBesideFilterNarrowsIt() {
+    var rule =
+        parseRule("<Prefix>a</Prefix><Filter><Tag><Key>k</Key></Tag></Filter>").rules().getFirst();
+    assertThat(rule.prefix()).isEqualTo("a");
+    assertThat(rule.filter()).isEqualTo(new RetentionFilter(Map.of("k", ""), null, null));
+  }
+
+  @Test
+  void flagReadsBackInLowerCase() {
+    var parsed =
+        parseRule(
+            "<Expiration><ExpiredObjectDeleteMarker> TRUE </ExpiredObjectDeleteMarker></Expiration>");
+    assertThat(parsed.rules().getFirst().removeDeleteMarkers()).isTrue();
+    assertThat(parsed.xml()).contains(">true<");
+  }
+
+  @Test
+  void ruleThatExpiresNothingIsNotApplied() {
+    var parsed =
+        parseRule(
+            "<Expiration><ExpiredObjectDeleteMarker>false</ExpiredObjectDeleteMarker></Expiration>");
+    assertThat(parsed.rules())
+        .containsExactly(new RetentionRule("rule-1", false, "", null, null, 0, false, null));
+  }
+
+  @Test
+  void numberOfVersionsToKeepNeedsNoAge() {
+    var parsed =
+        parseRule(
+            "<NoncurrentVersionExpiration><NewerNoncurrentVersions>3</NewerNoncurrentVersions></NoncurrentVersionExpiration>");
+    assertThat(parsed.rules())
+        .containsExactly(new RetentionRule("rule-1", true, "", null, 1_000L, 3, false, null));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "<Filter><Tag/></Filter>, A Tag needs a Key",
+    "<Filter><And><Prefix/><ObjectSizeLessThan/></And></Filter>, must be a number of bytes",
+    "<Filter/><Transition/>, Transition is not implemented",
+    "<Filter/><Expiration><Date>2030-01-01T01:00:00Z</Date></Expiration>, midnight UTC",
+    "<Filter/><Expiration><Days>1</Days><Date/></Expiration>, either Days or a Date",
+    "<Filter><And><Owner/></And></Filter>, Owner is not implemented",
+    "<Filter><And><Prefix/><Prefix/></And></Filter>, must not be repeated",
+    "<Filter><Prefix/><Tag/></Filter>, only one element",
+    "<Filter/><Expiration><Days>0</Days></Expiration>, Days must be a positive integer",
+    "<Filter>logs/</Filter>, must not contain text",
+    "<Prefix>a</Prefix><Prefix/>, must not be repeated",
+    "<Filter><Prefix/></Filter><Prefix>a</Prefix>, inside or outside"
+  })
+  void refusesWhatItCannotApplyExactly(String elements, String message) {
+    var document =
+        "<LifecycleConfiguration><Rule><Status>Enabled</Status>"
+            + elements
+            + "</Rule></LifecycleConfiguration>";
+    assertThatThrownBy(() -> LifecycleXml.parse(document.getBytes(UTF_8)))
+        .hasMessageContaining(message);
+  }
+}

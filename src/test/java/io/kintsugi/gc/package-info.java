@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.gc;
-
-import org.jspecify.annotations.NullMarked;

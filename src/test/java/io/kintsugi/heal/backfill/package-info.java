@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.heal.backfill;
-
-import org.jspecify.annotations.NullMarked;

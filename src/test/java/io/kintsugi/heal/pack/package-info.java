@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.heal.pack;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.heal;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.heal.repair;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.journal;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.member;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,741 @@
+package io.kintsugi.metadata.access;
+
+import static io.kintsugi.contract.access.CredentialKind.S3_KEY;
+import static io.kintsugi.contract.access.CredentialKind.TOKEN;
+import static io.kintsugi.contract.access.Permission.ADMIN;
+import static io.kintsugi.contract.access.Permission.METRICS_WRITE;
+import static io.kintsugi.contract.access.Permission.MONITORING_READ;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.common.authorization.AccessRequest;
+import io.kintsugi.common.authorization.BucketAccessRules;
+import io.kintsugi.common.authorization.S3Action;
+import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.common.sql.TestPostgres;
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.AuditEntry;
+import io.kintsugi.contract.access.AccessContract.AuditPage;
+import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
+import io.kintsugi.contract.access.AccessContract.ChosenKey;
+import io.kintsugi.contract.access.AccessContract.CreateCredential;
+import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
+import io.kintsugi.contract.access.AccessContract.CreateUser;
+import io.kintsugi.contract.access.AccessContract.FailedLogin;
+import io.kintsugi.contract.access.AccessContract.FindS3Key;
+import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.contract.access.AccessContract.InitialCredentials;
+import io.kintsugi.contract.access.AccessContract.IssuedCredential;
+import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
+import io.kintsugi.contract.access.AccessContract.ListCredentials;
+import io.kintsugi.contract.access.AccessContract.ListUsers;
+import io.kintsugi.contract.access.AccessContract.OpenBrowserSession;
+import io.kintsugi.contract.access.AccessContract.RemoveCredential;
+import io.kintsugi.contract.access.AccessContract.RemoveUser;
+import io.kintsugi.contract.access.AccessContract.S3Key;
+import io.kintsugi.contract.access.AccessContract.SetGrants;
+import io.kintsugi.contract.access.AuditKind;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IamImportContract.IamItem;
+import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
+import io.kintsugi.contract.access.IamImportContract.ImportIam;
+import io.kintsugi.contract.access.IdentityContract;
+import io.kintsugi.contract.access.IdentityContract.AccessPolicyRef;
+import io.kintsugi.contract.access.IdentityContract.ChangeGroup;
+import io.kintsugi.contract.access.IdentityContract.ChangeUser;
+import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
+import io.kintsugi.contract.access.IdentityContract.DeclaredKey;
+import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
+import io.kintsugi.contract.access.IdentityContract.ListGroups;
+import io.kintsugi.contract.access.IdentityContract.NameChanges;
+import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
+import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
+import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
+import io.kintsugi.contract.access.LoginFailure;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Secret;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.metadata.catalog.CatalogFenceStub;
+import io.kintsugi.testing.TestBusClient;
+import io.kintsugi.testing.TestVerticles;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Tests the access verticle alone, through its contract and with a real database (E7).
+class AccessVerticleIT {
+  private static final String CONFIGURED_TOKEN = "configured-admin-token";
+  private static final Instant FAR_EXPIRY = Instant.parse("2999-06-01T00:00:00Z");
+  private static final Map<String, GrantLevel> GRANTS = Map.of("backups", GrantLevel.WRITE);
+
+  private final Vertx vertx = Vertx.vertx();
+  private final TestBusClient client = TestBusClient.deploy(vertx);
+  private final CatalogFenceStub catalog =
+      client.create(() -> new CatalogFenceStub(client.env().bus()));
+  private PgConnectionConfig database = TestPostgres.freshCatalog();
+  private String deployment = "";
+  private FeatureVerticle<AccessVerticle.Settings> verticle;
+  private Path data = Path.of("");
+
+  @BeforeEach
+  void start(@TempDir Path directory) throws IOException {
+    data = directory;
+    writeClusterKey();
+    deploy();
+  }
+
+  @AfterEach
+  void stop() {
+    vertx.close().await();
+  }
+
+  @Test
+  void credentialsWorkUntilTheyOrTheirUserAreRemoved() {
+    createUser("app", MONITORING_READ, METRICS_WRITE);
+    var token = issue(TOKEN, "app", null);
+    var narrowToken = issue(TOKEN, "app", List.of(METRICS_WRITE));
+    var key = issue(S3_KEY, "app", null);
+
+    assertThat(findToken(token.secret()).permissions())
+        .containsExactly(MONITORING_READ, METRICS_WRITE);
+    assertThat(findToken(narrowToken.secret()).permissions()).containsExactly(METRICS_WRITE);
+    assertThat(findKey(key.credential().id()))
+        .isEqualTo(
+            new S3Key(
+                new Principal("app", key.credential().id(), List.of(), GRANTS, null),
+                key.secret()));
+    assertThat(
+            client
+                .request(AccessContract.LIST_CREDENTIALS, new ListCredentials(TOKEN, "app"))
+                .credentials())
+        .containsExactlyInAnyOrder(token.credential(), narrowToken.credential());
+
+    var changed = Map.of("*", GrantLevel.READ);
+    client.request(
+        AccessContract.SET_GRANTS, new SetGrants(S3_KEY, key.credential().id(), changed));
+    assertThat(findKey(key.credential().id()).principal().grants()).isEqualTo(changed);
+
+    remove(TOKEN, token.credential().id());
+    assertFails(FailureCode.AUTH_ERROR, () -> findToken(token.secret()));
+    assertThat(findToken(narrowToken.secret()).user()).isEqualTo("app");
+
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("app"));
+    assertFails(FailureCode.AUTH_ERROR, () -> findToken(narrowToken.secret()));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(key.credential().id()));
+  }
+
+  @Test
+  void tokenHasThePermissionsOfAGroupOnlyWhileItsUserIsAMember() {
+    createUser("app", METRICS_WRITE);
+    var app = NameChanges.adding(List.of("app"));
+    var readonly = NameChanges.adding(List.of("readonly"));
+    client.request(
+        IdentityContract.CREATE_GROUP,
+        new ChangeGroup("ops", null, List.of(Permission.ADMIN), readonly, app));
+    var token = issue(TOKEN, "app", List.of(Permission.ADMIN)).secret();
+    assertThat(findToken(token).permissions()).containsExactly(Permission.ADMIN);
+    assertThat(findToken(token).policiesOrNone().attached()).hasSize(1);
+
+    client.request(
+        IdentityContract.CHANGE_GROUP,
+        new ChangeGroup("ops", true, null, NameChanges.NONE, NameChanges.NONE));
+    assertThat(findToken(token).permissions()).containsExactly(METRICS_WRITE);
+    assertThat(findToken(token).hasPolicies()).isFalse();
+
+    client.request(IdentityContract.REMOVE_GROUP, new RemoveGroup("ops"));
+    client.request(
+        IdentityContract.CREATE_GROUP,
+        new ChangeGroup("ops", null, List.of(Permission.ADMIN), readonly, NameChanges.NONE));
+    assertThat(findToken(token).permissions()).containsExactly(METRICS_WRITE);
+  }
+
+  @Test
+  void disabledGroupAllowsNothingButStillDenies() {
+    createUser("app");
+    var key = issue(S3_KEY, "app", null).credential().id();
+    var document =
+        """
+        {"Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::photos/*"},
+          {"Effect": "Deny", "Action": "s3:DeleteObject", "Resource": "arn:aws:s3:::*"}]}
+        """;
+    client.request(IdentityContract.PUT_ACCESS_POLICY, new PutAccessPolicy("mixed", document));
+    var mixed = NameChanges.adding(List.of("mixed"));
+    client.request(
+        IdentityContract.CREATE_GROUP,
+        new ChangeGroup("staff", null, null, mixed, NameChanges.adding(List.of("app"))));
+    assertThat(allows(key, S3Action.PUT_OBJECT, "photos", "k")).isTrue();
+
+    client.request(
+        IdentityContract.CHANGE_GROUP,
+        new ChangeGroup("staff", true, null, NameChanges.NONE, NameChanges.NONE));
+
+    assertThat(allows(key, S3Action.PUT_OBJECT, "photos", "k")).isFalse();
+    assertThat(allows(key, S3Action.PUT_OBJECT, "backups", "k")).isTrue();
+    assertThat(allows(key, S3Action.DELETE_OBJECT, "backups", "k")).isFalse();
+  }
+
+  @Test
+  void missingGroupOrPolicyDeniesEverything() throws SQLException {
+    createUser("app");
+    var key = issue(S3_KEY, "app", null).credential().id();
+    var unknown = NameChanges.adding(List.of("gone"));
+    for (var user :
+        Map.of("app", FailureCode.NOT_FOUND, "admin", FailureCode.CONFLICT).entrySet()) {
+      var change = new ChangeUser(user.getKey(), null, unknown, NameChanges.NONE);
+      assertFails(user.getValue(), () -> client.request(IdentityContract.CHANGE_USER, change));
+    }
+    for (var names : List.of("'{gone}', '{}'", "'{}', '{gone}'")) {
+      query(
+          database,
+          "DELETE FROM access.identity_user; INSERT INTO access.identity_user VALUES ('app', false, %s)"
+              .formatted(names));
+      assertThat(findKey(key).principal().policiesOrNone().attached())
+          .containsExactly(BuiltInPolicies.DENY_ALL);
+    }
+  }
+
+  @Test
+  void chosenAccessKeyIsValidatedAndNeverReplacesAnother() {
+    Function<ChosenKey, IssuedCredential> create =
+        chosen ->
+            client.request(
+                AccessContract.CREATE_CREDENTIAL,
+                new CreateCredential(S3_KEY, "admin", "", null, GRANTS, null, null, chosen));
+    assertThat(create.apply(new ChosenKey("abc", "12345678")).credential().id()).isEqualTo("abc");
+    assertFails(FailureCode.CONFLICT, () -> create.apply(new ChosenKey("abc", "87654321")));
+    assertThat(findKey("abc").secretKey()).isEqualTo("12345678");
+    for (var id : List.of("ab", "a/b", "a:b", "configured", "a".repeat(129))) {
+      assertThatThrownBy(() -> create.apply(new ChosenKey(id, null)))
+          .hasMessageContaining("access_key");
+    }
+    assertThatThrownBy(() -> create.apply(new ChosenKey("abcd", "1234567")))
+        .hasMessageContaining("secret_key")
+        .hasMessageNotContaining("1234567");
+  }
+
+  @Test
+  void importOfMinioKeepsKeysStatesAndPoliciesAndCanBeRepeated() {
+    var files = MinioIamFixture.files();
+    var planned = importIam(files, null, true);
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("alice"));
+    assertThat(importIam(files, null, false)).isEqualTo(planned);
+    assertThat(namesOf(planned, IamItemOutcome.SKIPPED)).containsExactly("root-app");
+    assertThat(namesOf(planned, IamItemOutcome.UNCHANGED))
+        .containsExactly("readonly", "readwrite", "writeonly");
+    assertThat(planned.stream().filter(item -> !item.notes().isEmpty()).map(IamItem::name))
+        .containsExactly("consoleAdmin", "diagnostics", "no-v2", "Carol_CI", "bob", "root-app");
+
+    assertThat(findKey("Carol_CI").secretKey()).isEqualTo("carol/Secret+1");
+    assertThat(findKey("alice-all").principal().expires()).isEqualTo(FAR_EXPIRY);
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("dave"));
+    assertThat(allows("alice", S3Action.PUT_OBJECT, "photos", "k")).isTrue();
+    assertThat(allows("alice", S3Action.DELETE_OBJECT, "photos", "k")).isFalse();
+    assertThat(allows("alice-photos", S3Action.GET_OBJECT, "photos", "k")).isTrue();
+    assertThat(allows("alice-photos", S3Action.PUT_OBJECT, "photos", "k")).isFalse();
+    assertThat(allows("erin", S3Action.GET_OBJECT, "photos", "k")).isFalse();
+    assertThat(findKey("ops").principal().permissions()).isEmpty();
+
+    remove(S3_KEY, "alice-all");
+    var repeated = importIam(files, "minioadmin", false);
+    assertThat(namesOf(repeated, IamItemOutcome.CREATED)).containsExactly("root-app");
+    assertThat(namesOf(repeated, IamItemOutcome.SKIPPED)).containsExactly("alice-all");
+    assertThat(allows("root-app", S3Action.DELETE_OBJECT, "photos", "k")).isTrue();
+
+    // Bob is in a disabled group.
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("bob"));
+    client.request(
+        IdentityContract.CHANGE_USER,
+        new ChangeUser("bob", false, NameChanges.NONE, NameChanges.NONE));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("bob-off"));
+    assertThat(allows("bob", S3Action.PUT_OBJECT, "home", "bob/k")).isTrue();
+    assertThat(allows("bob", S3Action.PUT_OBJECT, "home", "alice/k")).isFalse();
+  }
+
+  @Test
+  void importTakesOverNothingAndSkipsWhatDependsOnAConflict() {
+    createUser("ops");
+    var harmless = "{\"Statement\":[]}";
+    client.request(IdentityContract.PUT_ACCESS_POLICY, new PutAccessPolicy("no-delete", harmless));
+    var files = MinioIamFixture.files();
+    // The variable would stand for another name.
+    files.compute(
+        "iam-assets/user_mappings.json",
+        (_, text) -> requireNonNull(text).replace("writeonly", "home"));
+
+    assertThat(namesOf(importIam(files, null, false), IamItemOutcome.SKIPPED))
+        .containsExactly(
+            "no-delete",
+            "Staff",
+            "Carol_CI",
+            "alice",
+            "bob",
+            "ops",
+            "alice-all",
+            "alice-photos",
+            "bob-off",
+            "root-app");
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("ops"));
+    assertThat(
+            client
+                .request(IdentityContract.GET_ACCESS_POLICY, new AccessPolicyRef("no-delete"))
+                .document())
+        .isEqualTo(harmless);
+  }
+
+  @Test
+  void importThatFailsHalfwayLeavesNothing() throws SQLException {
+    query(database, "ALTER TABLE access.credential ADD CHECK (id <> 'bob-off')");
+    assertThatThrownBy(() -> importIam(MinioIamFixture.files(), null, false)).isNotNull();
+    assertThat(client.request(AccessContract.LIST_USERS, new ListUsers()).users()).hasSize(1);
+    assertThat(client.request(IdentityContract.LIST_GROUPS, new ListGroups()).groups()).isEmpty();
+  }
+
+  private List<IamItem> importIam(
+      Map<String, String> files, @Nullable String root, boolean dryRun) {
+    var lasting = new TreeMap<>(files);
+    lasting.replaceAll((_, text) -> text.replace("2027-06-01T00:00:00Z", FAR_EXPIRY.toString()));
+    var archive = Base64.getEncoder().encodeToString(MinioIamFixture.zip(lasting));
+    return client
+        .request(IamImportContract.IMPORT_IAM, new ImportIam(archive, root, dryRun))
+        .items();
+  }
+
+  private static List<String> namesOf(List<IamItem> items, IamItemOutcome outcome) {
+    return items.stream().filter(item -> item.outcome() == outcome).map(IamItem::name).toList();
+  }
+
+  private boolean allows(String accessKey, S3Action action, String bucket, String key) {
+    var request =
+        new AccessRequest(findKey(accessKey).principal(), action, bucket, key, _ -> List.of());
+    return BucketAccessRules.DEFAULT.decide(request, Map.of()).isAllowed();
+  }
+
+  @Test
+  void declarationUpdatesWhatItDeclaresAndKeepsTheRest() throws SQLException {
+    declare("app", "readwrite", "first-secret");
+    var rows = "SELECT xmin FROM access.credential";
+    var written = query(database, rows);
+    declare("app", "readwrite", "first-secret");
+    assertThat(query(database, rows)).isEqualTo(written);
+
+    var added = NameChanges.adding(List.of("writeonly"));
+    client.request(
+        IdentityContract.CHANGE_USER, new ChangeUser("app", null, added, NameChanges.NONE));
+    declare("app", "readonly", "second-secret");
+    assertThat(findKey("app").secretKey()).isEqualTo("second-secret");
+    assertThat(findKey("app").principal().policiesOrNone().attached())
+        .containsExactly(
+            BuiltInPolicies.DOCUMENTS.get("readonly"), BuiltInPolicies.DOCUMENTS.get("writeonly"));
+
+    client.request(IdentityContract.SET_KEY_DISABLED, new SetKeyDisabled("app", true));
+    declare("app", "readonly", "third-secret");
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("app"));
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("app"));
+    declare("app", "readonly", "third-secret");
+    assertThat(findKey("app").principal().policiesOrNone().attached()).hasSize(1);
+  }
+
+  @Test
+  void declarationTakesOverNoKeyAndNoRemovedName() {
+    createUser("gone");
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("gone"));
+    client.request(
+        AccessContract.CREATE_CREDENTIAL,
+        new CreateCredential(
+            S3_KEY, "admin", "", null, GRANTS, null, null, new ChosenKey("taken", null)));
+    assertFails(FailureCode.CONFLICT, () -> declare("gone", "readonly", "some-secret"));
+    assertFails(FailureCode.CONFLICT, () -> declare("taken", "readonly", "some-secret"));
+    assertFails(FailureCode.NOT_FOUND, () -> declare("app", "unknown", "some-secret"));
+    assertThat(client.request(AccessContract.LIST_USERS, new ListUsers()).users()).hasSize(1);
+  }
+
+  @Test
+  void concurrentDeclarationsAllSucceed() {
+    var request = declaration("app", "readonly", "some-secret");
+    var method = IdentityContract.DECLARE_USERS.at(client.env().node());
+    Future.all(
+            IntStream.range(0, 6)
+                .mapToObj(_ -> client.env().bus().request(method, request))
+                .toList())
+        .await();
+    assertThat(findKey("app").secretKey()).isEqualTo("some-secret");
+  }
+
+  private void declare(String name, String policy, String secret) {
+    client.request(
+        IdentityContract.DECLARE_USERS.at(client.env().node()), declaration(name, policy, secret));
+  }
+
+  private static DeclareUsers declaration(String name, String policy, String secret) {
+    var key = new DeclaredKey(name, secret, Map.of());
+    return new DeclareUsers(List.of(new DeclaredUser(name, List.of(policy), List.of(key))));
+  }
+
+  @Test
+  void madeUpCredentialsCauseNoQueriesOfTheirOwn() throws SQLException {
+    var key = issue(S3_KEY, "admin", null).credential().id();
+    // A sequence counts the statements that read the table, because each evaluates the view.
+    query(
+        database,
+        """
+        CREATE SEQUENCE access.reads;
+        ALTER TABLE access.credential RENAME TO stored;
+        CREATE VIEW access.credential AS
+          SELECT * FROM access.stored WHERE (SELECT nextval('access.reads')) > 0
+        """);
+    long startNanos = System.nanoTime();
+
+    for (int i = 0; i < 100; i++) {
+      var guess = "KS" + i;
+      assertFails(FailureCode.AUTH_ERROR, () -> findKey(guess));
+      assertFails(FailureCode.AUTH_ERROR, () -> findToken(guess));
+    }
+
+    long seconds = Duration.ofNanos(System.nanoTime() - startNanos).toSeconds();
+    assertThat(Long.parseLong(query(database, "SELECT last_value FROM access.reads")))
+        .isLessThanOrEqualTo(seconds + 2);
+    assertThat(findKey(key).principal().credentialId()).isEqualTo(key);
+  }
+
+  @Test
+  void credentialThatAnotherNodeStoredIsFoundWithoutAMessage() throws SQLException {
+    var token = issue(TOKEN, "admin", null);
+    var hash = Digests.sha256Hex("unannounced");
+    query(database, "UPDATE access.credential SET secret = '" + hash + "'");
+
+    await()
+        .ignoreExceptions()
+        .until(() -> findToken("unannounced").credentialId().equals(token.credential().id()));
+  }
+
+  @Test
+  void endedSessionStaysEndedAfterARestartAndDuringAnOutage() throws SQLException {
+    createUser("app", MONITORING_READ);
+    var ofUser = openSession("of-user", issue(TOKEN, "app", null).secret());
+    var ended = openSession("ended", CONFIGURED_TOKEN);
+    var open = openSession("open", CONFIGURED_TOKEN);
+    client.request(AccessContract.END_BROWSER_SESSION, ended);
+    client.request(AccessContract.END_BROWSER_SESSION, new BrowserSessionRef("open", "forged"));
+    restart();
+    assertFails(FailureCode.AUTH_ERROR, () -> findSession(ended));
+    assertThat(findSession(ofUser).user()).isEqualTo("app");
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("app"));
+    assertFails(FailureCode.AUTH_ERROR, () -> findSession(ofUser));
+
+    query(database, "ALTER TABLE access.ended_session RENAME TO unreadable");
+    assertThat(findSession(open).user()).isEqualTo("admin");
+    assertFails(FailureCode.AUTH_ERROR, () -> findSession(ended));
+  }
+
+  private BrowserSessionRef openSession(String id, String token) {
+    var request = new OpenBrowserSession(id, Digests.sha256Hex(token));
+    return new BrowserSessionRef(
+        id, client.request(AccessContract.OPEN_BROWSER_SESSION, request).secret());
+  }
+
+  private Principal findSession(BrowserSessionRef session) {
+    return client.request(AccessContract.FIND_BROWSER_SESSION, session);
+  }
+
+  @Test
+  void invalidRequestsAreRejected() {
+    createUser("app", MONITORING_READ);
+    var token = issue(TOKEN, "app", null);
+    var id = token.credential().id();
+
+    assertFails(FailureCode.CONFLICT, () -> createUser("app"));
+    assertFails(FailureCode.INVALID_REQUEST, () -> createUser("A\0"));
+    assertFails(FailureCode.NOT_FOUND, () -> issue(TOKEN, "nobody", null));
+    assertFails(FailureCode.INVALID_REQUEST, () -> issue(TOKEN, "app", List.of(ADMIN)));
+    assertFails(
+        FailureCode.CONFLICT,
+        () -> client.request(AccessContract.REMOVE_USER, new RemoveUser("admin")));
+    assertFails(
+        FailureCode.INVALID_REQUEST,
+        () ->
+            client.request(
+                AccessContract.SET_GRANTS,
+                new SetGrants(TOKEN, id, Map.of("*-logs", GrantLevel.READ))));
+    assertFails(FailureCode.NOT_FOUND, () -> remove(S3_KEY, id));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(id));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("\0"));
+    assertThatThrownBy(() -> remove(TOKEN, token.secret())).hasMessageNotContaining(token.secret());
+  }
+
+  @Test
+  void secretsAreUnreadableWithoutTheClusterKey() throws Exception {
+    var initial = createInitial();
+    var accessKey = requireNonNull(initial.accessKey());
+    var rows = query(database, "SELECT string_agg(c::text, ' ') FROM access.credential c");
+
+    for (var stored : List.of(rows, initial.toString(), findKey(accessKey).toString())) {
+      assertThat(stored)
+          .contains(accessKey)
+          .doesNotContain(requireNonNull(initial.token()), requireNonNull(initial.secretKey()));
+    }
+
+    writeClusterKey();
+    restart();
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(accessKey));
+  }
+
+  @Test
+  void initialCredentialsAreIssuedOnceAndNeverIntoAFencedDatabase() {
+    catalog.setFence(FenceCode.LOST);
+    var fenced = createInitial();
+    assertThat(fenced.token()).isNull();
+    assertThat(fenced.accessKey()).isNull();
+    assertThat(findToken(requireNonNull(fenced.temporaryToken())).permissions())
+        .containsExactly(ADMIN);
+
+    catalog.setFence(FenceCode.READY);
+    catalog.setJournalReachable(false);
+    var token = requireNonNull(createInitial().token());
+    catalog.setJournalReachable(true);
+    assertThat(createInitial()).isEqualTo(InitialCredentials.NONE);
+
+    remove(TOKEN, findToken(token).credentialId());
+    restart();
+    assertThat(createInitial()).isEqualTo(InitialCredentials.NONE);
+  }
+
+  @Test
+  void initialCredentialsAreReturnedWhileTheJournalHangs() {
+    catalog.hangJournal();
+
+    assertThat(findToken(requireNonNull(createInitial().token())).permissions()).contains(ADMIN);
+  }
+
+  /// A token without its key would be lost, or be shown by another node than the key.
+  @Test
+  void initialCredentialsAreIssuedTogetherOrNotAtAll() throws SQLException {
+    try (var connection = database.connect();
+        var statement = connection.createStatement()) {
+      statement.execute(
+          "ALTER TABLE access.bootstrap ADD CONSTRAINT no_key CHECK (kind = 'token')");
+      assertThatThrownBy(this::createInitial).isInstanceOf(KintsugiException.class);
+      statement.execute("ALTER TABLE access.bootstrap DROP CONSTRAINT no_key");
+    }
+
+    var initial = createInitial();
+
+    assertThat(initial.token()).isNotNull();
+    assertThat(initial.secretKey()).isNotNull();
+  }
+
+  @Test
+  void revocationTakesEffectAtOnceButIsAcknowledgedOnlyWhenJournaled() throws SQLException {
+    createUser("app", MONITORING_READ);
+    var key = issue(S3_KEY, "admin", null).credential().id();
+    var userKey = issue(S3_KEY, "app", null).credential().id();
+
+    catalog.setJournalReachable(false);
+    for (int attempt = 0; attempt < 2; attempt++) {
+      assertFails(FailureCode.TIMEOUT, () -> remove(S3_KEY, key));
+      assertFails(
+          FailureCode.TIMEOUT,
+          () -> client.request(AccessContract.REMOVE_USER, new RemoveUser("app")));
+    }
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(key));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(userKey));
+
+    catalog.setJournalReachable(true);
+    assertFails(FailureCode.NOT_FOUND, () -> remove(S3_KEY, key));
+    assertThat(query(database, "SELECT string_agg(id, ' ') FROM access.revoked_credential"))
+        .contains(key, userKey);
+  }
+
+  @Test
+  void fencedCatalogRefusesChangesAndDistrustsStoredCredentials() {
+    var token = issue(TOKEN, "admin", null).secret();
+    var key = issue(S3_KEY, "admin", null).credential().id();
+
+    catalog.setFence(FenceCode.BEHIND);
+
+    assertFails(FailureCode.UNAVAILABLE, () -> createUser("app"));
+    assertFails(FailureCode.UNAVAILABLE, () -> remove(S3_KEY, key));
+    assertFails(FailureCode.UNAVAILABLE, () -> findKey(key));
+    assertThat(findToken(token).unconfirmed()).isTrue();
+    assertThat(findToken(CONFIGURED_TOKEN).unconfirmed()).isFalse();
+  }
+
+  @Test
+  void onlyConfiguredAndInitialTokensWorkWhileTheDatabaseIsDown() throws SQLException {
+    var initial = requireNonNull(createInitial().token());
+    var other = issue(TOKEN, "admin", null).secret();
+
+    var name = database.database();
+    var server = database.withDatabase("postgres");
+    query(server, "ALTER DATABASE " + name + " ALLOW_CONNECTIONS false");
+    query(
+        server,
+        "SELECT count(pg_terminate_backend(pid, 5000)) FROM pg_stat_activity WHERE datname = '%s'"
+            .formatted(name));
+
+    assertThat(findToken(CONFIGURED_TOKEN).permissions()).containsExactly(ADMIN);
+    assertThat(findToken(initial).permissions()).containsExactly(ADMIN);
+    assertThatThrownBy(() -> findToken(other))
+        .isInstanceOfSatisfying(
+            KintsugiException.class, e -> assertThat(e.code().status()).isEqualTo(503));
+  }
+
+  @Test
+  void auditLogIsPagedNewestFirstAndKeepsOutcomes() {
+    var first = auditEntry(1, "ann", "OK");
+    var second = auditEntry(2, "bob", "CONFLICT");
+    var third = auditEntry(3, "ann", null);
+    for (var entry :
+        List.of(auditEntry(1, "ann", null), first, second, auditEntry(2, "bob", null), third)) {
+      client.request(AccessContract.RECORD_AUDIT_ENTRY, entry);
+    }
+
+    var page = listAudit(new ListAuditEntries(null, null, null, null, 2, null));
+    assertThat(page.entries()).containsExactly(third, second);
+    assertThat(listAudit(new ListAuditEntries(null, null, null, page.nextCursor(), 2, null)))
+        .isEqualTo(new AuditPage(List.of(first), null));
+    assertThat(
+            listAudit(new ListAuditEntries(null, "ann", second.time(), null, 10, null)).entries())
+        .containsExactly(third);
+  }
+
+  @Test
+  void failedLoginsDisplaceOnlyOlderFailedLogins() throws SQLException {
+    var change = auditEntry(1, "ann", "OK");
+    client.request(AccessContract.RECORD_AUDIT_ENTRY, change);
+    query(
+        database,
+        """
+        INSERT INTO access.audit_entry
+          (id, time, node, user_name, credential_id, protocol, client, action, target)
+        SELECT n, now(), 'n', '', '', 's3', 'old', 'failedLogin', '' FROM generate_series(1, %s) n
+        """
+            .formatted(AuditRepository.MAX_FAILED_LOGIN_ENTRIES));
+
+    client.request(
+        AccessContract.RECORD_FAILED_LOGIN,
+        new FailedLogin("n", "s3", "new", LoginFailure.UNKNOWN, "", ""));
+
+    await()
+        .until(() ->
+            query(database, "SELECT count(*) FROM access.audit_entry WHERE id = '1'").equals("0"));
+    assertThat(
+            listAudit(new ListAuditEntries(AuditKind.FAILED_LOGINS, null, null, null, 2, null))
+                .entries())
+        .extracting(AuditEntry::client)
+        .containsExactly("new", "old");
+    assertThat(
+            listAudit(new ListAuditEntries(AuditKind.CHANGES, null, null, null, 2, null)).entries())
+        .containsExactly(change);
+  }
+
+  private static AuditEntry auditEntry(int number, String user, @Nullable String outcome) {
+    var time = Instant.ofEpochSecond(number);
+    return new AuditEntry("e" + number, time, "n", user, "t", "rest", "::1", "a", "/x", outcome);
+  }
+
+  private AuditPage listAudit(ListAuditEntries request) {
+    return client.request(AccessContract.LIST_AUDIT_ENTRIES, request);
+  }
+
+  private void writeClusterKey() throws IOException {
+    Files.writeString(data.resolve("key"), ClusterKey.generate(new SecureRandom()).revealHex());
+  }
+
+  private void deploy() {
+    verticle = new AccessVerticle().configure(TestVerticles.PROCESS, settings(CONFIGURED_TOKEN));
+    deployment = vertx.deployVerticle(verticle).await();
+  }
+
+  private void restart() {
+    vertx.undeploy(deployment).await();
+    deploy();
+  }
+
+  private void configureToken(@Nullable String token) {
+    verticle.reload(settings(token)).await();
+  }
+
+  private AccessVerticle.Settings settings(@Nullable String token) {
+    var secret = token == null ? null : new Secret(token);
+    return new AccessVerticle.Settings(database, data.resolve("key"), true, false, secret, null);
+  }
+
+  private InitialCredentials createInitial() {
+    configureToken(null);
+    var initial =
+        client.request(
+            AccessContract.CREATE_INITIAL_CREDENTIALS.at("node-1"), new CreateInitialCredentials());
+    configureToken(CONFIGURED_TOKEN);
+    return initial;
+  }
+
+  private void createUser(String name, Permission... permissions) {
+    client.request(AccessContract.CREATE_USER, new CreateUser(name, List.of(permissions)));
+  }
+
+  private IssuedCredential issue(
+      CredentialKind kind, String user, @Nullable List<Permission> permissions) {
+    return client.request(
+        AccessContract.CREATE_CREDENTIAL,
+        new CreateCredential(kind, user, "test", permissions, GRANTS, null));
+  }
+
+  private void remove(CredentialKind kind, String id) {
+    client.request(AccessContract.REMOVE_CREDENTIAL, new RemoveCredential(kind, id));
+  }
+
+  private Principal findToken(String token) {
+    return client.request(AccessContract.FIND_TOKEN, new FindToken(Digests.sha256Hex(token)));
+  }
+
+  private S3Key findKey(String accessKey) {
+    return client.request(AccessContract.FIND_S3_KEY, new FindS3Key(accessKey));
+  }
+
+  private static void assertFails(FailureCode code, ThrowingCallable call) {
+    assertThatThrownBy(call)
+        .isInstanceOfSatisfying(KintsugiException.class, e -> assertThat(e.code()).isEqualTo(code));
+  }
+
+  /// Returns the first value of the result, or an empty string if there is no result.
+  private static String query(PgConnectionConfig address, String sql) throws SQLException {
+    try (var connection = address.connect();
+        var statement = connection.createStatement()) {
+      if (!statement.execute(sql)) {
+        return "";
+      }
+      try (var rows = statement.getResultSet()) {
+        rows.next();
+        return rows.getString(1);
+      }
+    }
+  }
+}

@@ -1,0 +1,438 @@
+package io.kintsugi.metadata.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.common.sql.PgConnectionConfig;
+import io.kintsugi.common.sql.SchemaMigrator;
+import io.kintsugi.common.sql.TestPostgres;
+import io.kintsugi.contract.analytics.AnalyticsContract;
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
+import io.kintsugi.contract.analytics.AnalyticsContract.Ingest;
+import io.kintsugi.contract.analytics.AnalyticsContract.ListWorkers;
+import io.kintsugi.contract.analytics.AnalyticsContract.MetricCursor;
+import io.kintsugi.contract.analytics.AnalyticsContract.ReplicaStatus;
+import io.kintsugi.contract.analytics.AnalyticsContract.Sample;
+import io.kintsugi.contract.analytics.AnalyticsContract.SampleFilter;
+import io.kintsugi.contract.analytics.AnalyticsContract.Summary;
+import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.metadata.BackupContract;
+import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
+import io.kintsugi.contract.metadata.BackupContract.CreateBackup;
+import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
+import io.kintsugi.contract.metadata.BackupContract.TableRows;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.metadata.catalog.CatalogFenceStub;
+import io.kintsugi.testing.TestBusClient;
+import io.kintsugi.testing.TestVerticles;
+import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Tests the backup verticle alone, through its contract and with a real database (F11).
+class BackupVerticleIT {
+  private static final long HOUR_MILLIS = 3_600_000;
+  private static final String USERS =
+      "SELECT string_agg(name, ' ' ORDER BY name) FROM access.app_user";
+
+  private final Vertx vertx = Vertx.vertx();
+  private final TestBusClient client = TestBusClient.deploy(vertx);
+  private final CatalogFenceStub catalog =
+      client.create(() -> new CatalogFenceStub(client.env().bus()));
+  private final PgConnectionConfig database = TestPostgres.freshCatalog();
+  @TempDir private Path data;
+
+  @BeforeEach
+  void start() throws Exception {
+    SchemaMigrator.migrateSchema(database, "access");
+    sql(
+        """
+        INSERT INTO cluster (cluster_id) VALUES ('c1');
+        UPDATE change_sequence SET written = true;
+        INSERT INTO access.app_user (name, permissions) VALUES ('zoë', '{admin}');
+        INSERT INTO access.credential (id, kind, user_name, description, secret, permissions, grants, created)
+          VALUES ('k1', 's3-key', 'zoë', 'a "key"', 'hunter2', '{}', '{"photos": "read"}', now());
+        INSERT INTO origin_secret VALUES ('lost', 'old'), ('rotated', 'old'), ('removed', 'old');
+        """);
+    writeNewKey();
+    var settings = new BackupVerticle.Settings(database, data.resolve("key"));
+    vertx.deployVerticle(new BackupVerticle().configure(TestVerticles.PROCESS, settings)).await();
+  }
+
+  @AfterEach
+  void stop() {
+    vertx.close().await();
+  }
+
+  @Test
+  void restoreAddsMissingUsersAndDryRunDoesNot() throws Exception {
+    var credentials = "SELECT json_agg(c) FROM access.credential c";
+    var original = sql(credentials);
+    var backup = backup();
+    assertThat(backup)
+        .startsWith("kintsugi-backup version=2 cluster=c1 ")
+        .doesNotContain("hunter2");
+    sql("DELETE FROM access.app_user; INSERT INTO access.app_user VALUES ('later', '{}')");
+
+    var dryRun = client.request(BackupContract.RESTORE_BACKUP, new RestoreBackup(backup, true));
+    assertThat(dryRun.tables()).contains(new TableRows("access.app_user", 2));
+    assertThat(sql(USERS)).isEqualTo("later");
+
+    assertThat(restore(backup)).isEqualTo(dryRun);
+    assertThat(sql(USERS)).isEqualTo("admin later zoë");
+    assertThat(sql(credentials)).isEqualTo(original);
+  }
+
+  @Test
+  void restoreForgetsNoUserNameAndNoEndedSession() throws Exception {
+    sql(
+        """
+        DELETE FROM access.used_user_name;
+        INSERT INTO access.used_user_name VALUES ('removed')
+        """);
+    var backup = backup();
+    sql(
+        """
+        TRUNCATE access.used_user_name, access.audit_entry, access.app_user CASCADE;
+        INSERT INTO access.app_user VALUES ('later', '{}');
+        INSERT INTO access.ended_session VALUES ('s1', now())
+        """);
+    restore(backup);
+    assertThat(sql("SELECT string_agg(name, ' ' ORDER BY name) FROM access.used_user_name"))
+        .isEqualTo("admin later removed zoë");
+    assertThat(sql("SELECT id FROM access.ended_session")).isEqualTo("s1");
+  }
+
+  @Test
+  void restoreDoesNotReviveRevokedCredential() throws Exception {
+    var backup = backup();
+    sql("DELETE FROM access.credential; INSERT INTO access.revoked_credential VALUES ('k1')");
+    assertThat(restore(backup).tables()).contains(new TableRows("access.credential", 0));
+    assertThat(sql("SELECT count(*) FROM access.credential")).isEqualTo("0");
+    assertThat(sql("SELECT id FROM access.revoked_credential")).isEqualTo("k1");
+  }
+
+  @Test
+  void restoreAddsLostGroupsAndPoliciesButRevivesNoRemovedRights() throws Exception {
+    sql(
+        """
+        INSERT INTO access.app_user VALUES ('gone', '{}');
+        INSERT INTO access.identity_policy VALUES ('lost', '{}'), ('removed', '{}');
+        INSERT INTO access.identity_group VALUES ('lost', false, '{}', '{}'), ('removed', false, '{}', '{}');
+        INSERT INTO access.identity_user VALUES ('zoë', false, '{removed}', '{lost}'), ('gone', false, '{}', '{lost}')
+        """);
+    var backup = backup();
+    sql(
+        """
+        DELETE FROM access.identity_policy; DELETE FROM access.identity_group;
+        DELETE FROM access.app_user WHERE name = 'gone';
+        UPDATE access.identity_user SET disabled = true, groups = '{}', policies = '{}';
+        INSERT INTO access.removed_identity VALUES ('policy', 'removed'), ('group', 'removed'), ('user', 'gone')
+        """);
+    restore(backup);
+    assertThat(sql("SELECT string_agg(name, ' ') FROM access.identity_policy")).isEqualTo("lost");
+    assertThat(sql("SELECT string_agg(name, ' ') FROM access.identity_group")).isEqualTo("lost");
+    assertThat(sql("SELECT string_agg(u::text, ' ') FROM access.identity_user u"))
+        .isEqualTo("(zoë,t,{},{})");
+  }
+
+  @Test
+  void fencedCatalogIsNeitherBackedUpNorChanged() throws Exception {
+    var backup = backup();
+    sql("DELETE FROM access.app_user WHERE name <> 'admin'");
+    catalog.setFence(FenceCode.LOST);
+    assertRefused(backup, FailureCode.UNAVAILABLE, "stub");
+    assertThatThrownBy(this::backup).hasMessageContaining("stub");
+  }
+
+  @Test
+  void restoreRevivesOnlyAPasswordThatWasLost() throws Exception {
+    sql(
+        """
+        INSERT INTO access.app_user VALUES ('lost', '{}'), ('changed', '{}'), ('removed', '{}');
+        INSERT INTO access.user_password SELECT name, name, 'old' FROM access.app_user
+         WHERE name IN ('lost', 'changed', 'removed')
+        """);
+    var backup = backup();
+    sql(
+        """
+        UPDATE access.user_password SET id = 'new' WHERE user_name = 'changed';
+        DELETE FROM access.app_user WHERE name = 'removed';
+        TRUNCATE access.user_password
+        """);
+    restore(backup);
+    assertThat(sql("SELECT string_agg(user_name, ' ') FROM access.user_password"))
+        .isEqualTo("lost");
+  }
+
+  @Test
+  void restoreMergesAuditLogChronologically() throws Exception {
+    audit("first", 30);
+    audit("second", 20);
+    var backup = backup();
+    sql("TRUNCATE access.audit_entry RESTART IDENTITY");
+    audit("after-loss", 10);
+    restore(backup);
+    audit("after-restore", 0);
+    restore(backup);
+    assertThat(sql("SELECT string_agg(id, ' ' ORDER BY seq) FROM access.audit_entry"))
+        .isEqualTo("first second after-loss after-restore");
+  }
+
+  @Test
+  void restoreAddsOnlyMissingOriginState() throws Exception {
+    sql(
+        "INSERT INTO health_override VALUES ('a', 'unhealthy', now() + interval '1 hour'), ('expired', 'healthy', now())");
+    var backup = backup();
+    sql(
+        """
+        TRUNCATE origin_secret, health_override;
+        INSERT INTO origin_secret VALUES ('rotated', 'new');
+        INSERT INTO origin (origin_id, kind, path, state, incarnation) VALUES ('removed', 's3', '', 'removed', '')
+        """);
+    restore(backup);
+    assertThat(
+            sql(
+                "SELECT string_agg(origin_id || '=' || wrapped, ' ' ORDER BY origin_id) FROM origin_secret"))
+        .isEqualTo("lost=old rotated=new");
+    assertThat(sql("SELECT string_agg(origin_id, ' ') FROM health_override")).isEqualTo("a");
+  }
+
+  @Test
+  void newTablesAndColumnsNeedNoChange() throws Exception {
+    sql(
+        "CREATE TABLE access.a_child (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, owner text REFERENCES access.app_user);"
+            + "INSERT INTO access.a_child (owner) VALUES ('zoë'), ('admin')");
+    var backup = backup();
+    sql(
+        "TRUNCATE access.a_child RESTART IDENTITY; ALTER TABLE access.a_child ADD added text NOT NULL DEFAULT 'default'");
+    restore(backup);
+    restore(backup);
+    sql("INSERT INTO access.a_child (added) VALUES ('new')");
+    assertThat(sql("SELECT string_agg(added, ' ' ORDER BY id) FROM access.a_child"))
+        .isEqualTo("default default new");
+  }
+
+  @Test
+  void refusesDamagedNewerAndForeignBackupsWithoutChangingAnything() throws Exception {
+    var backup = backup();
+    sql("DELETE FROM access.app_user WHERE name <> 'admin'");
+    int middle = backup.length() / 2;
+    var flipped =
+        backup.substring(0, middle)
+            + (backup.charAt(middle) == 'A' ? 'B' : 'A')
+            + backup.substring(middle + 1);
+    assertRefused("", FailureCode.INVALID_REQUEST, "not a complete");
+    assertRefused(flipped, FailureCode.INVALID_REQUEST, "damaged");
+    assertRefused(backup.substring(0, middle), FailureCode.INVALID_REQUEST, "damaged");
+    assertRefused(
+        backup.replace("cluster=c1", "cluster=c2"), FailureCode.INVALID_REQUEST, "damaged");
+    assertRefused(backup.replace("version=2", "version=3"), FailureCode.CONFLICT, "newer store");
+    assertRefused(
+        backup.replace("version=2", "version=1"), FailureCode.CONFLICT, "kintsugi import");
+
+    sql("UPDATE cluster SET cluster_id = 'c2'");
+    assertRefused(backup, FailureCode.CONFLICT, "from cluster c1, but this is cluster c2");
+    sql("UPDATE cluster SET cluster_id = 'c1'");
+
+    // The catalog is restored last, so these fail after the users have been written.
+    sql("TRUNCATE origin_secret; ALTER TABLE origin_secret ADD CHECK (wrapped <> 'old')");
+    assertRefused(backup, FailureCode.CONFLICT, "does not fit");
+    sql("ALTER TABLE origin_secret RENAME wrapped TO other");
+    assertRefused(backup, FailureCode.CONFLICT, "no column origin_secret.wrapped");
+    sql("UPDATE flyway_schema_history SET version = '0'");
+    assertRefused(backup, FailureCode.CONFLICT, "newer version");
+
+    writeNewKey();
+    assertRefused(backup, FailureCode.INVALID_REQUEST, "another cluster key");
+  }
+
+  @Test
+  void reportsSchemaWhoseFeatureIsNotDeployed() throws Exception {
+    var backup = backup();
+    sql("DROP SCHEMA access CASCADE");
+    assertThat(restore(backup).skippedSchemas()).containsExactly("access");
+  }
+
+  @Test
+  void backupWithoutAnalyticsSucceedsAndSaysSo() {
+    var file = client.request(BackupContract.CREATE_BACKUP, new CreateBackup());
+    assertThat(file.summary().skippedSchemas()).containsExactly("analytics");
+    assertThat(restore(file.content()).skippedSchemas()).isEmpty();
+  }
+
+  @Test
+  void restoreAddsOnlyMissingHoursOfOwnHistory() {
+    var deployments = startAnalytics("lost");
+    ingest(sample(0, 1), sample(1, 3), sample(HOUR_MILLIS, 10), new Sample("user", 1, 0, Map.of()));
+    var backup = backup();
+    restore(backup);
+    assertThat(history()).isEqualTo(new Summary(3, 14, 1, 10, 0, 0, 0));
+
+    deployments.forEach(id -> vertx.undeploy(id).await());
+    assertThat(restore(backup).skippedSchemas()).containsExactly("analytics");
+
+    startAnalytics("new");
+    ingest(sample(HOUR_MILLIS + 5, 20));
+    client.request(BackupContract.RESTORE_BACKUP, new RestoreBackup(backup, true));
+    assertThat(history().count()).isEqualTo(1);
+    for (int round = 0; round < 2; round++) {
+      var summary = restore(backup);
+      assertThat(summary.skippedSchemas()).isEmpty();
+      assertThat(historyRows(summary)).isEqualTo(2);
+      assertThat(history()).isEqualTo(new Summary(3, 24, 1, 20, 0, 0, 0));
+    }
+  }
+
+  @Test
+  void backupKeepsNewestHoursThatFit() {
+    var deployments = startAnalytics("lost");
+    int hours = 70_000;
+    ingest(
+        IntStream.range(0, hours).mapToObj(i -> sample(i * HOUR_MILLIS, i)).toArray(Sample[]::new));
+    var backup = backup();
+    deployments.forEach(id -> vertx.undeploy(id).await());
+
+    startAnalytics("new");
+    long rows = historyRows(restore(backup));
+
+    assertThat(rows).isBetween(59_000L, 60_000L);
+    assertThat(history().count()).isEqualTo(rows);
+    assertThat(history().min()).isEqualTo((double) (hours - rows));
+  }
+
+  @Test
+  void userMetricsAreRestoredExactlyAndOnlyOnce() {
+    var deployments = startAnalytics("lost");
+    // More than one page arrives at the same time, with runs of equal samples.
+    ingest(
+        IntStream.range(0, 100_000)
+            .mapToObj(i ->
+                new Sample("user", Math.floorDiv(i, 2), 7 + i / 4, Map.of("half", "" + i / 50_000)))
+            .toArray(Sample[]::new));
+    var original = userMetric();
+    var parts = new ArrayList<String>();
+    for (var from = MetricCursor.START; from != null; ) {
+      var part = client.request(BackupContract.BACK_UP_METRICS, from);
+      parts.add(part.content());
+      from = part.next();
+    }
+    parts.removeIf(String::isEmpty);
+    assertThat(parts).hasSize(2);
+    restore(parts.getFirst());
+    assertThat(userMetric()).isEqualTo(original);
+    deployments.forEach(id -> vertx.undeploy(id).await());
+
+    startAnalytics("new");
+    parts.forEach(this::restore);
+    restore(parts.getLast());
+
+    assertThat(userMetric()).isEqualTo(original);
+    assertThat(original.count()).isEqualTo(100_000 - 4);
+  }
+
+  private Summary userMetric() {
+    var filter = SampleFilter.of("user", 8, Long.MAX_VALUE, Map.of());
+    return client
+        .request(AnalyticsContract.AGGREGATE, new AggregateQuery(filter, List.of(), 0, 0, false))
+        .aggregates()
+        .total()
+        .summary();
+  }
+
+  private List<String> startAnalytics(String directory) {
+    var verticle = TestVerticles.worker("node-1", data.resolve(directory), new JsonObject());
+    var deployments =
+        List.of(
+            vertx.deployVerticle(TestVerticles.control("node-1", null)).await(),
+            vertx.deployVerticle(verticle).await());
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .until(() ->
+            client.request(AnalyticsContract.LIST_WORKERS, new ListWorkers()).live().stream()
+                    .flatMap(worker -> worker.replicas().stream())
+                    .filter(ReplicaStatus::leads)
+                    .count()
+                == AnalyticsContract.PARTITIONS);
+    return deployments;
+  }
+
+  private static Sample sample(long epochMillis, double value) {
+    return new Sample("kintsugi.load", value, epochMillis, Map.of("instance", "zoë"));
+  }
+
+  private void ingest(Sample... samples) {
+    client.request(AnalyticsContract.INGEST, new Ingest("batch", List.of(samples)));
+  }
+
+  private Summary history() {
+    var filter = SampleFilter.of("kintsugi.load", 0, Long.MAX_VALUE, Map.of("instance", "zoë"));
+    return client
+        .request(AnalyticsContract.AGGREGATE, new AggregateQuery(filter, List.of(), 0, 0, false))
+        .aggregates()
+        .total()
+        .summary();
+  }
+
+  private static long historyRows(BackupSummary summary) {
+    return summary.tables().stream()
+        .filter(table -> table.table().startsWith("analytics."))
+        .mapToLong(TableRows::rows)
+        .sum();
+  }
+
+  private void assertRefused(String backup, FailureCode code, String message) throws SQLException {
+    assertThatThrownBy(() -> restore(backup))
+        .hasMessageContaining(message)
+        .isInstanceOfSatisfying(KintsugiException.class, e -> assertThat(e.code()).isEqualTo(code));
+    assertThat(sql(USERS)).isEqualTo("admin");
+  }
+
+  private void writeNewKey() throws Exception {
+    Files.writeString(data.resolve("key"), ClusterKey.generate(new SecureRandom()).revealHex());
+  }
+
+  private String backup() {
+    return client.request(BackupContract.CREATE_BACKUP, new CreateBackup()).content();
+  }
+
+  private BackupSummary restore(String backup) {
+    return client.request(BackupContract.RESTORE_BACKUP, new RestoreBackup(backup, false));
+  }
+
+  private void audit(String id, int minutesAgo) throws SQLException {
+    sql(
+        ("INSERT INTO access.audit_entry (id, time, node, user_name, credential_id, protocol, client, action, target)"
+                + " VALUES ('%s', now() - interval '%s minutes', '', '', '', '', '', '', '')")
+            .formatted(id, minutesAgo));
+  }
+
+  /// Returns the first value of the result, or an empty string if there is no result.
+  private String sql(String sql) throws SQLException {
+    try (var connection = database.connect();
+        var statement = connection.createStatement()) {
+      if (!statement.execute(sql)) {
+        return "";
+      }
+      try (var rows = statement.getResultSet()) {
+        rows.next();
+        return rows.getString(1);
+      }
+    }
+  }
+}

@@ -1,0 +1,386 @@
+package io.kintsugi.metadata.catalog;
+
+import static io.kintsugi.contract.catalog.CatalogContract.CHECK_QUOTA;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.GET_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.LIST_VERSIONS;
+import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.ABORT_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMMIT_PART;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMPLETE_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.CREATE_UPLOAD;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.catalog.CatalogContract.CheckQuota;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
+import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.Executors;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/// Tests usage counters and quotas with two catalogs on one database, as in a cluster (D2).
+class BucketQuotaIT {
+  private static final String MD5 = "0cc175b9c0f1b6a831c399e269772661";
+  private static CatalogFixture catalog;
+  private static CatalogFixture otherNode;
+  private static int bucketCount;
+  private String session = "";
+  private String bucket = "";
+
+  @BeforeAll
+  static void start() {
+    catalog = new CatalogFixture();
+    otherNode = CatalogFixture.onSameDatabase(catalog);
+  }
+
+  @AfterAll
+  static void stop() {
+    otherNode.close();
+    catalog.close();
+  }
+
+  @BeforeEach
+  void createBucket() {
+    session = catalog.openSession();
+    bucket = catalog.createBucket("bucket-" + ++bucketCount).name();
+  }
+
+  @AfterEach
+  void countersMatchTheRows() {
+    assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
+  }
+
+  private BucketQuota setQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {
+    var change = new QuotaChange(maxBytes, maxObjects);
+    return catalog
+        .call(UPDATE_BUCKET, new UpdateBucket(bucket, null, null, null, null, null, null, change))
+        .quota();
+  }
+
+  private void setVersioning(String status) {
+    catalog.call(UPDATE_BUCKET, new UpdateBucket(bucket, null, null, null, null, null, status));
+  }
+
+  private BucketUsage usage() {
+    return catalog.call(GET_BUCKET, new GetBucket(bucket)).usage();
+  }
+
+  private List<Segment> segments(long sizeBytes) {
+    return List.of(catalog.segment(session, 0, 0, sizeBytes, new ErasureLayout(2, 1)));
+  }
+
+  private CommitObject object(String key, long sizeBytes) {
+    return CatalogFixture.commitRequest(
+        session, bucket, key, WritePrecondition.NONE, segments(sizeBytes));
+  }
+
+  private CommitPart part(String key, String uploadId, int number, long sizeBytes) {
+    return new CommitPart(
+        session, bucket, key, uploadId, number, sizeBytes, MD5, segments(sizeBytes), null);
+  }
+
+  private String createUpload(String key) {
+    return catalog
+        .call(CREATE_UPLOAD, new CreateUpload(bucket, key, CatalogFixture.info(0, "")))
+        .uploadId();
+  }
+
+  private CompleteUpload completion(String key, String uploadId) {
+    return new CompleteUpload(
+        bucket, key, uploadId, List.of(new PartRef(1, MD5)), WritePrecondition.NONE);
+  }
+
+  private DeleteObjects deletion(String key, @Nullable String versionId) {
+    return new DeleteObjects(
+        bucket, List.of(new DeleteKey(key, versionId, WritePrecondition.NONE)));
+  }
+
+  /// Returns false if the quota refused the request. Any other failure fails the test.
+  private static boolean fits(Future<?> response) {
+    return CatalogFixture.await(
+        response
+            .map(true)
+            .recover(cause ->
+                KintsugiException.from(cause).is(FailureCode.QUOTA_EXCEEDED)
+                    ? Future.succeededFuture(false)
+                    : Future.failedFuture(cause)));
+  }
+
+  /// Also asserts that the early check predicts the result.
+  private boolean put(String key, long sizeBytes) {
+    var check = new CheckQuota(bucket, key, sizeBytes, null, 0);
+    boolean predicted = fits(catalog.bus.request(CHECK_QUOTA, check));
+    assertThat(fits(catalog.bus.request(COMMIT_OBJECT, object(key, sizeBytes))))
+        .isEqualTo(predicted);
+    return predicted;
+  }
+
+  private boolean putPart(String key, String uploadId, int number, long sizeBytes) {
+    var check = new CheckQuota(bucket, key, sizeBytes, uploadId, number);
+    boolean predicted = fits(catalog.bus.request(CHECK_QUOTA, check));
+    assertThat(fits(catalog.bus.request(COMMIT_PART, part(key, uploadId, number, sizeBytes))))
+        .isEqualTo(predicted);
+    return predicted;
+  }
+
+  @Test
+  void refusesWhatDoesNotFitAndKeepsARebuildFromImportingIt() {
+    setQuota(100L, 3L);
+    assertThat(put("a", 60)).isTrue();
+    var tooLarge = object("b", 41);
+    var failure = catalog.expectFailure(COMMIT_OBJECT, tooLarge);
+    assertThat(failure.code()).isEqualTo(FailureCode.QUOTA_EXCEEDED);
+    assertThat(failure.text()).contains(bucket, "60 of its quota of 100 bytes", "41 more");
+    assertThat(
+            catalog.sql(
+                "SELECT count(*) FROM refused_write WHERE write_id = '%s'"
+                    .formatted(tooLarge.versionId())))
+        .isOne();
+    assertThat(put("b", 40)).isTrue();
+    assertThat(put("empty", 0)).isTrue();
+    assertThat(catalog.expectFailure(COMMIT_OBJECT, object("fourth", 0)).details())
+        .containsEntry("quota", "objects")
+        .containsEntry("limit", "3")
+        .containsEntry("used", "3");
+    assertThat(usage()).isEqualTo(new BucketUsage(3, 100, 0));
+
+    assertThat(setQuota(null, QuotaChange.NO_LIMIT)).isEqualTo(new BucketQuota(100L, null));
+    assertThat(put("fourth", 0)).isTrue();
+    assertThat(put("huge", Long.MAX_VALUE - 10_000)).isFalse();
+  }
+
+  @Test
+  void bucketAboveALoweredQuotaCanOnlyShrink() {
+    var first = object("a", 100);
+    var committed = catalog.call(COMMIT_OBJECT, first);
+    put("b", 100);
+    setQuota(10L, 1L);
+    assertThat(catalog.call(COMMIT_OBJECT, first)).as("a retry").isEqualTo(committed);
+    assertThat(put("a", 101)).isFalse();
+    assertThat(put("c", 0)).isFalse();
+    assertThat(put("a", 100)).isTrue();
+    assertThat(put("a", 50)).isTrue();
+    catalog.call(DELETE_OBJECTS, deletion("b", null));
+    assertThat(usage()).isEqualTo(new BucketUsage(1, 50, 0));
+  }
+
+  @Test
+  void versionsCountAndDeleteMarkersDoNot() {
+    setQuota(100L, 2L);
+    put("a", 30);
+    setVersioning("Enabled");
+    assertThat(put("a", 70)).isTrue();
+    assertThat(put("a", 0)).isFalse();
+    catalog.call(DELETE_OBJECTS, deletion("a", null));
+    assertThat(usage()).isEqualTo(new BucketUsage(2, 100, 0));
+
+    // The noncurrent null version is overwritten.
+    setVersioning("Suspended");
+    assertThat(put("a", 31)).isFalse();
+    assertThat(put("a", 20)).isTrue();
+    catalog.call(DELETE_OBJECTS, deletion("a", null));
+    assertThat(usage()).isEqualTo(new BucketUsage(1, 70, 0));
+  }
+
+  @Test
+  void partsCountFromTheirCommitUntilTheUploadEnds() {
+    setQuota(100L, 1L);
+    var id = createUpload("a");
+    assertThat(putPart("a", id, 1, 60)).isTrue();
+    assertThat(putPart("a", id, 2, 41)).isFalse();
+    assertThat(catalog.expectFailure(COMMIT_OBJECT, object("b", 41)).text())
+        .contains("multipart uploads (60 bytes)");
+    var retried = part("a", id, 2, 40);
+    catalog.call(COMMIT_PART, retried);
+    catalog.call(COMMIT_PART, retried);
+    assertThat(putPart("a", id, 1, 50)).isTrue();
+    assertThat(usage()).isEqualTo(new BucketUsage(0, 90, 90));
+
+    put("b", 10);
+    assertThat(fits(catalog.bus.request(COMPLETE_UPLOAD, completion("a", id)))).isFalse();
+    catalog.call(DELETE_OBJECTS, deletion("b", null));
+    setQuota(1L, null);
+    catalog.call(COMPLETE_UPLOAD, completion("a", id));
+    catalog.call(COMPLETE_UPLOAD, completion("a", id));
+    assertThat(usage()).as("without the unused part").isEqualTo(new BucketUsage(1, 50, 0));
+  }
+
+  @Test
+  void recreatedBucketHasNeitherUsageNorQuota() {
+    setQuota(100L, null);
+    putPart("a", createUpload("a"), 1, 60);
+    catalog.call(DELETE_BUCKET, new DeleteBucket(bucket));
+    var created = catalog.createBucket(bucket);
+    assertThat(created.quota()).isEqualTo(BucketQuota.NONE);
+    assertThat(created.usage()).isEqualTo(BucketUsage.ZERO);
+  }
+
+  /// Holds both requests at the last statement of their transactions, which shows that neither
+  /// waits for the other before it.
+  private List<Boolean> race(Supplier<Future<?>> first, Supplier<Future<?>> second)
+      throws SQLException {
+    try (var connection = catalog.connect();
+        var statement = connection.createStatement()) {
+      connection.setAutoCommit(false);
+      statement.execute("SELECT FROM change_sequence FOR UPDATE");
+      var firstResponse = first.get();
+      catalog.awaitLockWaiters(1);
+      var secondResponse = second.get();
+      catalog.awaitLockWaiters(2);
+      assertThat(
+              catalog.sql(
+                  "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database()"
+                      + " AND wait_event_type = 'Lock' AND query LIKE '%UPDATE change_sequence%'"))
+          .isEqualTo(2);
+      connection.commit();
+      return List.of(fits(firstResponse), fits(secondResponse));
+    }
+  }
+
+  @Test
+  void nodesThatBothSawEnoughRoomCannotOvershoot() throws SQLException {
+    setQuota(100L, null);
+    var loser = object("b", 60);
+    assertThat(
+            race(
+                () -> catalog.bus.request(COMMIT_OBJECT, object("a", 60)),
+                () -> otherNode.bus.request(COMMIT_OBJECT, loser)))
+        .containsExactly(true, false);
+    assertThat(
+            catalog.sql(
+                "SELECT count(*) FROM refused_write WHERE write_id = '%s'"
+                    .formatted(loser.versionId())))
+        .isOne();
+    var id = createUpload("c");
+    assertThat(
+            race(
+                () -> catalog.bus.request(COMMIT_OBJECT, object("b", 30)),
+                () -> otherNode.bus.request(COMMIT_PART, part("c", id, 1, 30))))
+        .containsExactly(true, false);
+    assertThat(usage()).isEqualTo(new BucketUsage(2, 90, 0));
+  }
+
+  @Test
+  void quotaAppliesToACommitThatWasAlreadyRunning() throws SQLException {
+    var change =
+        new UpdateBucket(bucket, null, null, null, null, null, null, new QuotaChange(10L, null));
+    assertThat(
+            race(
+                () -> catalog.bus.request(UPDATE_BUCKET, change),
+                () -> otherNode.bus.request(COMMIT_OBJECT, object("a", 60))))
+        .containsExactly(true, false);
+  }
+
+  @Test
+  void concurrentBatchesFillTheQuotaExactlyAndSpareOtherBuckets() {
+    var unlimited = catalog.createBucket("unlimited").name();
+    setQuota(1_000L, null);
+    var limited = new ArrayList<Future<?>>();
+    var others = new ArrayList<Future<?>>();
+    for (int i = 0; i < 300; i++) {
+      var bus = (i % 2 == 0 ? catalog : otherNode).bus;
+      limited.add(bus.request(COMMIT_OBJECT, object("key-" + i, 10)));
+      others.add(
+          bus.request(
+              COMMIT_OBJECT,
+              catalog.commitRequest(session, unlimited, "key-" + i, WritePrecondition.NONE)));
+    }
+    assertThat(limited.stream().filter(BucketQuotaIT::fits).count()).isEqualTo(100);
+    assertThat(others).allMatch(BucketQuotaIT::fits);
+    assertThat(usage()).isEqualTo(new BucketUsage(100, 1_000, 0));
+  }
+
+  private void runRandomOperation(CatalogFixture node, Random random) {
+    var key = "key-" + random.nextInt(8);
+    switch (random.nextInt(10)) {
+      case 0, 1, 2, 3 -> {
+        var request = object(key, random.nextInt(200));
+        if (fits(node.bus.request(COMMIT_OBJECT, request)) && random.nextBoolean()) {
+          node.call(COMMIT_OBJECT, request);
+        }
+      }
+      case 4 -> node.call(DELETE_OBJECTS, deletion(key, null));
+      case 5, 6, 7 -> {
+        var versions =
+            node.call(LIST_VERSIONS, new ListVersions(bucket, key, null, null, null, 100))
+                .versions();
+        if (!versions.isEmpty()) {
+          var version = versions.get(random.nextInt(versions.size()));
+          node.call(DELETE_OBJECTS, deletion(key, version.publicId()));
+        }
+      }
+      default -> {
+        var id = createUpload(key);
+        boolean hasPart = fits(node.bus.request(COMMIT_PART, part(key, id, 1, random.nextInt(99))));
+        fits(node.bus.request(COMMIT_PART, part(key, id, 1 + random.nextInt(2), 20)));
+        if (hasPart && random.nextBoolean()) {
+          fits(node.bus.request(COMPLETE_UPLOAD, completion(key, id)));
+        } else if (random.nextInt(8) > 0) {
+          node.call(ABORT_UPLOAD, new AbortUpload(bucket, key, id));
+        }
+      }
+    }
+  }
+
+  @Test
+  void countersStayExactAndWithinTheQuotaUnderRandomConcurrentOperations() throws Exception {
+    setQuota(800L, 7L);
+    var seeds = new Random(1);
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (var versioning : List.of("Enabled", "Suspended", "Enabled", "Suspended")) {
+        var clients =
+            IntStream.range(0, 4)
+                .mapToObj(i -> {
+                  var random = new Random(seeds.nextLong());
+                  return threads.submit(() -> runClient(i % 2 == 0 ? catalog : otherNode, random));
+                })
+                .toList();
+        for (var client : clients) {
+          client.get();
+        }
+        setVersioning(versioning);
+      }
+    }
+  }
+
+  private void runClient(CatalogFixture node, Random random) {
+    for (int i = 0; i < 25; i++) {
+      runRandomOperation(node, random);
+      var usage = usage();
+      assertThat(usage.bytes()).isBetween(0L, 800L);
+      assertThat(usage.objects()).isBetween(0L, 7L);
+      assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
+    }
+  }
+}

@@ -1,0 +1,295 @@
+package io.kintsugi.metadata.catalog;
+
+import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.HEAD_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.LIST_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.LIST_VERSIONS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.CLASSIFY_ORPHANS;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.FINISH_REBUILD;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
+import static io.kintsugi.contract.catalog.CatalogScanContract.RECORD_ORPHAN_CANDIDATES;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
+import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
+import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
+import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
+import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.metadata.JournalContract;
+import io.kintsugi.contract.metadata.JournalContract.JournalSynced;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.format.StoragePaths;
+import io.kintsugi.core.format.WriteId;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// A page of zeros hides rows without an error. The catalog must not act on their absence.
+class CatalogDamageIT {
+  private static final FindObject FIND = new FindObject("files", "key", null);
+
+  private String shardPath = "";
+
+  @Test
+  void refusesSnapshot() throws Exception {
+    try (var catalog = startWithZeroed("object")) {
+      assertSnapshotRefused(catalog);
+      awaitFence(catalog);
+    }
+  }
+
+  @Test
+  void refusesToTreatShardsOfLostRowsAsOrphans() throws Exception {
+    try (var catalog = startWithZeroed("location")) {
+      var partition = shardPath.split("/", -1)[1];
+      catalog.call(
+          RECORD_ORPHAN_CANDIDATES,
+          new RecordOrphanCandidates("o0", partition, List.of(shardPath)));
+      catalog.sql("UPDATE orphan_candidate SET first_seen = first_seen - interval '2 days'");
+      long epoch = catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
+
+      assertDamaged(
+          catalog.expectFailure(CLASSIFY_ORPHANS, new ClassifyOrphans(epoch, "o0", null, 100)));
+      awaitFence(catalog);
+    }
+  }
+
+  @Test
+  void lookupOfLostKeyFencesTheCatalog() throws Exception {
+    try (var catalog = startWithZeroed("object")) {
+      awaitFence(catalog);
+    }
+  }
+
+  @Test
+  void lookupNeverReturnsTheObjectThatReusedThePage() throws Exception {
+    try (var catalog = startWithZeroed("object")) {
+      catalog.put(catalog.openSession(), "files", "other");
+
+      assertDamaged(catalog.expectFailure(FIND_OBJECT, FIND));
+    }
+  }
+
+  @Test
+  void headNeverDescribesTheObjectThatReusedThePage() throws Exception {
+    try (var catalog = startWithZeroed("object")) {
+      catalog.put(catalog.openSession(), "files", "other");
+
+      assertDamaged(catalog.expectFailure(HEAD_OBJECT, new HeadObject("files", "key", null)));
+    }
+  }
+
+  /// The bucket documents are not referred to by another table.
+  @Test
+  void refusesSnapshotAfterThePageWasFilledAgain() throws Exception {
+    try (var catalog = startWithZeroed("bucket_document")) {
+      catalog.sql("INSERT INTO bucket_document VALUES ('files', 'cors', '')");
+
+      assertSnapshotRefused(catalog);
+    }
+  }
+
+  /// A deleted row stands for one whose index entries are gone too.
+  @Test
+  void refusesSnapshotOfTablesThatDisagree() {
+    try (var catalog = startIntact()) {
+      for (var table : List.of("bucket", "object", "version", "segment", "location")) {
+        catalog.sql("CREATE TABLE saved AS TABLE %1$s; TRUNCATE %1$s".formatted(table));
+        assertSnapshotRefused(catalog);
+        catalog.sql(
+            "INSERT INTO %s OVERRIDING SYSTEM VALUE TABLE saved; DROP TABLE saved"
+                .formatted(table));
+        unfence(catalog);
+      }
+      CatalogSnapshots.take(catalog);
+
+      catalog.sql("TRUNCATE object, version, segment, location");
+      assertSnapshotRefused(catalog);
+    }
+  }
+
+  @Test
+  void keepsQuarantinedShardsOfRowsThatLeftNoTraceInTheIndex() {
+    try (var catalog = startIntact()) {
+      catalog.sql("TRUNCATE location");
+      catalog.sql(
+          "INSERT INTO orphan_candidate (origin_id, name, state, emptied, horizon) VALUES ('o0', '%s', 'quarantined', true, '3')"
+              .formatted(shardPath));
+      long epoch = catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
+
+      assertDamaged(
+          catalog.expectFailure(CLASSIFY_ORPHANS, new ClassifyOrphans(epoch, "o0", null, 100)));
+    }
+  }
+
+  @Test
+  void acceptsWhatARebuildCouldNotRestore() {
+    try (var catalog = startIntact()) {
+      catalog.sql("TRUNCATE location");
+      catalog.call(SET_FENCE, new SetFence(FenceCode.REBUILDING, "test", null));
+      catalog.call(FINISH_REBUILD, new FinishRebuild());
+      unfence(catalog);
+
+      assertThat(CatalogSnapshots.take(catalog).seq()).isPositive();
+    }
+  }
+
+  @Test
+  void deleteAndOverwriteSpareTheObjectThatReusedThePage() throws Exception {
+    try (var catalog = startWithReusedPage()) {
+      var overwrite =
+          catalog.commitRequest(catalog.openSession(), "files", "key", WritePrecondition.NONE);
+      assertDamaged(catalog.expectFailure(COMMIT_OBJECT, overwrite));
+      unfence(catalog);
+      assertDamaged(
+          catalog.expectFailure(
+              DELETE_OBJECTS,
+              new DeleteObjects(
+                  "files", List.of(new DeleteKey("key", null, WritePrecondition.NONE)))));
+
+      assertThat(catalog.sql("SELECT count(*) FROM segment WHERE NOT live")).isZero();
+    }
+  }
+
+  @Test
+  void listingsNeverShowTheObjectThatReusedThePage() throws Exception {
+    try (var catalog = startWithReusedPage()) {
+      // Small tables are otherwise read without their indexes.
+      catalog.adminSql(
+          "ALTER DATABASE %s SET enable_seqscan = off".formatted(catalog.address.database()));
+      try (var second = CatalogFixture.onSameDatabase(catalog)) {
+        assertDamaged(
+            second.expectFailure(LIST_OBJECTS, new ListObjects("files", "", null, null, 10)));
+        unfence(second);
+        assertDamaged(
+            second.expectFailure(LIST_OBJECTS, new ListObjects("files", "", "/", null, 10)));
+        unfence(second);
+        assertDamaged(
+            second.expectFailure(
+                LIST_VERSIONS, new ListVersions("files", "", null, null, null, 10)));
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "DROP TABLE change_sequence",
+        "TRUNCATE change_sequence",
+        "TRUNCATE origin, change"
+      })
+  void emptiedDatabaseIsFenced(String statement) {
+    try (var catalog = startIntact(new JsonObject().put("journal", true))) {
+      catalog.sql(statement);
+
+      catalog.expectFailure(
+          READ_CHANGES,
+          new ReadChanges(catalog.sql("SELECT coalesce(max(seq), 0) FROM change"), 10, 10_000));
+      assertThat(catalog.expectFailure(FIND_OBJECT, FIND)).hasMessageContaining("fenced");
+    }
+  }
+
+  private static void unfence(CatalogFixture catalog) {
+    catalog.call(SET_FENCE, new SetFence(FenceCode.READY, null, null));
+  }
+
+  private static void assertSnapshotRefused(CatalogFixture catalog) {
+    assertDamaged(
+        catchThrowableOfType(KintsugiException.class, () -> CatalogSnapshots.take(catalog)));
+  }
+
+  private static void assertDamaged(KintsugiException failure) {
+    assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
+    assertThat(failure).hasMessageContaining("damaged");
+  }
+
+  /// Gives up before the first background check is due.
+  private static void awaitFence(CatalogFixture catalog) {
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .untilAsserted(() ->
+            assertThat(catalog.expectFailure(FIND_OBJECT, FIND))
+                .hasMessageContainingAll("fenced", "has lost rows"));
+  }
+
+  private CatalogFixture startIntact() {
+    return startIntact(new JsonObject().put("embedded", true));
+  }
+
+  /// Returns a catalog with one object.
+  private CatalogFixture startIntact(JsonObject config) {
+    var catalog = new CatalogFixture(config);
+    catalog.bus.handle(JournalContract.SYNC, _ -> Future.succeededFuture(new JournalSynced(0)));
+    unfence(catalog);
+    catalog.sql(
+        "INSERT INTO origin VALUES ('o0', 'local', '/o0', 'ready', '%s')"
+            .formatted(CatalogFixture.ORIGIN_INCARNATION));
+    catalog.createBucket("files");
+    catalog.sql("INSERT INTO bucket_document VALUES ('files', 'policy', '')");
+    var session = catalog.openSession();
+    catalog.put(session, "files", "key");
+    var segment = catalog.call(FIND_OBJECT, FIND).segments().getFirst();
+    shardPath =
+        StoragePaths.shardPath(
+            WriteId.parse(segment.writeId()),
+            0,
+            WriteId.parse(segment.locations().getFirst().attemptId()));
+    catalog.call(CLOSE_SESSION, new CloseSession(session));
+    return catalog;
+  }
+
+  /// Returns a catalog in which the same key of another bucket has taken the place of the lost row.
+  private CatalogFixture startWithReusedPage() throws Exception {
+    var catalog = startWithZeroed("object");
+    catalog.createBucket("other");
+    catalog.put(catalog.openSession(), "other", "key");
+    return catalog;
+  }
+
+  /// Returns a catalog that had one object before the table was zeroed.
+  private CatalogFixture startWithZeroed(String table) throws Exception {
+    var original = startIntact(new JsonObject());
+    var copy = original.address.database() + "_damaged";
+    try (original;
+        var connection = original.connect();
+        var statement = connection.createStatement()) {
+      statement.execute("CHECKPOINT");
+      var file =
+          statement.executeQuery(
+              "SELECT current_setting('data_directory'), pg_relation_filepath('" + table + "')");
+      file.next();
+      Files.write(Path.of(file.getString(1), file.getString(2)), new byte[8192]);
+    }
+    // The server has no page of the copy in its cache.
+    original.adminSql(
+        "CREATE DATABASE %s TEMPLATE %s STRATEGY FILE_COPY"
+            .formatted(copy, original.address.database()));
+    return new CatalogFixture(
+        original.address.withDatabase(copy), new JsonObject().put("embedded", true));
+  }
+}

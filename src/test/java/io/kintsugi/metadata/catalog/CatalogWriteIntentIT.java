@@ -1,0 +1,274 @@
+package io.kintsugi.metadata.catalog;
+
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.TREE_WRITER_LEASE;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.tree.CatalogTreeContract;
+import io.kintsugi.contract.tree.CatalogTreeContract.DropTree;
+import io.kintsugi.contract.tree.CatalogTreeContract.FileName;
+import io.kintsugi.contract.tree.CatalogTreeContract.FindFileRecords;
+import io.kintsugi.contract.tree.CatalogTreeContract.LoadTrees;
+import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.ClaimWriteIntents;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.FindWriteIntents;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.IntentKind;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.ListWriteIntents;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.OpenWriteIntent;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.PendingReplica;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.ReleaseWriteIntents;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.UndoWriteIntent;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.UpdateWriteIntent;
+import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
+import io.kintsugi.contract.tree.TreeContract.PutTree;
+import io.kintsugi.contract.tree.TreeContract.Source;
+import io.kintsugi.core.FailureCode;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+
+/// Tests the storage of write intents for trees (B2).
+class CatalogWriteIntentIT {
+  private static final String CHECKSUM = "1".repeat(64);
+  private static final Instant MODIFIED = Instant.parse("2026-01-02T03:04:05.123456789Z");
+  private static final Fingerprint OLD_FINGERPRINT = new Fingerprint(5, MODIFIED, "t-1");
+
+  private final CatalogFixture catalog = new CatalogFixture();
+
+  @BeforeEach
+  void createTree() {
+    acquireLease("node-1");
+    var sources = List.of(new Source("nas", "a", 1), new Source("box", "", 2));
+    var tree =
+        catalog.call(
+            CatalogTreeContract.SAVE_TREE,
+            new PutTree("b-1", sources, ConflictPolicy.PRIORITY, null, true, 2, null, false));
+    assertThat(tree.writes()).isTrue();
+    assertThat(tree.replicationFactor()).isEqualTo(2);
+  }
+
+  @AfterEach
+  void tearDown() {
+    catalog.close();
+  }
+
+  private static PendingReplica unobserved(@Nullable Fingerprint fingerprint) {
+    return new PendingReplica("box", "k", false, fingerprint, false);
+  }
+
+  private static PendingReplica observed(boolean target) {
+    return new PendingReplica("nas", "a/k", true, OLD_FINGERPRINT, target);
+  }
+
+  private static String id(int n) {
+    return Integer.toString(n).repeat(32);
+  }
+
+  private WriteIntent open(int n, IntentKind kind, boolean open, PendingReplica... replicas) {
+    return catalog.call(
+        CatalogWriteIntentContract.OPEN_WRITE_INTENT, request(n, kind, open, replicas));
+  }
+
+  private static OpenWriteIntent request(
+      int n, IntentKind kind, boolean open, PendingReplica... replicas) {
+    return new OpenWriteIntent(
+        id(n),
+        "b-1",
+        "k",
+        kind,
+        CHECKSUM,
+        7,
+        open,
+        List.of(replicas),
+        "node-1",
+        "now",
+        1,
+        null,
+        null);
+  }
+
+  private void retain(WriteIntent intent, PendingReplica... pending) {
+    catalog.call(
+        CatalogWriteIntentContract.RETAIN_WRITE_INTENT,
+        new UpdateWriteIntent(intent.id(), "b-1", "k", List.of(pending), List.of(), List.of(), 0));
+  }
+
+  private List<WriteIntent> findIntents() {
+    return catalog
+        .call(
+            CatalogWriteIntentContract.FIND_WRITE_INTENTS,
+            new FindWriteIntents("b-1", List.of("k", "l")))
+        .intents();
+  }
+
+  private List<WriteIntent> claim(String... origins) {
+    return catalog
+        .call(
+            CatalogWriteIntentContract.CLAIM_WRITE_INTENTS,
+            new ClaimWriteIntents(List.of(origins), 10))
+        .intents();
+  }
+
+  @Test
+  @DisplayName("A delete intent and its fingerprints persist until every origin has applied it")
+  void deleteIntentPersistsUntilAllOriginsApplyIt() {
+    catalog.call(
+        CatalogTreeContract.SAVE_FILE_RECORD,
+        new SaveFileRecord("box", "k", OLD_FINGERPRINT, CHECKSUM));
+    var intent = open(1, IntentKind.DELETED, false, observed(false), unobserved(null));
+    assertThat(intent.pendingReplicas()).contains(unobserved(OLD_FINGERPRINT));
+    assertThat(open(1, IntentKind.DELETED, false, observed(false), unobserved(null)))
+        .as("retry")
+        .isEqualTo(intent);
+    retain(intent, unobserved(OLD_FINGERPRINT));
+    assertThat(findIntents())
+        .singleElement()
+        .extracting(WriteIntent::pendingReplicas)
+        .isEqualTo(List.of(unobserved(OLD_FINGERPRINT)));
+    assertThat(
+            catalog
+                .call(
+                    CatalogWriteIntentContract.LIST_WRITE_INTENTS,
+                    new ListWriteIntents("b-1", null, 10))
+                .intents())
+        .hasSize(1);
+    assertThat(treesWithIntents()).containsExactly("b-1");
+    assertThat(claim("nas")).as("no replica is pending on nas").isEmpty();
+    assertThat(claim("box")).hasSize(1);
+    assertThat(claim("box")).as("already claimed").isEmpty();
+    catalog.call(
+        CatalogWriteIntentContract.COMPLETE_WRITE_INTENT,
+        new UpdateWriteIntent(intent.id(), "b-1", "k", List.of(), List.of(), List.of(), 0));
+    assertThat(findIntents()).isEmpty();
+    assertThat(treesWithIntents()).isEmpty();
+  }
+
+  private List<String> treesWithIntents() {
+    return catalog.call(CatalogTreeContract.LOAD_TREES, new LoadTrees()).withWriteIntents();
+  }
+
+  @Test
+  @DisplayName("Intents left open by a node's earlier process can be claimed immediately")
+  void restartReleasesOpenIntents() {
+    open(1, IntentKind.WRITTEN, true, observed(true));
+    catalog.call(
+        CatalogWriteIntentContract.RELEASE_WRITE_INTENTS, new ReleaseWriteIntents("node-1", "now"));
+    catalog.call(
+        CatalogWriteIntentContract.RELEASE_WRITE_INTENTS,
+        new ReleaseWriteIntents("node-2", "later"));
+    assertThat(claim("nas")).as("still in progress").isEmpty();
+    catalog.call(
+        CatalogWriteIntentContract.RELEASE_WRITE_INTENTS,
+        new ReleaseWriteIntents("node-1", "later"));
+    assertThat(claim("nas")).singleElement().extracting(WriteIntent::open).isEqualTo(true);
+  }
+
+  @Test
+  @DisplayName("A write updates the checksum even if size and modification time are unchanged")
+  void completionStoresNewChecksum() {
+    var file = new FileName("nas", "a/k");
+    catalog.call(
+        CatalogTreeContract.SAVE_FILE_RECORD,
+        new SaveFileRecord("nas", "a/k", OLD_FINGERPRINT, "2".repeat(64)));
+    var intent = open(1, IntentKind.WRITTEN, true, observed(true));
+    assertThat(
+            catalog
+                .call(CatalogTreeContract.FIND_FILE_RECORDS, new FindFileRecords(List.of(file)))
+                .records())
+        .as("the content is unknown during the write")
+        .isEmpty();
+    catalog.call(
+        CatalogWriteIntentContract.COMPLETE_WRITE_INTENT,
+        new UpdateWriteIntent(
+            intent.id(),
+            "b-1",
+            "k",
+            List.of(),
+            List.of(new SaveFileRecord("nas", "a/k", OLD_FINGERPRINT, CHECKSUM)),
+            List.of(),
+            0));
+    assertThat(
+            catalog
+                .call(CatalogTreeContract.FIND_FILE_RECORDS, new FindFileRecords(List.of(file)))
+                .records())
+        .singleElement()
+        .satisfies(record -> {
+          assertThat(record.sha256()).isEqualTo(CHECKSUM);
+          assertThat(record.corruptSha256()).isNull();
+        });
+  }
+
+  @Test
+  @DisplayName("A concurrent write is rejected, and an undo restores the previous intent")
+  void undoRestoresPreviousIntent() {
+    var deleted = open(1, IntentKind.DELETED, false, unobserved(null));
+    retain(deleted, unobserved(null));
+    var writing = open(2, IntentKind.WRITTEN, true, observed(true), unobserved(null));
+    assertThat(writing.previousReplicas()).containsExactly(unobserved(null));
+    assertThat(writing.previousCreatedAt()).isEqualTo(deleted.createdAt());
+    assertThat(
+            catalog
+                .expectFailure(
+                    CatalogWriteIntentContract.OPEN_WRITE_INTENT,
+                    request(3, IntentKind.WRITTEN, true, observed(true)))
+                .code())
+        .isEqualTo(FailureCode.CONFLICT);
+    catalog.call(
+        CatalogWriteIntentContract.UNDO_WRITE_INTENT,
+        new UndoWriteIntent(writing.id(), "b-1", "k"));
+    assertThat(findIntents())
+        .singleElement()
+        .satisfies(intent -> {
+          assertThat(intent.id()).isEqualTo(deleted.id());
+          assertThat(intent.kind()).isEqualTo(IntentKind.DELETED);
+          assertThat(intent.createdAt()).isEqualTo(deleted.createdAt());
+          assertThat(intent.open()).isFalse();
+        });
+  }
+
+  @Test
+  void droppingTreeDeletesItsIntents() {
+    retain(open(1, IntentKind.DELETED, false, unobserved(null)), unobserved(null));
+    catalog.call(CatalogTreeContract.DROP_TREE, new DropTree("b-1"));
+    assertThat(findIntents()).isEmpty();
+    assertThat(
+            catalog
+                .expectFailure(
+                    CatalogWriteIntentContract.OPEN_WRITE_INTENT,
+                    request(3, IntentKind.DELETED, false, unobserved(null)))
+                .code())
+        .isEqualTo(FailureCode.NOT_FOUND);
+  }
+
+  private long acquireLease(String holder) {
+    return catalog
+        .call(CatalogLeaseContract.ACQUIRE_LEASE, new AcquireLease(TREE_WRITER_LEASE, holder))
+        .epoch();
+  }
+
+  @Test
+  void takeoverRefusesTheIntentsAndEpochOfThePreviousHolder() {
+    var check = CatalogLeaseContract.CHECK_LEASE_EPOCH;
+    catalog.call(CatalogLeaseContract.RELEASE_LEASE, new ReleaseLease(TREE_WRITER_LEASE, "node-1"));
+    catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, 1));
+
+    catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, acquireLease("node-2")));
+
+    assertThatThrownBy(() -> catalog.call(check, new CheckLeaseEpoch(TREE_WRITER_LEASE, 1)))
+        .hasMessageContaining("taken over");
+    assertThatThrownBy(() -> open(1, IntentKind.DELETED, false, unobserved(null)))
+        .hasMessageContaining("taken over");
+    assertThat(findIntents()).isEmpty();
+  }
+}

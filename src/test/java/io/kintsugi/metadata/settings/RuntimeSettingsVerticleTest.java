@@ -1,0 +1,272 @@
+package io.kintsugi.metadata.settings;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.catalog.CatalogPolicyContract;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeScanPolicy;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.GetPolicies;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.StartSystem;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.StopSystem;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.heal.Priority;
+import io.kintsugi.contract.model.scan.ScanMode;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.testing.TestVerticles;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/// Tests the policy verticle with a fake catalog on the bus (A1, A8, F13).
+@Timeout(60)
+class RuntimeSettingsVerticleTest {
+  private static final ChangeScanPolicy EMPTY_CHANGE =
+      new ChangeScanPolicy(null, null, null, null, null, null, null, null);
+
+  private final Map<String, PolicyRow> rows = new ConcurrentHashMap<>();
+  private final BlockingQueue<Policies> published = new ArrayBlockingQueue<>(100);
+  private final BlockingQueue<RemapPriorities> remapped = new ArrayBlockingQueue<>(100);
+  private volatile @Nullable KintsugiException saveFailure;
+  private volatile boolean losesResponses;
+  private final Vertx vertx = Vertx.vertx();
+  private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
+
+  @BeforeEach
+  void setUp() {
+    bus.handle(
+        CatalogOriginContract.GET_CLUSTER,
+        _ ->
+            Future.succeededFuture(new Cluster("0123456789abcdef".repeat(2), Instant.EPOCH, true)));
+    bus.handle(
+        CatalogPolicyContract.LIST_POLICY_ROWS,
+        _ -> Future.succeededFuture(new PolicyRows(List.copyOf(rows.values()))));
+    bus.handle(CatalogPolicyContract.SAVE_POLICY_ROW, this::save);
+    bus.handle(
+        CatalogHealContract.REMAP_PRIORITIES,
+        request -> {
+          remapped.add(request);
+          return Future.succeededFuture(new EmptyResponse());
+        });
+    bus.subscribe(RuntimeSettingsContract.POLICIES_CHANGED, published::add);
+  }
+
+  private Future<PolicyRow> save(SavePolicyRow request) {
+    var failure = saveFailure;
+    if (failure != null) {
+      return Future.failedFuture(failure);
+    }
+    var old = rows.get(request.name());
+    if ((old == null ? 0 : old.version()) != request.expectedVersion()) {
+      return Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "version conflict"));
+    }
+    var row = new PolicyRow(request.name(), request.json(), request.expectedVersion() + 1);
+    rows.put(request.name(), row);
+    return losesResponses
+        ? Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "no response"))
+        : Future.succeededFuture(row);
+  }
+
+  private String deploy() {
+    return vertx
+        .deployVerticle(
+            new RuntimeSettingsVerticle()
+                .configure(TestVerticles.PROCESS, new FeatureVerticle.NoSettings()))
+        .await();
+  }
+
+  private <Q extends Record> Policies request(RpcMethod<Q, Policies> call, Q request) {
+    return bus.request(call, request).await();
+  }
+
+  private Policies currentPolicies() {
+    return request(RuntimeSettingsContract.GET_POLICIES, new GetPolicies());
+  }
+
+  private <Q extends Record> KintsugiException expectFailure(
+      RpcMethod<Q, Policies> call, Q request) {
+    return KintsugiException.from(catchThrowable(() -> request(call, request)));
+  }
+
+  private static ChangeScanPolicy interval(@Nullable Long ifVersion, long millis) {
+    return new ChangeScanPolicy(ifVersion, null, millis, null, null, null, null, null);
+  }
+
+  @AfterEach
+  void close() {
+    vertx.close().await();
+  }
+
+  @Test
+  @DisplayName("A8: defaults are saved to a new catalog and published")
+  void savesAndPublishesDefaults() throws InterruptedException {
+    deploy();
+    var policies = currentPolicies();
+    assertThat(policies.scan().defaultScanMode()).isEqualTo(ScanMode.NORMAL);
+    assertThat(policies.heal().priorityMapping())
+        .containsEntry("critical_buckets", Priority.EMERGENCY);
+    assertThat(policies.system().status()).isEqualTo(RunState.RUNNING);
+    assertThat(policies.system().systemId()).isEqualTo("ahm-01234567");
+    assertThat(rows).containsOnlyKeys("scan", "heal", "system");
+    assertThat(published.poll(30, TimeUnit.SECONDS)).isEqualTo(policies);
+  }
+
+  @Test
+  @DisplayName("A8: a partial update keeps other fields, increments the version and is published")
+  void partialUpdateKeepsOtherFields() throws InterruptedException {
+    deploy();
+    published.poll(30, TimeUnit.SECONDS);
+    var before = currentPolicies().scan();
+    var after = request(RuntimeSettingsContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
+    assertThat(after.scan().defaultScanIntervalMillis()).isEqualTo(43_200_000);
+    assertThat(after.scan().version()).isEqualTo(before.version() + 1);
+    assertThat(after.scan().concurrentScanners()).isEqualTo(before.concurrentScanners());
+    assertThat(published.poll(30, TimeUnit.SECONDS)).isEqualTo(after);
+  }
+
+  @Test
+  @DisplayName("A8: changes survive a restart")
+  void changesSurviveRestart() {
+    var id = deploy();
+    request(RuntimeSettingsContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
+    request(RuntimeSettingsContract.STOP_SYSTEM, new StopSystem());
+    var before = currentPolicies();
+    vertx.undeploy(id).await();
+    deploy();
+    assertThat(currentPolicies()).isEqualTo(before);
+  }
+
+  @Test
+  void rejectsStaleVersion() {
+    deploy();
+    long version = currentPolicies().scan().version();
+    request(RuntimeSettingsContract.CHANGE_SCAN_POLICY, interval(version, 43_200_000));
+    var failure =
+        expectFailure(RuntimeSettingsContract.CHANGE_SCAN_POLICY, interval(version, 60_000));
+    assertThat(failure.code()).isEqualTo(FailureCode.PRECONDITION_FAILED);
+    assertThat(currentPolicies().scan().defaultScanIntervalMillis()).isEqualTo(43_200_000);
+  }
+
+  @Test
+  void failureCodeDependsOnNumberOfInvalidFields() {
+    deploy();
+    var single = expectFailure(RuntimeSettingsContract.CHANGE_SCAN_POLICY, interval(null, 1));
+    assertThat(single.code()).isEqualTo(FailureCode.INVALID_REQUEST);
+    assertThat(single.details()).containsOnlyKeys("default_scan_interval");
+    var several =
+        expectFailure(
+            RuntimeSettingsContract.CHANGE_SCAN_POLICY,
+            new ChangeScanPolicy(null, null, null, 2.0, -1L, 0, null, List.of("NOT A BUCKET")));
+    assertThat(several.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
+    assertThat(several.details())
+        .containsOnlyKeys(
+            "deep_scan_probability",
+            "bandwidth_limit_mbps",
+            "concurrent_scanners",
+            "priority_buckets");
+    assertThat(currentPolicies().scan().version()).isEqualTo(1);
+  }
+
+  @Test
+  void mappingChangeReprioritizesQueue() throws InterruptedException {
+    deploy();
+    remapped.poll(30, TimeUnit.SECONDS);
+    request(
+        RuntimeSettingsContract.CHANGE_HEAL_POLICY,
+        new ChangeHealPolicy(
+            null, null, null, null, null, Map.of("standard_buckets", Priority.HIGH)));
+    assertThat(remapped.poll(30, TimeUnit.SECONDS))
+        .isEqualTo(new RemapPriorities(Priority.EMERGENCY, Priority.HIGH, Priority.HIGH));
+  }
+
+  @Test
+  @DisplayName("A1: starting a running system applies the settings and keeps started_at")
+  void startWhileRunningKeepsStartTime() {
+    deploy();
+    var before = currentPolicies();
+    var after =
+        request(
+            RuntimeSettingsContract.START_SYSTEM,
+            new StartSystem(7, null, ScanMode.DEEP, null, 4, null));
+    assertThat(after.system().startedAt()).isEqualTo(before.system().startedAt());
+    assertThat(after.system().eventBufferSize()).isEqualTo(7);
+    assertThat(after.scan().defaultScanMode()).isEqualTo(ScanMode.DEEP);
+    assertThat(after.heal().maxWorkers()).isEqualTo(4);
+    assertThat(after.heal().queueCapacity()).isEqualTo(before.heal().queueCapacity());
+  }
+
+  @Test
+  @DisplayName("A1: the system can be stopped and restarted")
+  void stopsAndRestarts() {
+    deploy();
+    var first = currentPolicies().system();
+    assertThat(request(RuntimeSettingsContract.STOP_SYSTEM, new StopSystem()).system().status())
+        .isEqualTo(RunState.STOPPED);
+    var restarted =
+        request(
+                RuntimeSettingsContract.START_SYSTEM,
+                new StartSystem(null, null, null, null, null, null))
+            .system();
+    assertThat(restarted.status()).isEqualTo(RunState.RUNNING);
+    assertThat(restarted.startedAt()).isAfterOrEqualTo(first.startedAt());
+  }
+
+  @Test
+  void failedSaveIsNotApplied() {
+    deploy();
+    saveFailure = KintsugiException.of(FailureCode.UNAVAILABLE, "database unavailable");
+    var failure =
+        expectFailure(RuntimeSettingsContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
+    assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
+    saveFailure = null;
+    assertThat(currentPolicies().scan().defaultScanIntervalMillis()).isEqualTo(86_400_000);
+  }
+
+  @Test
+  void appliesAllConcurrentChanges() {
+    deploy();
+    var changes =
+        java.util.stream.IntStream.range(0, 20)
+            .mapToObj(_ -> bus.request(RuntimeSettingsContract.CHANGE_SCAN_POLICY, EMPTY_CHANGE))
+            .toList();
+    Future.all(changes).await();
+    assertThat(currentPolicies().scan().version()).isEqualTo(21);
+  }
+
+  @Test
+  void changeThatWasSavedDespiteTimeoutReachesRunningWork() throws Exception {
+    deploy();
+    assertThat(published.poll(20, TimeUnit.SECONDS)).isNotNull();
+    losesResponses = true;
+    expectFailure(RuntimeSettingsContract.CHANGE_SCAN_POLICY, interval(null, 7_200_000));
+    assertThat(currentPolicies().scan().defaultScanIntervalMillis()).isEqualTo(7_200_000);
+    assertThat(published.poll(20, TimeUnit.SECONDS)).isEqualTo(currentPolicies());
+  }
+}

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.metrics.collector;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.metrics;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,70 @@
+package io.kintsugi.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+class LayoutReportTest {
+  /// Treats the first element of each path as its device.
+  private static List<String> describe(String... paths) {
+    var origins =
+        Stream.of(paths)
+            .map(path -> OriginDefinition.of("disk", OriginKind.LOCAL, Map.of("path", path)))
+            .toList();
+    return LayoutReport.describe(
+        paths.length, origins, path -> Optional.of(path.getName(0).toString()));
+  }
+
+  @Test
+  void saysHowManyLossesTheLayoutSurvives() {
+    assertThat(describe("/a")).singleElement().asString().contains("1+0", "no redundancy");
+    assertThat(describe("/a", "/b", "/c"))
+        .containsExactly("layout 2+1 on 3 origins: new buckets survive the loss of 1 origin");
+  }
+
+  @Test
+  void clusterNodeReportsSharedDevicesButClaimsNoLayout(@TempDir Path directory) {
+    var origins =
+        Stream.of("a", "b")
+            .map(id ->
+                OriginDefinition.of(
+                    id, OriginKind.LOCAL, Map.of("path", directory.resolve(id).toString())))
+            .toList();
+    assertThat(String.join("\n", LayoutReport.describeClusterNode(origins)))
+        .contains("depends on the whole cluster", "loses 2 origins at once")
+        .doesNotContain("survive");
+  }
+
+  @Test
+  void warnsAboutOriginsOnOneDevice() {
+    assertThat(describe("/a/1", "/b", "/a/2").getLast())
+        .startsWith("warning: /a/1, /a/2 are on the same device")
+        .endsWith("more than the layout survives");
+    assertThat(describe("/a/1", "/b", "/a/2", "/c").getLast()).endsWith("loses 2 origins at once");
+  }
+
+  @Test
+  @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void omitsAMountThatHangs() {
+    var origins =
+        Stream.of("/a", "/hung", "/b")
+            .map(path -> OriginDefinition.of("disk", OriginKind.LOCAL, Map.of("path", path)))
+            .toList();
+    var hung = new CompletableFuture<Optional<String>>();
+    var lines =
+        LayoutReport.describe(
+            3, origins, path -> path.endsWith("hung") ? hung.join() : Optional.of("sda"));
+    hung.complete(Optional.empty());
+    assertThat(lines.getLast()).startsWith("warning: /a, /b are on the same device");
+  }
+}

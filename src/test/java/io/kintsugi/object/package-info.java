@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.object;
-
-import org.jspecify.annotations.NullMarked;

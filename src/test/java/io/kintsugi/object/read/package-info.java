@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.object.read;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.object.support;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.object.write;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.config;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.file;
-
-import org.jspecify.annotations.NullMarked;

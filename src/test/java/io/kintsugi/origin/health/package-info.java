@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.health;
-
-import org.jspecify.annotations.NullMarked;

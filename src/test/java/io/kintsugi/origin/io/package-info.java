@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.io;
-
-import org.jspecify.annotations.NullMarked;

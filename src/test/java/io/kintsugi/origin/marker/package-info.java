@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.marker;
-
-import org.jspecify.annotations.NullMarked;

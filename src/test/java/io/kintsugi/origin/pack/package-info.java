@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.pack;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.placement;
-
-import org.jspecify.annotations.NullMarked;

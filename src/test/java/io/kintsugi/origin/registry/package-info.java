@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.registry;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.runtime;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.shard;
-
-import org.jspecify.annotations.NullMarked;

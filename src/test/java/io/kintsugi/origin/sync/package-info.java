@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.sync;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.origin.watch;
-
-import org.jspecify.annotations.NullMarked;

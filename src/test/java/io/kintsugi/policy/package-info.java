@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.policy;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.recover;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.rest.analytics;
-
-import org.jspecify.annotations.NullMarked;

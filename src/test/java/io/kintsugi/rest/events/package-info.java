@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.rest.events;
-
-import org.jspecify.annotations.NullMarked;

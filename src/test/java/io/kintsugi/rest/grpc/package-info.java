@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.rest.grpc;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.rest.json;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.rest.openapi;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.rest;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.rest.resource;
-
-import org.jspecify.annotations.NullMarked;

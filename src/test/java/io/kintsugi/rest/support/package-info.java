@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.rest.support;
-
-import org.jspecify.annotations.NullMarked;

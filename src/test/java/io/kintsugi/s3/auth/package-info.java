@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.s3.auth;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.s3;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.scan;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.scan.plan;
-
-import org.jspecify.annotations.NullMarked;

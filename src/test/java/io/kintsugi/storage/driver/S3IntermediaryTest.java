@@ -1,0 +1,183 @@
+package io.kintsugi.storage.driver;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
+
+import io.kintsugi.storage.driver.s3.S3Driver;
+import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpServerRequest;
+import java.nio.ByteBuffer;
+import java.util.function.Predicate;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+
+/// Tests responses that come from an intermediary rather than the S3 server: firewall block pages,
+/// captive portals and load balancers without a backend (B9).
+class S3IntermediaryTest {
+  private static final byte[] SMALL = "content".getBytes(UTF_8);
+  private static final String BLOCK_PAGE =
+      "<html><body>Request rejected. Your ID is 4711.</body></html>";
+
+  private static Vertx vertx;
+
+  private FakeS3 server;
+  private S3Driver driver;
+
+  @BeforeAll
+  static void startVertx() {
+    vertx = Vertx.vertx();
+  }
+
+  @AfterAll
+  static void stopVertx() {
+    FakeS3.await(vertx.close());
+  }
+
+  @BeforeEach
+  void open() {
+    server = new FakeS3(vertx);
+    driver = new S3Driver(vertx, server.settings());
+  }
+
+  @AfterEach
+  void close() {
+    driver.close();
+    server.close();
+  }
+
+  private static DriverError errorOf(ThrowingCallable action) {
+    return catchThrowableOfType(DriverException.class, action).error();
+  }
+
+  private void write(String name, byte[] content) throws DriverException {
+    try (var file = driver.createNew(name, content.length)) {
+      file.write(ByteBuffer.wrap(content));
+      file.flush();
+    }
+  }
+
+  private void serveBlockPage(Predicate<HttpServerRequest> filter) {
+    server.interceptor =
+        request -> {
+          if (!filter.test(request)) {
+            return false;
+          }
+          request
+              .body()
+              .onSuccess(_ -> {
+                var response = request.response().putHeader("content-type", "text/html");
+                if (request.method().name().equals("HEAD")) {
+                  response.putHeader("content-length", String.valueOf(BLOCK_PAGE.length())).end();
+                } else {
+                  response.end(BLOCK_PAGE);
+                }
+              });
+          return true;
+        };
+  }
+
+  @Test
+  @DisplayName("B9: a block page with status 200 does not acknowledge a write")
+  void blockPageDoesNotAcknowledgeWrite() throws Exception {
+    write("objects/0a1/x", SMALL);
+    serveBlockPage(request -> request.method().name().equals("PUT"));
+    for (int size : new int[] {10, 3_000_000}) {
+      assertThatThrownBy(() -> write("objects/0a1/y", new byte[size]))
+          .as("%d bytes", size)
+          .isInstanceOf(DriverException.class);
+    }
+    serveBlockPage(
+        request -> request.getParam("uploadId") != null && request.getParam("partNumber") == null);
+    var old = Buffer.buffer(new byte[3_000_000]);
+    server.objects.put("p/objects/0a1/z", old);
+    assertThatThrownBy(
+            () -> {
+              try (var file = driver.createReplacing("objects/0a1/z", 3_000_000)) {
+                file.write(ByteBuffer.allocate(3_000_000));
+                file.publish();
+              }
+            })
+        .isInstanceOf(DriverException.class);
+    assertThat(server.objects)
+        .doesNotContainKey("p/objects/0a1/y")
+        .containsEntry("p/objects/0a1/z", old);
+  }
+
+  @Test
+  @DisplayName("B9: a block page is not returned as object content or size")
+  void blockPageIsNotReturnedAsContent() throws Exception {
+    write("objects/0a1/x", SMALL);
+    serveBlockPage(request -> request.getHeader("range") != null);
+    try (var file = driver.openRead("objects/0a1/x")) {
+      var target = ByteBuffer.allocate(SMALL.length);
+      assertThat(errorOf(() -> file.read(target, 0))).isInstanceOf(DriverError.Io.class);
+      assertThat(target.position()).isZero();
+    }
+    serveBlockPage(request -> request.method().name().equals("HEAD"));
+    assertThat(errorOf(() -> driver.sizeOf("objects/0a1/x"))).isInstanceOf(DriverError.Io.class);
+    assertThat(errorOf(() -> driver.openRead("objects/0a1/x"))).isInstanceOf(DriverError.Io.class);
+  }
+
+  @Test
+  @DisplayName("B9: a captive portal's redirect is not followed")
+  void ignoresCaptivePortalRedirect() throws Exception {
+    try (var portal = new FakeS3(vertx)) {
+      server.interceptor =
+          request -> {
+            request
+                .response()
+                .setStatusCode(302)
+                .putHeader("location", portal.endpoint() + "/login")
+                .end(BLOCK_PAGE);
+            return true;
+          };
+      assertThat(errorOf(driver::identity)).isInstanceOf(DriverError.Misconfigured.class);
+      server.interceptor = _ -> false;
+      assertThat(driver.identity()).isNotNull();
+      assertThat(portal.requests).isEmpty();
+    }
+  }
+
+  @Test
+  @DisplayName("B9: an unreachable redirect target is abandoned")
+  void abandonsUnreachableRedirectTarget() throws Exception {
+    try (var redirectTarget = new FakeS3(vertx)) {
+      server.interceptor =
+          request -> {
+            request.response().putHeader("location", redirectTarget.endpoint() + request.uri());
+            FakeS3.error(request, 307, "TemporaryRedirect");
+            return true;
+          };
+      driver.list("objects");
+      assertThat(redirectTarget.requests).isNotEmpty();
+    }
+    server.interceptor = _ -> false;
+    assertThat(driver.list("objects")).isEmpty();
+    write("objects/0a1/x", SMALL);
+    assertThat(server.objects).containsEntry("p/objects/0a1/x", Buffer.buffer(SMALL));
+  }
+
+  @Test
+  @DisplayName("B2: a blanket 404 is detected even if the root was just verified")
+  void blanket404IsMisconfiguration() throws Exception {
+    write("x", SMALL);
+    driver.identity();
+    server.interceptor =
+        request -> {
+          FakeS3.respond(request, 404, "default backend - 404");
+          return true;
+        };
+    assertThat(errorOf(() -> driver.stat("x"))).isInstanceOf(DriverError.NotFound.class);
+    assertThat(errorOf(driver::identity))
+        .as("identity check after NotFound")
+        .isInstanceOf(DriverError.Misconfigured.class);
+  }
+}

@@ -1,0 +1,109 @@
+package io.kintsugi.storage.driver.local;
+
+import static io.kintsugi.storage.driver.local.DirectIoWriter.CHUNK_BYTES;
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
+import static java.nio.file.StandardOpenOption.WRITE;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.support.OpenFileRegistry;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class DirectIoWriterTest {
+  private final AtomicInteger releases = new AtomicInteger();
+
+  @TempDir Path directory;
+
+  @ParameterizedTest
+  @ValueSource(ints = {CHUNK_BYTES, CHUNK_BYTES + 1, 2 * CHUNK_BYTES - 1, 3 * CHUNK_BYTES + 4096})
+  void writesExactContentFromUnalignedPieces(int sizeBytes) throws Exception {
+    var content = randomBytes(sizeBytes);
+    try (var driver = new LocalDriver(directory);
+        var file = driver.createNew("shard", sizeBytes)) {
+      for (int position = 0; position < sizeBytes; position += 300_001) {
+        file.write(ByteBuffer.wrap(content, position, Math.min(300_001, sizeBytes - position)));
+      }
+      file.flush();
+    }
+    assertThat(directory.resolve("shard")).hasBinaryContent(content);
+  }
+
+  @Test
+  void continuesThroughPageCacheAfterDirectWriteFails() throws Exception {
+    var content = randomBytes(3 * CHUNK_BYTES + 7);
+    var buffered = create();
+    var direct = FileChannel.open(directory.resolve("shard"), WRITE);
+    try (var file = new DirectIoWriter(buffered, direct, page())) {
+      file.write(ByteBuffer.wrap(content, 0, CHUNK_BYTES + 5));
+      direct.close();
+      file.write(ByteBuffer.wrap(content).position(CHUNK_BYTES + 5));
+      file.flush();
+    }
+    assertThat(directory.resolve("shard")).hasBinaryContent(content);
+  }
+
+  @Test
+  void failsIfBufferedWriteFailsToo() throws Exception {
+    var buffered = create();
+    var direct = FileChannel.open(directory.resolve("shard"), WRITE);
+    try (var file = new DirectIoWriter(buffered, direct, page())) {
+      direct.close();
+      buffered.close();
+      assertThatThrownBy(() -> file.write(ByteBuffer.allocate(CHUNK_BYTES)))
+          .isInstanceOf(DriverException.class);
+    }
+  }
+
+  @Test
+  void usesBufferedWriterIfDirectOpenFails() throws Exception {
+    try (var buffered = create()) {
+      assertThat(DirectIoWriter.open(buffered, directory.resolve("missing"))).isSameAs(buffered);
+    }
+  }
+
+  @Test
+  void releasesBufferOnceAndNeverUsesItAfterClose() throws Exception {
+    var buffered = create();
+    var direct = FileChannel.open(directory.resolve("shard"), WRITE);
+    var page = page();
+    var file = new DirectIoWriter(buffered, direct, page);
+    file.close();
+    file.close();
+
+    assertThatThrownBy(() -> file.write(ByteBuffer.wrap(new byte[] {1})))
+        .isInstanceOf(DriverException.class);
+    assertThat(page.bytes().get(0)).isZero();
+    assertThat(releases).hasValue(1);
+    assertThat(direct.isOpen()).isFalse();
+    assertThat(buffered.channel().isOpen()).isFalse();
+    assertThat(Files.size(directory.resolve("shard"))).isZero();
+  }
+
+  private LocalFile.SequentialWriter create() throws IOException {
+    var channel = FileChannel.open(directory.resolve("shard"), CREATE_NEW, WRITE);
+    return new LocalFile.SequentialWriter("shard", channel, new OpenFileRegistry());
+  }
+
+  private StorageDriver.BorrowedBuffer page() {
+    return new StorageDriver.BorrowedBuffer(
+        ByteBuffer.allocate(CHUNK_BYTES), releases::incrementAndGet);
+  }
+
+  private static byte[] randomBytes(int lengthBytes) {
+    var bytes = new byte[lengthBytes];
+    new Random(lengthBytes).nextBytes(bytes);
+    return bytes;
+  }
+}

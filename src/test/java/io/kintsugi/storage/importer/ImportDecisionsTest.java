@@ -1,0 +1,115 @@
+package io.kintsugi.storage.importer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
+import io.vertx.core.buffer.Buffer;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/// Tests the decisions of an import that need no source or catalog.
+class ImportDecisionsTest {
+  private static SourceVersion version(String key, String id, int second, boolean latest) {
+    return new SourceVersion(
+        key, id, 0, id.startsWith("m") ? null : "etag", Instant.ofEpochSecond(second), latest);
+  }
+
+  private static LocalVersion copyOf(SourceVersion v, String source) {
+    return new LocalVersion(
+        v.key(), "x" + v.id(), 0, v.etag(), v.modified(), v.id(), source, "", "", false);
+  }
+
+  private static List<String> oldestFirst(SourceVersion... listed) {
+    return HistoryAssembler.oldestFirst(List.of(listed)).stream().map(SourceVersion::id).toList();
+  }
+
+  @Test
+  void orderOfTheListingWinsOverTimes() {
+    assertThat(
+            oldestFirst(
+                version("k", "v2", 1, true),
+                version("k", "m", 9, false),
+                version("k", "v1", 5, false)))
+        .containsExactly("v1", "m", "v2");
+  }
+
+  @Test
+  void markersThatAreListedApartAreMergedByTime() {
+    assertThat(
+            oldestFirst(
+                version("k", "v2", 3, false), version("k", "v1", 1, false),
+                version("k", "m2", 3, true), version("k", "m1", 2, false)))
+        .containsExactly("v1", "m1", "v2", "m2");
+  }
+
+  @Test
+  void keyThatSpansPagesIsHeldBackAndEndlessListingFails() {
+    var assembler = new HistoryAssembler("");
+    var next = Map.of("key-marker", "b[minio_cache:v2,return:]");
+    var page =
+        new SourceDocuments.ListingPage(
+            List.of(version("b", "v", 1, true), version("c", "v", 1, true)), next);
+    assertThat(assembler.add(page)).extracting(HistoryAssembler.History::key).containsExactly("c");
+    assertThatThrownBy(() -> assembler.add(page)).hasMessageContaining("does not get past");
+  }
+
+  @Test
+  void comparisonFindsMisplacedObsoleteAndForeignVersions() {
+    var source =
+        List.of(
+            version("k", "a", 1, false), version("k", "b", 2, false), version("k", "c", 3, true));
+    var gone = copyOf(version("k", "gone", 0, false), "ours");
+    var other = copyOf(version("k", "other", 0, false), "theirs");
+    var local =
+        List.of(
+            gone,
+            other,
+            copyOf(source.get(0), "ours"),
+            copyOf(source.get(2), "ours"),
+            copyOf(source.get(1), "ours"));
+
+    var comparison = KeyComparison.of(source, local, "ours");
+
+    assertThat(comparison.obsolete()).containsExactly(gone);
+    assertThat(comparison.foreign()).containsExactly(other);
+    assertThat(comparison.firstMisplaced()).isEqualTo(1);
+    assertThat(comparison.isComplete()).isFalse();
+  }
+
+  private static PolicyTranslator.Translation translate(
+      String effect, String principal, String more) {
+    return PolicyTranslator.translate(
+        "data",
+        "{'Version':'2012-10-17','Statement':[{'Effect':'%s','Principal':%s,'Action':'s3:GetObject','Resource':'arn:aws:s3:::data/*'%s}]}"
+            .formatted(effect, principal, more)
+            .replace('\'', '"'));
+  }
+
+  @Test
+  void policyNeverAllowsMoreThanAtTheSource() {
+    var unknown = ",'Condition':{'StringEquals':{'aws:SourceVpc':'vpc-1'}}";
+    assertThat(translate("Allow", "{'AWS':['*']}", "").omissions()).isEmpty();
+    assertThat(translate("Allow", "'*'", unknown).policy()).isNull();
+    assertThat(translate("Allow", "{'AWS':'arn:aws:iam::123:user/admin'}", "").policy()).isNull();
+    assertThat(translate("Deny", "'*'", unknown).policy())
+        .contains("Deny", "s3:GetObject")
+        .doesNotContain("Condition");
+    assertThat(translate("Deny", "'*'", ",'Unknown':1").policy()).contains("Deny", "s3:*");
+    assertThatThrownBy(() -> PolicyTranslator.translate("data", "{"))
+        .hasMessageContaining("malformed");
+  }
+
+  @Test
+  void etagDoesNotDependOnHowTheDataArrives() {
+    var whole = new EtagCalculator(List.of(2L, 2L, 1L)).update(Buffer.buffer("abcde")).finish();
+    var pieces = new EtagCalculator(List.of(2L, 2L, 1L));
+    Stream.of("ab", "c", "de").map(Buffer::buffer).forEach(pieces::update);
+    assertThat(pieces.finish()).isEqualTo(whole).endsWith("-3");
+    assertThat(new EtagCalculator(List.of(1L, 3L, 1L)).update(Buffer.buffer("abcde")).finish())
+        .isNotEqualTo(whole);
+  }
+}

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.web.auth;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.web.connection;
-
-import org.jspecify.annotations.NullMarked;

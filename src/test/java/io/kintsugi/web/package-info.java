@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.web;
-
-import org.jspecify.annotations.NullMarked;
