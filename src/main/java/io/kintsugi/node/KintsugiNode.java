@@ -93,8 +93,7 @@ public final class KintsugiNode {
     // In a cluster, another node may run the journal.
     boolean journaled = config.cluster() != null || verticles.names().contains("journal");
     factory =
-        new VerticleSettingsFactory(
-            process, database, storeGuard, replacer, bus().isClustered(), journaled, offline);
+        new VerticleSettingsFactory(process, database, storeGuard, replacer, journaled, offline);
     reporter = new DeploymentReporter(vertx);
     deployer = new VerticleDeployer(vertx, factory, reporter);
     tlsIdentity = new TlsIdentityKeeper(config, bus());

@@ -57,7 +57,6 @@ record VerticleSettingsFactory(
     DatabaseLifecycle database,
     StoreGuard storeGuard,
     @Nullable DatabaseReplacer replacer,
-    boolean clustered,
     boolean journaled,
     boolean offline) {
   /// Keeps the loading of DuckDB from competing with the rest of the startup.
@@ -136,7 +135,7 @@ record VerticleSettingsFactory(
             limits.allowedRoots(),
             limits.credentialDirs(),
             limits.codePaths()),
-        clustered,
+        config.cluster() != null,
         config.cluster() == null ? null : config.cluster().zone(),
         offline,
         journaled,
@@ -149,7 +148,7 @@ record VerticleSettingsFactory(
     return new JournalVerticle.Settings(
         config.clusterKeyFile(),
         offline,
-        clustered,
+        config.cluster() != null,
         storeGuard.keyExisted(),
         storeGuard.findFoundingDoubt(),
         replacer == null ? null : replacer.repairedStates(),
