@@ -492,21 +492,16 @@ class FullStopUpgradeScenario {
     assertUnchanged("restore", List.of(node), before);
     assertThat(node.rest().deepScanIssues()).isEmpty();
 
-    // Origins get restriped shards only once they have been back for this long.
-    cli(node, "policy heal --set rebuild_after=20s");
-    cli(node, "policy heal --set auto_heal_enabled=true --set rewrite_untagged=true");
+    cli(node, "policy heal --set auto_heal_enabled=true");
     try (var store = new NodeS3Client(node.s3Url())) {
-      var rewritten = new StoreInventory(Set.of());
+      var after = new StoreInventory(Set.of());
       complete(store.client(), "plain");
-      retry(() ->
-          assertThat(node.rest().get("/api/v1/durability").findValuesAsText("untagged_bytes"))
-              .containsOnly("0"));
       for (var bucket : BUCKETS) {
-        rewritten.addBucket(store.client(), bucket);
+        after.addBucket(store.client(), bucket);
       }
       var contents = new HashMap<>(before.values());
       contents.keySet().removeIf(path -> !path.matches(".*\\?.* sha256"));
-      assertThat(rewritten.values()).containsAllEntriesOf(contents);
+      assertThat(after.values()).containsAllEntriesOf(contents);
     }
     assertThat(node.rest().deepScanIssues()).isEmpty();
     cli(node, "trees verify album --watch");

@@ -63,10 +63,6 @@ final class SourceBucket {
     locking = hasObjectLock;
   }
 
-  boolean isLocking() {
-    return locking;
-  }
-
   /// Fails unless the bucket can be listed.
   Future<?> probe() {
     var request = S3ClientRequest.get("").withQuery("list-type", "2").withQuery("max-keys", "1");
