@@ -88,6 +88,12 @@ public final class CatalogFixture implements AutoCloseable {
   }
 
   CatalogFixture(PgConnectionConfig address, JsonObject config) {
+    this(address, address, config);
+  }
+
+  /// @param verticleAddress where the verticle connects to the database
+  private CatalogFixture(
+      PgConnectionConfig address, PgConnectionConfig verticleAddress, JsonObject config) {
     this.address = address;
     // Background transactions would disturb tests that watch commits or transaction ids.
     long counterPauseMillis = Duration.ofHours(1).toMillis();
@@ -95,7 +101,7 @@ public final class CatalogFixture implements AutoCloseable {
         new CatalogVerticle.Tuning(8, LEASE_MILLIS, LEASE_MILLIS, 60_000, counterPauseMillis);
     var settings =
         new CatalogVerticle.Settings(
-            address,
+            verticleAddress,
             /* embedded= */ false,
             /* damage= */ null,
             /* journal= */ false,
@@ -164,10 +170,7 @@ public final class CatalogFixture implements AutoCloseable {
         new PgConnectionConfig(
             "127.0.0.1", port, direct.database(), direct.user(), direct.password());
     return new CatalogFixture(
-        first.address,
-        new JsonObject()
-            .put("postgres", proxied.revealUri())
-            .put("idleTimeoutMillis", idleTimeoutMillis));
+        direct, proxied, new JsonObject().put("idleTimeoutMillis", idleTimeoutMillis));
   }
 
   String uri() {
