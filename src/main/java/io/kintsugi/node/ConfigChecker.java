@@ -5,6 +5,7 @@ import io.kintsugi.common.config.ClusterCertificates;
 import io.kintsugi.common.config.ClusterConfig;
 import io.kintsugi.common.config.DeclaredSetup;
 import io.kintsugi.common.config.NodeConfig;
+import io.kintsugi.common.config.SettingsOverrides;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.config.VerticleDeploymentConfig;
@@ -18,6 +19,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.node.cluster.PeerChecker;
 import io.kintsugi.node.cluster.StoreGuard;
 import java.io.PrintStream;
+import java.lang.reflect.ParameterizedType;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,6 +27,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -117,9 +120,23 @@ public final class ConfigChecker {
         : 3;
   }
 
+  /// The values can be checked only at a start, because the settings depend on the database.
+  static void requireKnownKeys(VerticleDeploymentConfig.Entry entry) {
+    var unknown = new TreeSet<>(entry.config().keySet());
+    if (entry.type().getGenericSuperclass() instanceof ParameterizedType verticle
+        && verticle.getActualTypeArguments()[0] instanceof Class<?> settings) {
+      SettingsOverrides.keysOf(settings).forEach(unknown::remove);
+    }
+    if (!unknown.isEmpty()) {
+      throw new StartupException("Verticle %s has no settings %s".formatted(entry.name(), unknown));
+    }
+  }
+
   /// Returns a summary of the configuration, or throws with the first problem.
   private static List<String> checkFiles(NodeConfig config) {
-    VerticleDeploymentConfig.read(config.verticlesFile());
+    VerticleDeploymentConfig.read(config.verticlesFile())
+        .entries()
+        .forEach(ConfigChecker::requireKnownKeys);
     StoreGuard.requireCurrentFormat(config, /* everyDisk= */ true);
     requireWritable("data directory", config.dataDir());
     var lines = new ArrayList<String>();

@@ -25,6 +25,8 @@ public final class LayoutReport {
 
   private LayoutReport() {}
 
+  /// Returns the lines of the report.
+  ///
   /// @param originCount the size of the pool, which includes origins added at run time
   public static List<String> describe(int originCount, List<OriginDefinition> configured) {
     return describe(originCount, configured, LayoutReport::findDevice);

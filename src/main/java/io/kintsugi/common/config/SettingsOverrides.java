@@ -27,6 +27,15 @@ public final class SettingsOverrides {
     return changed;
   }
 
+  /// Returns the keys that the `config` of a settings record may have.
+  public static Stream<String> keysOf(Class<?> settings) {
+    return Stream.of(settings.getRecordComponents())
+        .flatMap(member ->
+            member.getAccessor().isAnnotationPresent(JsonUnwrapped.class)
+                ? keysOf(member.getType())
+                : Stream.of(member.getName()));
+  }
+
   @SuppressWarnings("unchecked") // The copy has the class of the original.
   private static <S extends Record> S replaceMembers(S settings, Map<?, ?> unused) {
     var members = settings.getClass().getRecordComponents();

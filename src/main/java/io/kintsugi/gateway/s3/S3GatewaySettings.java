@@ -26,7 +26,8 @@ public record S3GatewaySettings(
 
   public S3GatewaySettings {
     int secrets = (secretFile == null ? 0 : 1) + (secretKey == null ? 0 : 1);
-    if (secrets != (accessKey.isEmpty() ? 0 : 1) || new Secret("").equals(secretKey)) {
+    if (secrets != (accessKey.isEmpty() ? 0 : 1)
+        || (secretKey != null && secretKey.reveal().isEmpty())) {
       throw new IllegalArgumentException(
           "A configured S3 key requires accessKey and exactly one of secretFile and secretKey");
     }

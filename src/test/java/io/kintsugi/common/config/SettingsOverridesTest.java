@@ -39,6 +39,12 @@ class SettingsOverridesTest {
     assertRefused(Map.of("count", 0), "count must be positive");
   }
 
+  @Test
+  void listsTheKeysOfUnwrappedRecordsDirectly() {
+    assertThat(SettingsOverrides.keysOf(Example.class))
+        .containsExactly("file", "secret", "count", "millis", "nested");
+  }
+
   private void assertRefused(Map<String, ?> overrides, String message) {
     assertThatThrownBy(() -> SettingsOverrides.apply(example, overrides))
         .isInstanceOf(IllegalArgumentException.class)

@@ -2,9 +2,7 @@ package io.kintsugi.maintenance.scan;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.scan.ScanWindows;
-import io.kintsugi.core.JsonCodec;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -36,19 +34,5 @@ class ScanWindowsTest {
   void rejectsEmptyAndMalformedWindows() {
     assertThat(List.of("01:00-01:00", "24:00-01:00", "1:00-2:00", "night"))
         .noneMatch(ScanWindows::isValid);
-  }
-
-  @Test
-  void storedPolicyWithoutWindowsIsAlwaysOpen() {
-    var policy =
-        JsonCodec.decode(
-            """
-            {"version":1,"defaultScanMode":"Normal","defaultScanIntervalMillis":1,
-             "deepScanProbability":0,"bandwidthLimitMbps":0,"concurrentScanners":1,
-             "skipSystemObjects":false,"priorityBuckets":[]}
-            """,
-            ScanPolicy.class);
-    assertThat(policy.scanWindows()).isEmpty();
-    assertThat(policy.maxVerificationAgeMillis()).isEmpty();
   }
 }

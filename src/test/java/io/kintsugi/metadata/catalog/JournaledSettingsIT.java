@@ -147,6 +147,15 @@ class JournaledSettingsIT {
     assertThat(rebuild(true, changesUpTo(ChangeKind.ORIGIN_DROPPED))).isEmpty();
   }
 
+  /// A node that restarts during the rebuild needs them to find the journal again.
+  @Test
+  void originsStayDefinedWhileTheirCatalogIsRebuilt() throws SQLException {
+    addOrigin("nas");
+    var before = rebuild(true, changes());
+    rebuilt.call(BEGIN_REBUILD, new BeginRebuild(true));
+    assertThat(dump(rebuilt)).isNotEmpty().isEqualTo(before);
+  }
+
   @Test
   void progressOfADrainIsNotJournaled() {
     addOrigin("nas");

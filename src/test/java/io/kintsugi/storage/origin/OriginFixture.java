@@ -123,7 +123,7 @@ public final class OriginFixture {
   /// The response to an epoch check is withheld until this future completes.
   public volatile Future<Void> epochCheckGate = Future.succeededFuture();
 
-  volatile @Nullable String catalogFenceReason;
+  public volatile @Nullable String catalogFenceReason;
 
   private final Context context;
   private final RuntimeEnvironment env;

@@ -21,7 +21,7 @@ public final class CatalogBucketHandlers {
       CounterUpdater counters,
       BucketRepository buckets,
       RetentionCap cap) {
-    registerBuckets(dispatcher, databases, buckets);
+    registerBuckets(dispatcher, buckets);
     registerDocuments(dispatcher, databases, cap);
     dispatcher.handle(
         CatalogContract.GET_DURABILITY,
@@ -31,8 +31,7 @@ public final class CatalogBucketHandlers {
         CatalogHealContract.GET_UPLOAD_BACKLOG, CHECK_FENCE, new UploadBacklogQuery(counters)::get);
   }
 
-  private static void registerBuckets(
-      CatalogDispatcher dispatcher, CatalogDatabases databases, BucketRepository buckets) {
+  private static void registerBuckets(CatalogDispatcher dispatcher, BucketRepository buckets) {
     dispatcher.handle(CatalogContract.GET_BUCKET, CHECK_FENCE, buckets::get);
     dispatcher.handle(CatalogContract.LIST_BUCKETS, CHECK_FENCE, buckets::list);
     dispatcher.handle(CatalogContract.CREATE_BUCKET, JOURNAL_SYNC, buckets::create);

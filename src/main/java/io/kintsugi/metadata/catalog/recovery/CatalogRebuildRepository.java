@@ -59,8 +59,7 @@ public final class CatalogRebuildRepository {
       TRUNCATE bucket, origin, policy, version, object, segment, location, upload, part, change,
                write_session, refused_write, garbage_shard, gc_stats, origin_verify_stats,
                origin_outage, scan, scan_issue, coverage, pack_coverage, origin_fault,
-               origin_definition, bucket_document,
-               origin_drain, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,
+               bucket_document, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,
                heal_request, heal_request_task, tree_object, bucket_usage, journaled_row,
                notification_cursor, notification_outbox, notification_status
       RESTART IDENTITY CASCADE

@@ -3,6 +3,7 @@ package io.kintsugi.storage.origin.registry;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.origin.CatalogRegistryContract;
 import io.kintsugi.contract.origin.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.origin.CatalogRegistryContract.ListRecordedOrigins;
@@ -52,7 +53,9 @@ final class UnconfiguredOriginCheck {
           fromConfigFile.forEach(definition -> unconfigured.remove(definition.id()));
           definitions.result().rows().forEach(row -> unconfigured.remove(row.definition().id()));
           recorded.result().recoveredIds().forEach(unconfigured::remove);
-          if (unconfigured.isEmpty() || cluster.result().empty()) {
+          // A rebuild restores the origins' rows before their definitions.
+          boolean rebuilding = FenceCode.REBUILDING.label().equals(cluster.result().fenceCode());
+          if (unconfigured.isEmpty() || cluster.result().empty() || rebuilding) {
             return null;
           }
           var ids = String.join(", ", unconfigured);

@@ -1,8 +1,10 @@
 package io.kintsugi.storage.origin.registry;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.storage.origin.OriginFixture;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
@@ -33,6 +35,13 @@ class UnconfiguredOriginCheckTest {
         .hasMessageContaining("attic, cellar")
         .hasMessageContaining("configuration");
     assertThat(fixture.root("disk-1")).doesNotExist();
+  }
+
+  @Test
+  void startupSucceedsWhileARebuildHasYetToRestoreTheDefinitions() throws Exception {
+    fixture.catalogEmpty = false;
+    fixture.catalogFenceReason = FenceCode.REBUILDING.label();
+    assertThatCode(() -> fixture.start()).doesNotThrowAnyException();
   }
 
   @Test

@@ -29,7 +29,6 @@ import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.tree.TreeMaintenanceContract;
-import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
@@ -101,7 +100,7 @@ class SystemResourceTest extends RestFixture {
   void reportsSubsystemStatus() {
     var data = client.get("/status/health").data();
     assertThat(data.getString("status")).isEqualTo("Running");
-    assertThat(data.getString("version")).isEqualTo(BuildVersion.TEXT);
+    assertThat(data.getString("version")).isEqualTo("0.1.0");
     assertThat(data.getLong("uptime_seconds")).isPositive();
     assertThat(data.getJsonObject("subsystems").getJsonObject("scanner"))
         .isEqualTo(
@@ -155,7 +154,7 @@ class SystemResourceTest extends RestFixture {
     Map<RpcMethod<?, ?>, String> messages =
         Map.of(
             MemberContract.GET_NODE, "member on node-1: not responding",
-            RuntimeSettingsContract.GET_POLICIES, "policy on node-1: not responding",
+            RuntimeSettingsContract.GET_POLICIES, "settings on node-1: not responding",
             OriginFileReadContract.LIST_FILE_ORIGINS, "the state of the file origins is unknown");
     messages.forEach((call, message) -> {
       stubs.reset();
