@@ -99,7 +99,7 @@ final class OriginClusterFixture implements AutoCloseable {
     private final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
     private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
     private String deploymentId = "";
-    private FeatureVerticle<OriginConfig> verticle;
+    private @Nullable FeatureVerticle<OriginConfig> verticle;
 
     /// What makes the node fail `/readyz`, or null.
     volatile @Nullable String problem;
@@ -165,7 +165,7 @@ final class OriginClusterFixture implements AutoCloseable {
     }
 
     void reload(String... disks) {
-      CatalogFixture.await(verticle.reload(config(name, disks)));
+      CatalogFixture.await(requireNonNull(verticle).reload(config(name, disks)));
     }
 
     void stop() {

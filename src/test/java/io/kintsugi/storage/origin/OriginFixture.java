@@ -1,6 +1,7 @@
 package io.kintsugi.storage.origin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.verticle.FeatureVerticle;
@@ -130,7 +131,7 @@ public final class OriginFixture {
   private final JsonObject overrides = new JsonObject();
   private final List<OriginDefinition> origins = new ArrayList<>();
   private ProcessIdentity process = TestVerticles.PROCESS;
-  private FeatureVerticle<OriginConfig> verticle;
+  private @Nullable FeatureVerticle<OriginConfig> verticle;
 
   public OriginFixture(Vertx vertx, Path directory) throws Exception {
     this.vertx = vertx;
@@ -295,7 +296,7 @@ public final class OriginFixture {
 
   /// Sends the current configuration to the running feature.
   void reload() throws Exception {
-    await(verticle.reload(settings()));
+    await(requireNonNull(verticle).reload(settings()));
   }
 
   public void stop(String deployment) throws Exception {
