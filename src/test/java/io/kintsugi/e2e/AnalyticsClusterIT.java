@@ -59,12 +59,8 @@ class AnalyticsClusterIT {
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(RunningNode.JVM_OPTIONS);
     command.addAll(List.of("-Xmx256m", "--enable-native-access=ALL-UNNAMED"));
-    command.addAll(
-        List.of(
-            "-cp",
-            System.getProperty("java.class.path"),
-            "io.kintsugi.Main",
-            id == 0 ? "control" : "worker"));
+    command.addAll(NodeClassPath.jvmArgs());
+    command.addAll(List.of("io.kintsugi.Main", id == 0 ? "control" : "worker"));
     var builder =
         new ProcessBuilder(command).directory(directory.toFile()).redirectErrorStream(true);
     builder.redirectOutput(

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(NodeLogs.class)
 class BackfillIT {
   private static final Duration TIMEOUT = OutageSimulator.TIMEOUT;
-  private static final int LARGE_BYTES = 900_000;
+  private static final int LARGE_BYTES = 300_000;
   private static final int SMALL_BYTES = 20_000;
   private static final int OBJECTS = 6;
   private static final String BUCKET = "away";

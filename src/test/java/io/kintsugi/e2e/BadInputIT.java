@@ -21,6 +21,7 @@ import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,6 +38,7 @@ class BadInputIT {
   private static final int BLOCK_BYTES = 262_080;
   private static final int MAX_PACKED_BYTES = 131_072;
   private static final int MAX_KEY_BYTES = 1024;
+  private static final int RANDOM_KEYS = Boolean.getBoolean("kintsugi.long") ? 10 : 1;
   private static final int CLIENTS = 16;
   private static final String BUCKET = "bad-input";
 
@@ -79,9 +81,20 @@ class BadInputIT {
   }
 
   @ParameterizedTest
-  @CsvSource({"1,2", "2,1", "4,2", "6,2"})
+  @CsvSource({"1,2", "2,1"})
   @DisplayName("F6: sizes around block, stripe and pack boundaries round-trip")
   void boundarySizesRoundTrip(int k, int m) throws Exception {
+    assertBoundarySizesRoundTrip(k, m);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"4,2", "6,2"})
+  @Tag("long")
+  void boundarySizesRoundTripInWideLayouts(int k, int m) throws Exception {
+    assertBoundarySizesRoundTrip(k, m);
+  }
+
+  private static void assertBoundarySizesRoundTrip(int k, int m) throws Exception {
     var bucket = "sizes-" + k + "-" + m;
     node.rest().put("/api/v1/buckets/" + bucket, "{\"layout\":{\"k\":" + k + ",\"m\":" + m + "}}");
     var sizes = new TreeSet<>(List.of(0, 1, 2));
@@ -132,7 +145,7 @@ class BadInputIT {
     for (var piece : List.of("a", "é", "金", "𝄞", "\u0001", "\"\\", "%2F", "a/", "<&>", "\uFFFD")) {
       keys.add(maxLengthKey(piece));
     }
-    for (long seed = 0; seed < 10; seed++) {
+    for (long seed = 0; seed < RANDOM_KEYS; seed++) {
       keys.add(randomKey(seed));
     }
     try (var store = new NodeS3Client(node.s3Url())) {

@@ -242,7 +242,7 @@ class BucketSettingsIT extends DashboardFixture {
     browser.awaitText("dialog", "Survives 1 lost disk · 1 TB takes 1.33 TB · room for");
     clickOn("dialog [value='3+1']");
     browser.click("Change layout");
-    browser.assertAccessible();
+    browser.assertAccessibleInBothThemes();
     assertThat(settings("album").getJsonObject("bucket").getString("layout_mode"))
         .isEqualTo("auto");
     clickOn("dialog [name=confirm_lower_protection]");

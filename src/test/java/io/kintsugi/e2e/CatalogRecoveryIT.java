@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.core.format.JournalFileName;
+import io.kintsugi.tool.cli.CliResult;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -383,13 +384,10 @@ class CatalogRecoveryIT {
   }
 
   private CommandRunner.Result rebuild(RunningNode node, String... flags) throws Exception {
-    var args = new ArrayList<String>();
-    args.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    args.addAll(
-        List.of("-cp", System.getProperty("java.class.path"), "io.kintsugi.tool.cli.KintsugiCli"));
-    args.addAll(List.of("rebuild-catalog", "--url", node.httpUrl()));
+    var args = new ArrayList<>(List.of("rebuild-catalog", "--url", node.httpUrl()));
     args.addAll(List.of(flags));
-    var result = new CommandRunner(scratchDir).run(args.toArray(String[]::new));
+    var cli = CliResult.run(Map.of(), args.toArray(String[]::new));
+    var result = new CommandRunner.Result(cli.code(), cli.out() + cli.err());
     if (flags.length == 0) {
       await("catalog fence lifted")
           .atMost(Duration.ofSeconds(20))

@@ -265,7 +265,11 @@ class DashboardIT extends DashboardFixture {
         .forEach((route, text) -> {
           open(route);
           browser.awaitText("main", text);
-          browser.assertAccessible();
+          if (route.isEmpty() || route.equals("origins")) {
+            browser.assertAccessibleInBothThemes();
+          } else {
+            browser.assertAccessible();
+          }
         });
     open("retention");
     browser.awaitText("#rules", "No rules");
@@ -403,7 +407,8 @@ class DashboardIT extends DashboardFixture {
           browser.awaitText("#connection", "Live");
           browser.takeConsoleErrors();
           browser.driver().get(node.httpUrl() + "/docs");
-          browser.awaitText("#viewer", "/status/health");
+          // Reading the text of the whole viewer takes seconds.
+          browser.awaitText("#viewer [data-path='/status/health']", "/status/health");
           browser.driver().findElement(By.cssSelector(".opblock-summary-control")).click();
           browser.awaitText(".opblock-body", "Example Value");
           assertThat(browser.takeConsoleErrors()).isEmpty();
@@ -646,7 +651,7 @@ class DashboardIT extends DashboardFixture {
     admin("DELETE", "/api/v1/tokens/" + requireNonNull(browserToken.getString("id")), null);
     browser.awaitText(".session-expired", "Your session has ended");
     assertThat(textOf(".frame")).as("the page behind the login").isEmpty();
-    browser.assertAccessible();
+    browser.assertAccessibleInBothThemes();
 
     signInWithToken("KINTSUGI_TOKEN=" + adminToken);
     browser.click("Create");

@@ -44,7 +44,17 @@ class DemoIT {
 
   @Test
   void healsAllInjectedDamage() throws Exception {
-    var result = demo("--seed", "7", "--data", workDir.resolve("data").toString());
+    var source = createSourceTree().toString();
+    assertHealed(demo(source, "--seed", "7", "--data", workDir.resolve("data").toString()));
+  }
+
+  @Test
+  @Tag("long")
+  void healsAllDamageToTheDefaultInput() throws Exception {
+    assertHealed(demo("--seed", "7", "--data", workDir.resolve("data").toString()));
+  }
+
+  private void assertHealed(CommandRunner.Result result) {
     assertThat(result.exitCode()).as(result.output()).isZero();
     assertThat(result.output())
         .contains("marker blank", "not writable", "marker ours")
@@ -111,7 +121,7 @@ class DemoIT {
 
   @Test
   void rejectsNonEmptyDataDirectory() throws Exception {
-    var result = demo(createSourceTree().toString(), "--data", workDir.resolve("tree").toString());
+    var result = demo("--data", createSourceTree().toString());
     assertThat(result.exitCode()).isEqualTo(2);
     assertThat(result.output()).contains("is not empty");
   }

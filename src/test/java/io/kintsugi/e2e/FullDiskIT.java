@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Fills real file systems, externally and through the node. Acknowledged data must survive, writes
@@ -126,9 +126,13 @@ class FullDiskIT {
         .isEqualTo(NodeS3Client.randomBytes(key.hashCode(), bytes));
   }
 
+  static List<Integer> freeBytesAtStartup() {
+    return Boolean.getBoolean("kintsugi.long") ? List.of(0, 64 * 1024) : List.of(64 * 1024);
+  }
+
   /// Uses a disk of its own, because the running node changes the free space of the others.
   @ParameterizedTest
-  @ValueSource(ints = {0, 64 * 1024})
+  @MethodSource("freeBytesAtStartup")
   @DisplayName("A7: startup fails with a clear error when the data disk is full")
   void startupFailsWhenDataDiskIsFull(int freeBytes) throws Exception {
     disks.fill(SPARE_DISK, freeBytes);

@@ -34,11 +34,11 @@ final class HeadlessBrowser implements AutoCloseable {
   /// Colours in transition have no defined contrast, so transitions are ended first.
   private static final String FIND_VIOLATIONS =
       """
-      const [theme, done] = arguments;
+      const [theme, runAxe, done] = arguments;
       document.documentElement.dataset.bsTheme = theme;
       requestAnimationFrame(() => requestAnimationFrame(async () => {
         document.getAnimations().forEach((animation) => animation instanceof CSSTransition && animation.finish());
-        const { violations } = await axe.run({ resultTypes: ['violations'], preload: false });
+        const violations = runAxe ? (await axe.run({ resultTypes: ['violations'], preload: false })).violations : [];
         const found = violations.flatMap(({ id, nodes }) =>
           nodes.map((node) => `${location.hash} (${theme}) ${id}: ${node.html} ${node.failureSummary}`));
         const { scrollWidth, clientWidth } = document.documentElement;
@@ -62,6 +62,8 @@ final class HeadlessBrowser implements AutoCloseable {
                 "--disable-background-networking",
                 "--disable-component-update",
                 "--disable-sync",
+                "--disable-smooth-scrolling",
+                "--force-prefers-reduced-motion",
                 "--no-first-run")
             .setExperimentalOption(
                 "prefs", Map.of("download.default_directory", downloads.toString()));
@@ -149,9 +151,18 @@ final class HeadlessBrowser implements AutoCloseable {
     eventually(() -> driver.findElement(By.xpath(option)).click());
   }
 
-  /// Checks what is on screen with axe-core: in the light theme at the usual width, and in the dark
-  /// theme on a phone, where nothing may be wider than the screen.
+  /// Checks what is on screen with axe-core, and that nothing is wider than the screen of a phone.
+  /// With `kintsugi.long`, axe-core checks both themes.
   void assertAccessible() {
+    checkAccessibility(Boolean.getBoolean("kintsugi.long"));
+  }
+
+  /// Like [#assertAccessible], but axe-core always checks the dark theme on a phone too.
+  void assertAccessibleInBothThemes() {
+    checkAccessibility(true);
+  }
+
+  private void checkAccessibility(boolean bothThemes) {
     if (!Boolean.TRUE.equals(driver.executeScript("return 'axe' in window"))) {
       try {
         driver.executeScript(Files.readString(AXE));
@@ -164,11 +175,11 @@ final class HeadlessBrowser implements AutoCloseable {
         "Emulation.setDeviceMetricsOverride",
         Map.of("width", 375, "height", 740, "deviceScaleFactor", 1, "mobile", false));
     try {
-      assertThat(driver.executeAsyncScript(FIND_VIOLATIONS, "dark")).isEqualTo("");
+      assertThat(driver.executeAsyncScript(FIND_VIOLATIONS, "dark", bothThemes)).isEqualTo("");
     } finally {
       driver.executeCdpCommand("Emulation.clearDeviceMetricsOverride", Map.of());
     }
-    assertThat(driver.executeAsyncScript(FIND_VIOLATIONS, "light")).isEqualTo("");
+    assertThat(driver.executeAsyncScript(FIND_VIOLATIONS, "light", true)).isEqualTo("");
   }
 
   /// Returns the errors that the page has logged since the previous call.
