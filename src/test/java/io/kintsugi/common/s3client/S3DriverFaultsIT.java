@@ -25,12 +25,17 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/// Tests the S3 driver against slow, disconnected and crashing servers (B6, B9).
+/// Tests the S3 driver against slow, disconnected and crashing servers (B6, B9). The tests that
+/// kill the server run last, which saves a restart.
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class S3DriverFaultsIT {
   /// Shorter than the default, but sufficient for a slow machine.
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
@@ -153,6 +158,7 @@ class S3DriverFaultsIT {
   }
 
   @Test
+  @Order(Integer.MAX_VALUE)
   void serverCrashDuringReadIsNotEndOfFile() throws Exception {
     try (var file = driver.openRead("objects/0a1/x")) {
       var chunk = ByteBuffer.allocate(256 << 10);
@@ -171,6 +177,7 @@ class S3DriverFaultsIT {
   }
 
   @Test
+  @Order(Integer.MAX_VALUE)
   void serverCrashDuringWriteLeavesNoObject() throws Exception {
     try (var file = driver.createNew("objects/0a1/never", CONTENT.length)) {
       file.write(ByteBuffer.wrap(CONTENT, 0, CONTENT.length / 2));

@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -146,7 +147,9 @@ class S3ClientsIT {
     assertThat(aws("s3", "ls")).isBlank();
   }
 
+  /// Repeats with another client what the tests that use the SDK cover.
   @Test
+  @Tag("long")
   void awsS3ApiCommandsSucceed() throws Exception {
     aws("s3api", "create-bucket", "--bucket", "b-1");
     var file = source.resolve("small.txt").toString();

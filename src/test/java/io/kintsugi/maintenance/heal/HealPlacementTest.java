@@ -123,6 +123,13 @@ class HealPlacementTest {
             strategy));
     if (services.origins.draining.isEmpty()) {
       deploy();
+    } else {
+      // Saves the wait for the next poll.
+      services
+          .env()
+          .bus()
+          .publish(
+              HealContract.DAMAGE_REPORTED, new HealContract.DamageReported(HealCause.SCAN, 1));
     }
     return Objects.requireNonNull(services.catalog.healResults.poll(20, SECONDS), "no heal result");
   }

@@ -78,6 +78,9 @@ class CatalogOutageIT {
   private static final Instant SINCE = Instant.parse("2026-01-01T00:00:00Z");
   private static final long LEASE_MILLIS = 3_600_000;
 
+  private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
+  private static final int DAMAGED_SEGMENTS = LONG ? 200_000 : 20_000;
+  private static final int RACES = LONG ? 1_000 : 200;
   private static final int THREADS = 8;
 
   private static CatalogFixture catalog;
@@ -514,12 +517,12 @@ class CatalogOutageIT {
   }
 
   @Test
-  @DisplayName("T13: an overwrite or delete takes effect in each of 1000 races with a heal")
+  @DisplayName("T13: an overwrite or delete takes effect in every race with a heal")
   void overwritesAndDeletesWinRacesWithHeals() throws Exception {
     var random = new Random(13);
     int moved = 0;
     try (var executor = Executors.newFixedThreadPool(THREADS)) {
-      for (int round = 0; round < 1_000 / THREADS; round++) {
+      for (int round = 0; round < RACES / THREADS; round++) {
         var puts = new ArrayList<Callable<Damage>>();
         for (int i = 0; i < THREADS; i++) {
           var key = "k" + i;
@@ -538,7 +541,7 @@ class CatalogOutageIT {
         moved += runAll(executor, races).stream().mapToInt(Integer::intValue).sum();
       }
     }
-    assertThat(moved).as("both orderings occurred").isBetween(1, 999);
+    assertThat(moved).as("both orderings occurred").isBetween(1, RACES - 1);
     assertThat(catalog.sql("SELECT count(*) FROM heal_task WHERE state = 'open'")).isZero();
   }
 
@@ -599,14 +602,15 @@ class CatalogOutageIT {
   }
 
   @Test
-  @DisplayName("T15: 200,000 damaged segments are claimed lowest redundancy first, across restarts")
+  @DisplayName("T15: many damaged segments are claimed lowest redundancy first, across restarts")
   void largeQueueIsClaimedByRedundancyWithoutLoss() {
     catalog.sql(
         "INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k,"
             + " m, footer_bytes, footer_sha256, shard_sha256, shard_bytes, created) SELECT i, v, 0,"
             + " 0, 0, 100, 1, 2, 1, '', '', 1, now() FROM (SELECT ('00000000-0000-00ff-0000-' ||"
             + " lpad(to_hex(n), 12, '0'))::uuid AS i, version_id AS v FROM generate_series(1,"
-            + " 200000) n, (SELECT version_id FROM version LIMIT 1) x) y");
+            + DAMAGED_SEGMENTS
+            + ") n, (SELECT version_id FROM version LIMIT 1) x) y");
     catalog.sql(
         "INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)"
             + " SELECT write_id, 'scan', 1, 'Background', abs(hashtext(write_id::text)) % 3"
@@ -634,7 +638,7 @@ class CatalogOutageIT {
       catalog.sql("UPDATE heal_task SET state = 'done' WHERE owner = 'last'");
     }
     assertThat(catalog.sql("SELECT count(*) FROM heal_task WHERE state = 'open'"))
-        .isEqualTo(200_000 - 2_000);
+        .isEqualTo(DAMAGED_SEGMENTS - 2_000);
     assertThat(
             catalog.sql("SELECT count(*) FROM heal_task WHERE state = 'open' AND redundancy = 0"))
         .isEqualTo(endangered - 2_000);

@@ -576,13 +576,16 @@ public abstract class DriverConformance extends AssemblingConformance {
   private static long countMarkers(StorageDriver.ReadHandle file, long from, long end)
       throws DriverException {
     var chunk = ByteBuffer.allocate(1 << 20);
+    var zeros = new byte[chunk.capacity()];
     long count = 0;
     long heapBefore = usedHeap();
     for (long pos = from; pos < end; pos += chunk.position()) {
       chunk.clear();
       assertThat(file.read(chunk, pos)).isEqualTo((int) Math.min(1 << 20, end - pos));
-      for (int i = 0; i < chunk.position(); i++) {
-        count += chunk.get(i) == 'm' ? 1 : 0;
+      if (!Arrays.equals(chunk.array(), zeros)) {
+        for (int i = 0; i < chunk.position(); i++) {
+          count += chunk.get(i) == 'm' ? 1 : 0;
+        }
       }
     }
     assertThat(usedHeap() - heapBefore).as("heap growth in bytes").isLessThan(64L << 20);

@@ -20,10 +20,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Runs the driver conformance suite (B1) against another Kintsugi node's S3 gateway.
+/// [S3ProxyDriverIT] runs the same suite by default.
+@Tag("long")
 class S3GatewayDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
   @TempDir private static Path data;

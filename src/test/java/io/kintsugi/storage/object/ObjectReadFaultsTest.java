@@ -80,7 +80,8 @@ class ObjectReadFaultsTest extends ObjectTestBase {
     var body = ObjectFixture.randomBytes(7, 200 * 262_080);
     fixture.put("k", body);
     fixture.origins.forEach(origin -> origin.chunkDelayMillis = 1);
-    for (int i = 0; i < 4; i++) {
+    int rounds = Boolean.getBoolean("kintsugi.long") ? 4 : 1;
+    for (int i = 0; i < rounds; i++) {
       assertContent("k", body);
     }
   }

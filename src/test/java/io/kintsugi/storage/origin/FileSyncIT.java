@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests delta sync against real servers and measures the network traffic (B10).
@@ -100,8 +101,12 @@ class FileSyncIT {
     assertThat(measurement.wireBytes()).as("bytes on the wire").isLessThan(bytes / 10);
   }
 
+  static List<String> corruptedKinds() {
+    return LONG ? List.of("sftp", "s3") : List.of("s3");
+  }
+
   @ParameterizedTest
-  @ValueSource(strings = {"sftp", "s3"})
+  @MethodSource("corruptedKinds")
   @DisplayName("B10: silent corruption is found by reading the target, and healed")
   void silentCorruptionIsHealedWhenTargetIsRead(String kind) throws Exception {
     copyTo(kind);
@@ -117,8 +122,12 @@ class FileSyncIT {
     syncAndAssertCached(kind);
   }
 
+  static List<String> modifiedKinds() {
+    return LONG ? List.of("sftp", "smb") : List.of("sftp");
+  }
+
   @ParameterizedTest
-  @ValueSource(strings = {"sftp", "smb"})
+  @MethodSource("modifiedKinds")
   @DisplayName("B10: an externally modified target is indexed again and healed")
   void externallyModifiedTargetIsReindexed(String kind) throws Exception {
     copyTo(kind);

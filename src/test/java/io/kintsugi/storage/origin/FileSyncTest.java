@@ -17,6 +17,9 @@ import io.kintsugi.storage.driver.local.MountedDriver;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -215,9 +218,23 @@ class FileSyncTest {
     assertFilesEqual();
   }
 
-  /// Without tags, a test can corrupt a file and keep its fingerprint.
+  /// Without tags, a test can corrupt a file and keep its fingerprint. The files are local, so a
+  /// sync need not wait for the coarse clock of a file server.
   static StorageDriver driverWithoutTags(Path path) {
-    return new MountedDriver(new MountSettings(path, null));
+    var mounted = new MountedDriver(new MountSettings(path, null));
+    InvocationHandler handler =
+        (_, method, arguments) -> {
+          try {
+            return method.getName().equals("timestampGranularity")
+                ? Duration.ofMillis(50)
+                : method.invoke(mounted, arguments);
+          } catch (InvocationTargetException e) {
+            throw Objects.requireNonNull(e.getCause());
+          }
+        };
+    return (StorageDriver)
+        Proxy.newProxyInstance(
+            StorageDriver.class.getClassLoader(), new Class<?>[] {StorageDriver.class}, handler);
   }
 
   @Test

@@ -16,17 +16,20 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /// Checks that every acknowledged record survives an immediate power loss, whichever I/O step fails
 /// (F2).
 @ExtendWith(VertxExtension.class)
 @Tag("slow")
 class PackDurabilityProperties {
+  private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
   private static final int REQUESTS = 40;
   private static final int NO_LAST_STEP = Integer.MAX_VALUE;
 
@@ -38,8 +41,19 @@ class PackDurabilityProperties {
   private int acknowledged;
   private int failed;
 
+  static LongStream seeds() {
+    return LongStream.rangeClosed(1, LONG ? 12 : 2);
+  }
+
+  /// Each step of the first record, and some or all of the following ones.
+  static IntStream lastSteps() {
+    return LONG
+        ? IntStream.concat(IntStream.rangeClosed(0, 15), IntStream.of(20, 25, 30))
+        : IntStream.of(0, 1, 2, 3, 4, 5, 10, 20);
+  }
+
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
+  @MethodSource("seeds")
   void acknowledgedRecordsSurviveRandomFailures(long seed, Vertx vertx) throws Exception {
     var random = new Random(seed);
     // The driver needs its own generator, because thread order varies between runs.
@@ -51,7 +65,7 @@ class PackDurabilityProperties {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 20, 25, 30})
+  @MethodSource("lastSteps")
   void acknowledgedRecordsSurvivePowerLossAtEveryStep(int lastStep, Vertx vertx) throws Exception {
     var random = new Random(lastStep);
     var driver = unreliable(new Random(lastStep), 0, lastStep + countStartupSteps());

@@ -357,8 +357,8 @@ class KintsugiCliTest {
       }
     }
     assertThat(commands).isNotEmpty();
+    var cli = KintsugiCli.allCommands();
     for (var command : commands) {
-      var cli = KintsugiCli.allCommands();
       assertThatCode(() -> cli.parseArgs(command.split(" ", -1)))
           .as(command)
           .doesNotThrowAnyException();

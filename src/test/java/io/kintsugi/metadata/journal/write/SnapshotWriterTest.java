@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 @Tag("slow")
 class SnapshotWriterTest {
-  private static final int PAGES = 100;
+  private static final int PAGES = Boolean.getBoolean("kintsugi.long") ? 100 : 40;
   private static final int PAGE_BYTES = 1 << 20;
 
   private final Vertx vertx = Vertx.vertx();

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Runs the driver conformance suite and connection failure tests against OpenSSH (B1, B9).
 class SftpDriverIT extends DriverConformance {
   /// Still long enough to connect on a slow machine.
-  private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(3);
 
   /// Below the default timeout.
   private static final Duration MAX_ELAPSED = Duration.ofSeconds(20);

@@ -37,7 +37,7 @@ class SmbDriverIT extends DriverConformance {
   private static final Duration DEFAULT_TIMEOUT = ConnectionPoolSettings.DEFAULT.timeout();
 
   /// Still long enough to connect on a slow machine.
-  private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(3);
 
   /// Below the default timeout.
   private static final Duration MAX_ELAPSED = Duration.ofSeconds(20);

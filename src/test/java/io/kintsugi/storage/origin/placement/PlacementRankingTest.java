@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 /// Tests the ranking criterion of each placement strategy (C1, C2).
 class PlacementRankingTest {
   private static final long TOTAL = 1000L << 30;
-  private static final int KEYS = 1_000_000;
+  private static final int KEYS = Boolean.getBoolean("kintsugi.long") ? 1_000_000 : 100_000;
 
   private final List<OriginState> origins = new ArrayList<>();
   private final Map<String, OriginDefinition> definitions = new HashMap<>();
@@ -175,7 +175,7 @@ class PlacementRankingTest {
   }
 
   @Test
-  @DisplayName("C1: removing 1 of 5 moves 20 % +- 1 % of a million keys, and only its own")
+  @DisplayName("C1: removing 1 of 5 moves 20 % +- 1 % of the keys, and only its own")
   @Tag("slow")
   void removingOneOfFiveOriginsMovesOneFifthOfKeys() {
     for (int i = 1; i <= 5; i++) {
