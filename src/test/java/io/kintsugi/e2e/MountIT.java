@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -200,6 +201,7 @@ class MountIT {
 
   @Test
   @DisplayName("B12: killing the mount command removes the mount")
+  @Tag("long")
   void killingCommandRemovesMount() throws Exception {
     try (var bucket = MountedBucket.mount(node, TREE)) {
       assertThat(listRecursively(bucket)).contains("film.mkv");

@@ -2,8 +2,12 @@ package io.kintsugi.e2e;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -42,16 +46,30 @@ final class NodeShardFiles {
     var keyPattern =
         Pattern.compile("\"bucket\":\"" + Pattern.quote(bucket) + "\",\"key\":\"([^\"]*)\"");
     var shardsByKey = new TreeMap<String, List<Path>>();
-    try (var paths = Files.walk(origins)) {
-      for (var path : (Iterable<Path>) paths::iterator) {
-        if (durable.contains(path.getFileName().toString())) {
-          var footer = keyPattern.matcher(tail(path));
-          if (footer.find()) {
-            shardsByKey.computeIfAbsent(footer.group(1), _ -> new ArrayList<>()).add(path);
+    Files.walkFileTree(
+        origins,
+        new SimpleFileVisitor<>() {
+          @Override
+          public FileVisitResult visitFile(Path path, BasicFileAttributes attributes) {
+            if (durable.contains(path.getFileName().toString())) {
+              var footer = keyPattern.matcher(tail(path));
+              if (footer.find()) {
+                shardsByKey.computeIfAbsent(footer.group(1), _ -> new ArrayList<>()).add(path);
+              }
+            }
+            return FileVisitResult.CONTINUE;
           }
-        }
-      }
-    }
+
+          /// The node may collect garbage during the walk.
+          @Override
+          public FileVisitResult visitFileFailed(Path path, IOException failure)
+              throws IOException {
+            if (failure instanceof NoSuchFileException) {
+              return FileVisitResult.CONTINUE;
+            }
+            throw failure;
+          }
+        });
     shardsByKey
         .values()
         .forEach(shards -> shards.sort(Comparator.comparingInt(NodeShardFiles::index)));
@@ -79,12 +97,15 @@ final class NodeShardFiles {
     return Integer.parseInt(shard.getFileName().toString().split("\\.", -1)[1]);
   }
 
+  /// Returns nothing for a file that has been deleted.
   private static String tail(Path path) {
     try (var file = Files.newByteChannel(path)) {
       file.position(Math.max(0, file.size() - MAX_FOOTER_BYTES));
       var bytes = java.nio.ByteBuffer.allocate(MAX_FOOTER_BYTES);
       while (file.read(bytes) > 0) {}
       return new String(bytes.array(), 0, bytes.position(), StandardCharsets.ISO_8859_1);
+    } catch (NoSuchFileException e) {
+      return "";
     } catch (IOException e) {
       throw new java.io.UncheckedIOException(e);
     }

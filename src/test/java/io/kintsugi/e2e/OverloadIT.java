@@ -23,13 +23,13 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.EnumSource;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /// Sends a node with a small heap many times more data than it can hold. The node must serve every
 /// client and keep running.
 class OverloadIT {
+  private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
   private static final String BUCKET = "overload";
   private static final int CLIENTS = 600;
   private static final int UPLOADS = 200;
@@ -72,8 +72,26 @@ class OverloadIT {
         });
   }
 
+  static List<Boolean> uploadsThroughS3() {
+    return LONG ? List.of(true, false) : List.of(true);
+  }
+
+  static List<BucketKind> uploadKinds() {
+    return LONG ? List.of(BucketKind.values()) : List.of(BucketKind.REGULAR);
+  }
+
+  /// The shorter list still has both kinds of bucket and both gateways.
+  static List<Arguments> downloads() {
+    var cases =
+        List.of(
+            Arguments.of(BucketKind.REGULAR, false),
+            Arguments.of(BucketKind.TREE, true),
+            Arguments.of(BucketKind.REGULAR, true));
+    return LONG ? cases : cases.subList(0, 2);
+  }
+
   @ParameterizedTest
-  @ValueSource(booleans = {true, false})
+  @MethodSource("uploadsThroughS3")
   void uploadsBeyondTheBudgetAreAllStored(boolean throughS3) throws Exception {
     var key = "uploaded-" + throughS3;
     var url = throughS3 ? RawPutRequest.presignUrl(node.s3Url(), BUCKET, key) : restUrl(key);
@@ -85,7 +103,7 @@ class OverloadIT {
 
   /// The upload is large enough to be staged in two segments.
   @ParameterizedTest
-  @EnumSource
+  @MethodSource("uploadKinds")
   void stalledUploadsDoNotStarveOthers(BucketKind kind) throws Exception {
     var bucket = kind == BucketKind.TREE ? tree : BUCKET;
     var url = RawPutRequest.presignUrl(node.s3Url(), bucket, "stalled");
@@ -115,7 +133,7 @@ class OverloadIT {
 
   /// The clients have tiny receive windows, so that the kernel buffers little.
   @ParameterizedTest
-  @CsvSource({"REGULAR, true", "REGULAR, false", "TREE, true"})
+  @MethodSource("downloads")
   void clientsThatDoNotReadAreAllServedAndDoNotStarveOthers(BucketKind kind, boolean throughS3)
       throws Exception {
     var bucket = kind == BucketKind.TREE ? tree : BUCKET;

@@ -81,7 +81,7 @@ class PoolMembershipIT {
       node.rest().put("/api/v1/buckets/" + BUCKET, "{\"layout\":{\"k\":4,\"m\":2}}");
       traffic.prepare(store, INITIAL_OBJECTS);
       node.rest().awaitFullRedundancy();
-      traffic.start(2, 1);
+      traffic.start(LONG ? 2 : 1, 1);
       traffic.await(READS, WRITES);
       traffic.endPhase("baseline");
       add();

@@ -180,6 +180,7 @@ class RestartIT {
     var restarted = node.rest();
     assertThat(scanned(restarted.scan(id))).isBetween(1L, OBJECTS - 1L);
     restarted.put("/admin/policy/scan", "{\"concurrent_scanners\":4,\"bandwidth_limit_mbps\":0}");
+    assertRestartClosedPreviousWriteSessions();
     var finalStatus = restarted.awaitScan(id);
     assertThat(finalStatus.path("status").asText()).isEqualTo("Completed");
     assertThat(scanned(finalStatus)).isEqualTo(OBJECTS);
@@ -194,6 +195,10 @@ class RestartIT {
     assertThat(new NodeShardFiles(data).shards(BUCKET).values())
         .hasSize(OBJECTS)
         .allSatisfy(shards -> assertThat(shards).hasSize(8));
+    try (var store = new NodeS3Client(node.s3Url())) {
+      assertThat(store.get(BUCKET, "object-1"))
+          .isEqualTo(NodeS3Client.randomBytes(1, OBJECT_BYTES));
+    }
   }
 
   private static void putObjects() throws Exception {
@@ -277,17 +282,10 @@ class RestartIT {
     return missing;
   }
 
-  @Test
-  void restartClosesPreviousWriteSessions() throws Exception {
+  private static void assertRestartClosedPreviousWriteSessions() throws Exception {
     try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket("lives");
-      store.put("lives", "before", NodeS3Client.randomBytes(1, 300_000));
-    }
-    node.killJvm();
-    node.restart();
-    try (var store = new NodeS3Client(node.s3Url())) {
       store.put("lives", "after", NodeS3Client.randomBytes(2, 300_000));
-      assertThat(store.get("lives", "before")).isEqualTo(NodeS3Client.randomBytes(1, 300_000));
     }
     assertThat(
             new NodeDatabase(data)

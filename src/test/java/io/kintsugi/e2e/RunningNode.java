@@ -25,6 +25,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Runs a real node as a child process, with free ports and its own data directory.
 ///
@@ -86,6 +87,9 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   private Process process;
   private String httpUrl = "";
   private volatile String s3Url = "";
+
+  /// Keeps its connections until the next start, because tests ask for it in polling loops.
+  private @Nullable NodeRestClient rest;
 
   private RunningNode(
       Path data, List<String> commandPrefix, List<String> flags, String... options) {
@@ -310,13 +314,17 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
 
   void awaitReady() {
     try {
-      var urls = ready.get(START_SECONDS, TimeUnit.SECONDS);
-      httpUrl = urls[0];
-      s3Url = urls[1];
+      useUrls(ready.get(START_SECONDS, TimeUnit.SECONDS));
     } catch (ExecutionException | TimeoutException | InterruptedException e) {
       close();
       throw new AssertionError("The node did not become ready:\n" + logTail(), e);
     }
+  }
+
+  private synchronized void useUrls(String[] urls) {
+    httpUrl = urls[0];
+    s3Url = urls[1];
+    rest = null;
   }
 
   Path data() {
@@ -341,8 +349,11 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     return !httpUrl.isEmpty();
   }
 
-  NodeRestClient rest() {
-    return new NodeRestClient(httpUrl);
+  synchronized NodeRestClient rest() {
+    if (rest == null) {
+      rest = new NodeRestClient(httpUrl);
+    }
+    return rest;
   }
 
   void killJvm() throws InterruptedException {
@@ -426,9 +437,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   boolean restartWithCrashPoint(String point) throws Exception {
     process = launch("-D" + CrashPoint.PROPERTY + "=" + point);
     try {
-      var urls = ready.get(START_SECONDS, TimeUnit.SECONDS);
-      httpUrl = urls[0];
-      s3Url = urls[1];
+      useUrls(ready.get(START_SECONDS, TimeUnit.SECONDS));
       return true;
     } catch (ExecutionException e) {
       return false;

@@ -8,13 +8,13 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,19 +33,21 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 /// (F6).
 @ExtendWith(NodeLogs.class)
 class S3ClientCompatibilityIT {
-  private static final int LARGE_BYTES = 20_000_000;
+  /// Above the 8 MiB at which aws starts to use parts.
+  private static final int LARGE_BYTES = 9_000_000;
+
   private static final int PART_BYTES = 5 * 1024 * 1024;
 
-  @TempDir private static Path data;
-  @TempDir private static Path files;
+  private static Path files;
   private static RunningNode node;
 
   @TempDir private Path workDir;
   private boolean defaultSettings;
 
   @BeforeAll
-  static void startNode() throws Exception {
-    node = RunningNode.start(data);
+  static void useSharedNode() throws Exception {
+    node = SharedNode.get();
+    files = SharedNode.originDirectory();
     BucketKind.registerFileOrigins(node, files);
   }
 
@@ -59,11 +61,6 @@ class S3ClientCompatibilityIT {
   /// Returns a name for the client to create, which for a tree exists already.
   private static String bucketName(BucketKind kind, String prefix) throws Exception {
     return kind == BucketKind.TREE ? kind.create(node, files, prefix) : prefix;
-  }
-
-  @AfterAll
-  static void stopNode() {
-    node.close();
   }
 
   private Path createSourceTree() throws Exception {
@@ -134,7 +131,7 @@ class S3ClientCompatibilityIT {
 
   @Test
   void awsCliReportsMissingKey() throws Exception {
-    aws("mb", "s3://aws-none");
+    node.rest().put("/api/v1/buckets/aws-none", "{}");
     var result =
         clients()
             .tryAws(
@@ -296,10 +293,12 @@ class S3ClientCompatibilityIT {
 
   @Test
   void presignedUrlIsBoundToMethodKeyAndExpiry() throws Exception {
-    var file = Files.writeString(workDir.resolve("hello"), "hello");
-    aws("mb", "s3://aws-presigned");
-    aws("cp", file.toString(), "s3://aws-presigned/a b");
-    aws("cp", file.toString(), "s3://aws-presigned/other");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.createBucket("aws-presigned");
+      for (var key : List.of("a b", "other")) {
+        store.put("aws-presigned", key, "hello".getBytes(StandardCharsets.UTF_8));
+      }
+    }
     var url = presign("a b", 600);
     assertThat(curl(url)).isEqualTo("hello 200");
     assertThat(curl("-r", "1-3", url)).isEqualTo("ell 206");
@@ -387,7 +386,7 @@ class S3ClientCompatibilityIT {
   }
 
   @ParameterizedTest
-  @EnumSource
+  @MethodSource("kindsForSlowClients")
   void s3fsKeepsDirectoriesModesAndTimes(BucketKind kind) throws Exception {
     var bucket = kind.create(node, files, "s3fs");
     clients()
@@ -430,6 +429,8 @@ class S3ClientCompatibilityIT {
   void minioClientMirrorsMovesAndRemoves(BucketKind kind) throws Exception {
     var remote = "kintsugi/" + kind.create(node, files, "mc");
     var tree = createSourceTree();
+    // mc uses parts above 16 MiB.
+    Files.write(tree.resolve("large.bin"), NodeS3Client.randomBytes(1, 20_000_000));
     var restored = workDir.resolve("back");
     var clients = clients();
 

@@ -25,7 +25,7 @@ import software.amazon.awssdk.services.s3.model.ServerSideEncryptionRule;
 @ExtendWith(NodeLogs.class)
 class S3OriginsIT {
   private static final String BUCKET = "mixed";
-  private static final int LARGE_BYTES = 3_000_000;
+  private static final int LARGE_BYTES = 1_700_000;
   private static final int SMALL_BYTES = 20_000;
   private static final int OBJECTS = 6;
 

@@ -12,7 +12,6 @@ import io.kintsugi.gateway.s3.RawS3Client.Response;
 import io.kintsugi.gateway.s3.S3FakeStorage;
 import java.io.IOException;
 import java.net.URI;
-import java.nio.file.Path;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -24,7 +23,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -40,22 +38,20 @@ class S3ProtocolIT {
   private static final String CRC32 = "x-amz-checksum-crc32";
   private static final String OLD_DATE = "Thu, 01 Jan 2015 00:00:00 GMT";
 
-  @TempDir private static Path data;
   private static RunningNode node;
   private static NodeS3Client sdk;
 
   @BeforeAll
-  static void startNode() throws IOException {
-    node = RunningNode.start(data);
+  static void createBucket() throws IOException {
+    node = SharedNode.get();
     sdk = new NodeS3Client(node.s3Url());
     sdk.createBucket("plain");
     ok("PUT /plain/source", "0123456789");
   }
 
   @AfterAll
-  static void stopNode() {
+  static void closeClient() {
     sdk.close();
-    node.close();
   }
 
   /// Sends `METHOD target` with headers of the form `name: value`.

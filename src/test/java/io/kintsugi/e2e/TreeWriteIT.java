@@ -38,7 +38,7 @@ import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Writes to and deletes from a tree on local, SFTP, SMB and S3 origins, through S3 and REST,
-/// during origin outages and node crashes (B2, C3, F2, F6). The SMB outage needs
+/// during origin outages and node crashes (B2, C3, F2, F6). SMB and S3 origins need
 /// `-Dkintsugi.long=true`.
 @ExtendWith(NodeLogs.class)
 class TreeWriteIT {
@@ -146,7 +146,9 @@ class TreeWriteIT {
       assertCopiesBetweenBuckets(node, store, ssh);
       assertRestOperations(node, ssh);
       assertReplayAfterSftpOutage(node, store, ssh);
-      assertWritesToSmbAndS3(node, store);
+      if (LONG) {
+        assertWritesToSmbAndS3(node, store);
+      }
     }
   }
 
@@ -381,12 +383,10 @@ class TreeWriteIT {
       assertThatThrownBy(() -> store.get(BUCKET, "far/a.mkv"))
           .isInstanceOf(NoSuchKeyException.class);
       assertThat(names(nas)).containsExactly("gone", "late");
-      if (LONG) {
-        assertReplayAfterSmbOutage(node, store, samba);
-        assertThat(names(nas)).containsExactly("late");
-        assertThat(s3.bucketDirectory().resolve("late")).hasContent("second");
-        assertThat(s3.bucketDirectory().resolve("gone")).doesNotExist();
-      }
+      assertReplayAfterSmbOutage(node, store, samba);
+      assertThat(names(nas)).containsExactly("late");
+      assertThat(s3.bucketDirectory().resolve("late")).hasContent("second");
+      assertThat(s3.bucketDirectory().resolve("gone")).doesNotExist();
     }
   }
 

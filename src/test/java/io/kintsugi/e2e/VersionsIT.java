@@ -10,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -25,19 +24,13 @@ class VersionsIT {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final int LARGE_BYTES = 1_000_000;
 
-  @TempDir private static Path data;
   private static RunningNode node;
 
   @TempDir private Path workDir;
 
   @BeforeAll
-  static void startNode() {
-    node = RunningNode.start(data);
-  }
-
-  @AfterAll
-  static void stopNode() {
-    node.close();
+  static void useSharedNode() throws Exception {
+    node = SharedNode.get();
   }
 
   private static void createBucket(NodeS3Client store, String bucket) throws Exception {
@@ -78,18 +71,29 @@ class VersionsIT {
       for (int i : new int[] {0, 1}) {
         breakTwoShards(ids.get(i));
       }
-      var scan = node.rest().awaitScan(node.rest().startScan("Deep"));
-      assertThat(scan.path("issues"))
+      assertThat(deepScanIssues("old-ones"))
           .extracting(issue -> issue.path("version_id").asText())
           .contains(ids.get(0), ids.get(1))
           .doesNotContain(ids.get(2));
-      assertThat(node.rest().deepScanIssues()).isEmpty();
+      node.rest().awaitFullRedundancy();
+      assertThat(deepScanIssues("old-ones")).isEmpty();
       for (int i = 0; i < 3; i++) {
         assertThat(get(store, "old-ones", ids.get(i))).isEqualTo(bodies.get(i));
         assertThat(shards(ids.get(i))).as("version %s", i).hasSize(8);
       }
       assertThatThrownBy(() -> store.get("old-ones", "k")).isInstanceOf(NoSuchKeyException.class);
     }
+  }
+
+  private static JsonNode deepScanIssues(String bucket) throws Exception {
+    var request =
+        """
+        {"strategy": {"type": "Full", "mode": "Deep", "scope": {"buckets": ["%s"]}}}
+        """;
+    var started = node.rest().post("/admin/scan/start", request.formatted(bucket));
+    var scan = node.rest().awaitScan(started.path("scan_id").asText());
+    assertThat(scan.path("status").asText()).isEqualTo("Completed");
+    return scan.path("issues");
   }
 
   private static JsonNode durability(String bucket) throws Exception {
@@ -103,7 +107,7 @@ class VersionsIT {
 
   /// Returns a version's shard files. Its only segment has the version's id.
   private static List<Path> shards(String version) throws Exception {
-    return new NodeShardFiles(data)
+    return new NodeShardFiles(node.data())
         .shards("old-ones", "k").stream()
             .filter(path -> path.getFileName().toString().startsWith(version + "."))
             .toList();

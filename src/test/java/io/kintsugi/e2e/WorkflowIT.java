@@ -73,6 +73,7 @@ class WorkflowIT {
   }
 
   @Test
+  @Tag("long")
   void specifiedWorkflowRunsOverIpv6() throws Exception {
     assertWorkflowRuns("ipv6");
   }

@@ -8,9 +8,11 @@ import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.common.s3client.S3HttpClient;
 import io.kintsugi.core.Secret;
 import io.kintsugi.e2e.RunningNode;
+import io.kintsugi.e2e.SharedNode;
 import io.kintsugi.storage.driver.s3.S3Driver;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpMethod;
+import java.io.IOException;
 import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -22,22 +24,21 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /// Runs the driver conformance suite (B1) against another Kintsugi node's S3 gateway.
 /// [S3ProxyDriverIT] runs the same suite by default.
 @Tag("long")
 class S3GatewayDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
-  @TempDir private static Path data;
+
   private static RunningNode node;
   private static Vertx vertx;
   private String root = "";
 
   @BeforeAll
-  static void start() {
+  static void start() throws IOException {
     vertx = Vertx.vertx();
-    node = RunningNode.start(data);
+    node = SharedNode.get();
     var client = new S3HttpClient(vertx, settings(""), Clock.systemUTC());
     var created =
         FakeS3.await(
@@ -51,7 +52,7 @@ class S3GatewayDriverIT extends DriverConformance {
 
   @AfterAll
   static void stop() {
-    node.close();
+
     FakeS3.await(vertx.close());
   }
 
