@@ -120,7 +120,7 @@ public final class ConfigChecker {
         : 3;
   }
 
-  /// The values can be checked only at a start, because the settings depend on the database.
+  /// The values are checked at deployment, because the settings depend on the database.
   static void requireKnownKeys(VerticleDeploymentConfig.Entry entry) {
     var unknown = new TreeSet<>(entry.config().keySet());
     if (entry.type().getGenericSuperclass() instanceof ParameterizedType verticle

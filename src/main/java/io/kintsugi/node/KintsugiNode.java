@@ -171,6 +171,7 @@ public final class KintsugiNode {
 
   private static VerticleDeploymentConfig readVerticles(NodeConfig config, boolean offline) {
     var verticles = VerticleDeploymentConfig.read(config.verticlesFile());
+    verticles.entries().forEach(ConfigChecker::requireKnownKeys);
     var names = verticles.names();
     if (config.cluster() != null
         && !(names.containsAll(CLUSTER_VERTICLES) && names.getFirst().equals("catalog"))) {

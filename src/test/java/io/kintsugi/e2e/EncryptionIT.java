@@ -746,8 +746,6 @@ class EncryptionIT {
         .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("ready"));
 
     objects.forEach(Runnable::run);
-    assertThat(new NodeDatabase(data).query("SELECT DISTINCT format FROM segment"))
-        .containsExactly("2");
     assertContent("rebuilt", "unjournaled", Mode.SSE_C, body);
     assertContent("rebuilt", "two-parts", Mode.SSE_C, parts);
     assertRange("rebuilt", "two-parts", Mode.SSE_C, parts, PART_BYTES + 1, PART_BYTES + 2);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.testing.OlderStore;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -20,11 +21,14 @@ class OlderStoreIT {
     var data = OlderStore.writeDataDirectory(directory.resolve("old"));
     var disk = data.resolve("origins/disk-1").toString();
     var fresh = directory.resolve("new").toString();
+    var unmarked = OlderStore.writeOrigin(directory.resolve("unmarked"));
+    Files.delete(unmarked.resolve("kintsugi-origin.json"));
     var before = OlderStore.fingerprint(directory);
 
     assertRefused(run("--data", data.toString()));
     assertRefused(run("serve", "--data", fresh, directory.resolve("blank").toString(), disk));
     assertRefused(run("recover", "--data", fresh, disk));
+    assertRefused(run("recover", "--data", fresh, unmarked.toString()));
     assertRefused(RunningNode.checkConfig(directory, List.of("--data", fresh, disk)));
 
     assertThat(OlderStore.fingerprint(directory)).isEqualTo(before);

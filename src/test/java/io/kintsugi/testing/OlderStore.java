@@ -6,6 +6,7 @@ import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.OriginMarker;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -39,10 +40,11 @@ public final class OlderStore {
     write(root, OriginMarker.FILE_NAME, MARKER);
     write(root, "kintsugi-write-test", "");
     var body = JournalBodyFormat.encode("cluster-1", List.of());
-    Files.write(
-        write(root, JournalFileName.MEMBERSHIP_PATH, ""),
+    var membership =
         new JournalRecord(JournalRecord.Kind.MEMBERSHIP, 1, 0, 0, 0, body)
-            .encode(ClusterKey.parse("07".repeat(32))));
+            .encode(ClusterKey.parse("07".repeat(32)));
+    ByteBuffer.wrap(membership).putShort(8, (short) 1);
+    Files.write(write(root, JournalFileName.MEMBERSHIP_PATH, ""), membership);
     Files.write(write(root, "objects/abc/shard", ""), HexFormat.of().parseHex(SHARD_HEADER));
     return root;
   }

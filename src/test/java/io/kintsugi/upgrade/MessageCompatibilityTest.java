@@ -14,7 +14,6 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.format.FormatMismatch;
-import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.stream.StreamFrame;
 import io.kintsugi.metadata.catalog.recovery.SnapshotRepository;
@@ -113,8 +112,7 @@ class MessageCompatibilityTest {
     var tables = SnapshotRepository.class.getDeclaredField("TABLES");
     tables.setAccessible(true);
     describer.addValues("snapshot tables", (List<?>) requireNonNull(tables.get(null)));
-    describer.addValues("journal record format", JournalRecord.FORMATS);
-    describer.addValues("marker format", List.of(FormatMismatch.CURRENT));
+    describer.addValues("store format", List.of(FormatMismatch.CURRENT));
     describer.addValues("shard format", List.of(ShardHeader.FORMAT));
     describer.addValues("stream frames", List.of(StreamFrame.Kind.values()));
     describer.addValues(

@@ -84,7 +84,9 @@ public final class LoggingConfigurator {
     if (loggers(name).isEmpty()) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
-          "Unknown feature " + name + ". Use a name from verticles.json, node or root.");
+          "Unknown feature "
+              + name
+              + ". Use root, a group such as storage, or a feature as log lines name it, such as scan or importer.");
     }
   }
 

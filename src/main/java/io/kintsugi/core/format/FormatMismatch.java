@@ -1,9 +1,14 @@
 package io.kintsugi.core.format;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+
 /// Explains why stored data in another format than [#CURRENT] is refused.
 ///
-/// One number describes a store as a whole. It is in the marker of each origin, in the data
-/// directory and in backups, and can be read without the cluster key.
+/// One number describes a store as a whole. It is in the marker and the journal of each origin, in
+/// the data directory and in backups, and can be read without the cluster key.
 ///
 /// @param found the format of the refused data
 public record FormatMismatch(int found) {
@@ -14,6 +19,20 @@ public record FormatMismatch(int found) {
 
   public FormatMismatch {
     FormatStrings.require(found != CURRENT, "The current format is not a mismatch");
+  }
+
+  /// Recognizes a local origin of a development build even if it has lost its marker. Blocks.
+  public static boolean hasOlderJournal(Path root) {
+    var file = root.resolve(JournalFileName.MEMBERSHIP_PATH);
+    // Opening a named pipe would block for good.
+    if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
+      return false;
+    }
+    try (var in = Files.newInputStream(file)) {
+      return JournalRecord.hasOlderFormat(in.readNBytes(JournalRecord.HEADER_BYTES));
+    } catch (IOException _) {
+      return false;
+    }
   }
 
   public boolean isOlder() {

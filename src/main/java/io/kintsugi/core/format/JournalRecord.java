@@ -5,7 +5,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Arrays;
-import java.util.List;
 import java.util.zip.CRC32C;
 import java.util.zip.DataFormatException;
 import java.util.zip.Deflater;
@@ -30,15 +29,10 @@ public record JournalRecord(
   public static final int TRAILER_BYTES = Integer.BYTES + ClusterKey.MAC_BYTES;
   public static final int MAX_BODY_BYTES = 32 * 1024 * 1024;
 
-  private static final int PLAIN_FORMAT = 1;
-  private static final int COMPRESSED_FORMAT = 2;
-
-  /// The formats that this build reads and writes.
-  public static final List<Integer> FORMATS = List.of(PLAIN_FORMAT, COMPRESSED_FORMAT);
-
   private static final long MAGIC = 0x4b54_5347_4a52_4e4cL; // KTSGJRNL
   private static final int FORMAT_OFFSET = 8;
   private static final int KIND_OFFSET = 10;
+  private static final int COMPRESSED_OFFSET = 11;
   private static final int INSTANCE_ID_OFFSET = 16;
   private static final int FIRST_SEQ_OFFSET = 24;
   private static final int LAST_SEQ_OFFSET = 32;
@@ -101,8 +95,8 @@ public record JournalRecord(
     var stored = compressed == null ? text : compressed;
     var bytes = new byte[HEADER_BYTES + stored.length + TRAILER_BYTES];
     var out = ByteBuffer.wrap(bytes).putLong(MAGIC);
-    out.putShort((short) (compressed == null ? PLAIN_FORMAT : COMPRESSED_FORMAT));
-    out.put((byte) kind.code).position(INSTANCE_ID_OFFSET);
+    out.put((byte) FormatMismatch.CURRENT).position(KIND_OFFSET);
+    out.put((byte) kind.code).put((byte) (compressed == null ? 0 : 1)).position(INSTANCE_ID_OFFSET);
     out.putLong(instanceId).putLong(firstSeq).putLong(lastSeq);
     out.putInt(entries).putInt(stored.length).putInt(key.keyId());
     out.putInt(compressed == null ? 0 : text.length);
@@ -178,6 +172,15 @@ public record JournalRecord(
     return authenticate(source, offset, bytes, header, keys);
   }
 
+  /// Returns whether a file begins with a record of a development build. Those have a zero in place
+  /// of the format and a number after it, so that one damaged byte is not mistaken for one.
+  public static boolean hasOlderFormat(byte[] file) {
+    return file.length >= HEADER_BYTES
+        && ByteBuffer.wrap(file).getLong() == MAGIC
+        && file[FORMAT_OFFSET] == 0
+        && file[FORMAT_OFFSET + 1] != 0;
+  }
+
   /// Returns whether the range is all zeros, as preallocated space is.
   public static boolean isBlank(byte[] source, int from, int to) {
     for (int pos = from; pos < to; pos++) {
@@ -207,8 +210,8 @@ public record JournalRecord(
 
   private static Decoded authenticate(
       byte[] source, int offset, int bytes, ByteBuffer header, @Nullable KeyRing keys) {
-    if (!FORMATS.contains((int) header.getShort(FORMAT_OFFSET))) {
-      return new Decoded.Unknown("format " + header.getShort(FORMAT_OFFSET));
+    if (header.get(FORMAT_OFFSET) != FormatMismatch.CURRENT) {
+      return new Decoded.Unknown("format " + header.get(FORMAT_OFFSET));
     }
     if (keys == null) {
       return parse(source, offset, bytes, header);
@@ -228,7 +231,7 @@ public record JournalRecord(
   private static Decoded parse(byte[] source, int offset, int bytes, ByteBuffer header) {
     int length = bytes - HEADER_BYTES - TRAILER_BYTES;
     var body =
-        header.getShort(FORMAT_OFFSET) == PLAIN_FORMAT
+        header.get(COMPRESSED_OFFSET) == 0
             ? new String(source, offset + HEADER_BYTES, length, StandardCharsets.UTF_8)
             : decompress(
                 ByteBuffer.wrap(source, offset + HEADER_BYTES, length),

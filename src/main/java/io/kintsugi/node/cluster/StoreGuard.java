@@ -15,6 +15,7 @@ import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
+import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.core.format.OriginMarker.Decoded;
 import io.vertx.core.Future;
@@ -134,6 +135,9 @@ public final class StoreGuard {
   }
 
   private static Optional<Decoded> readMarker(Path disk) {
+    if (FormatMismatch.hasOlderJournal(disk)) {
+      return Optional.of(new Decoded.OtherFormat(FormatMismatch.OLDER));
+    }
     try (var in = Files.newInputStream(disk.resolve(OriginMarker.FILE_NAME))) {
       return Optional.of(
           OriginMarker.decodeUnauthenticated(in.readNBytes(OriginMarker.MAX_BYTES + 1)));

@@ -2,6 +2,7 @@ package io.kintsugi.tool.extract;
 
 import io.kintsugi.core.changelog.JournalBodyFormat;
 import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.KeyRing;
@@ -94,17 +95,16 @@ final class OriginSet {
   }
 
   private @Nullable OriginMarker readMarker(Path root) {
+    if (FormatMismatch.hasOlderJournal(root)) {
+      throw refuse(root, FormatMismatch.OLDER);
+    }
     var problem = "it is damaged";
     try {
       var bytes =
           SourceDisk.read(root.resolve(OriginMarker.FILE_NAME), 0, OriginMarker.MAX_BYTES + 1);
       var decoded = OriginMarker.decodeUnauthenticated(bytes);
       if (decoded instanceof OriginMarker.Decoded.OtherFormat(var mismatch)) {
-        throw new ExtractException(
-            mismatch.isOlder()
-                ? ExtractException.Code.OLDER_FORMAT
-                : ExtractException.Code.NEWER_FORMAT,
-            "Cannot extract: " + mismatch.describe("the origin at " + root) + ".");
+        throw refuse(root, mismatch);
       }
       if (decoded instanceof OriginMarker.Decoded.Foreign(var marker)) {
         var verified = keys == null ? null : OriginMarker.decode(bytes, marker.clusterId(), keys);
@@ -121,6 +121,14 @@ final class OriginSet {
     listener.onWarning(
         "Cannot read the marker of " + root + ": " + problem + ". Its shards are used anyway.");
     return null;
+  }
+
+  private static ExtractException refuse(Path root, FormatMismatch mismatch) {
+    return new ExtractException(
+        mismatch.isOlder()
+            ? ExtractException.Code.OLDER_FORMAT
+            : ExtractException.Code.NEWER_FORMAT,
+        "Cannot extract: " + mismatch.describe("the origin at " + root) + ".");
   }
 
   /// Returns whether the origin has a valid membership file.

@@ -3,6 +3,7 @@ package io.kintsugi.tool.recover;
 import io.kintsugi.common.filesystem.HousekeepingNames;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.OriginMarker;
@@ -28,6 +29,9 @@ final class DiskReader {
   private DiskReader() {}
 
   static Content read(Path root, KeyRing keys) {
+    if (FormatMismatch.hasOlderJournal(root)) {
+      return unusable(FormatMismatch.OLDER);
+    }
     try {
       var bytes = readSmall(root, OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1);
       return switch (OriginMarker.decodeAnyCluster(bytes, keys)) {
@@ -35,8 +39,7 @@ final class DiskReader {
             new Content.Verified(marker, readMembership(root, marker, keys));
         case OriginMarker.Decoded.WrongKey(var marker) -> new Content.OtherKey(marker);
         case OriginMarker.Decoded.Foreign(var marker) -> new Content.OtherKey(marker);
-        case OriginMarker.Decoded.OtherFormat(var mismatch) ->
-            new Content.Unusable(mismatch.problem() + ". " + mismatch.remedy());
+        case OriginMarker.Decoded.OtherFormat(var mismatch) -> unusable(mismatch);
         case OriginMarker.Decoded.Unreadable(var reason) ->
             new Content.Unusable("has a damaged " + OriginMarker.FILE_NAME + " (" + reason + ")");
       };
@@ -47,6 +50,10 @@ final class DiskReader {
     } catch (IOException e) {
       return new Content.Unusable("cannot be read (" + e.getMessage() + ")");
     }
+  }
+
+  private static Content unusable(FormatMismatch mismatch) {
+    return new Content.Unusable(mismatch.problem() + ". " + mismatch.remedy());
   }
 
   private static byte[] readSmall(Path root, String name, int maxBytes) throws IOException {

@@ -56,6 +56,15 @@ class JournalRecordTest {
   }
 
   @Test
+  void oneDamagedByteIsNotTakenForTheOlderFormat() {
+    var bytes = RECORD.encode(KEY);
+    bytes[8] = 0;
+    assertThat(JournalRecord.hasOlderFormat(bytes)).isFalse();
+    bytes[9] = 1;
+    assertThat(JournalRecord.hasOlderFormat(bytes)).isTrue();
+  }
+
+  @Test
   void truncatedRecordIsTorn() {
     var bytes = RECORD.encode(KEY);
     for (int end = 0; end < bytes.length; end++) {

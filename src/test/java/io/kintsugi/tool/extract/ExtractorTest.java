@@ -346,8 +346,10 @@ class ExtractorTest {
     assertThat(errorCode(store.disks, Map.of("KINTSUGI_CLUSTER_KEY", "02".repeat(32))))
         .isEqualTo("WRONG_KEY");
     assertThat(errorCode(List.of(directory), WITH_KEY)).isEqualTo("NO_ORIGIN");
-    assertThat(errorCode(List.of(OlderStore.writeOrigin(directory.resolve("older"))), WITH_KEY))
-        .isEqualTo("OLDER_FORMAT");
+    var older = OlderStore.writeOrigin(directory.resolve("older"));
+    assertThat(errorCode(List.of(older), WITH_KEY)).isEqualTo("OLDER_FORMAT");
+    Files.delete(older.resolve("kintsugi-origin.json"));
+    assertThat(errorCode(List.of(older), WITH_KEY)).isEqualTo("OLDER_FORMAT");
     assertThat(target).doesNotExist();
     assertThat(extract("--bucket", "typo").expectExit(1).result().err())
         .contains("no bucket \"typo\"");

@@ -55,6 +55,9 @@ final class OtherStoreDetector {
         IoTask.unlessMissing(
             () -> driver.readSmall(path, isJournal ? SAMPLE_BYTES : ShardHeader.BYTES),
             new byte[0]);
+    if (JournalRecord.hasOlderFormat(bytes)) {
+      return true;
+    }
     return isJournal
         ? JournalRecord.decodeUnauthenticated(bytes, 0, bytes.length)
                 instanceof JournalRecord.Decoded.Ok(var record, _)
