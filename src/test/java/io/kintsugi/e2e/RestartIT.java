@@ -159,7 +159,7 @@ class RestartIT {
     await("scan finished a partition")
         .atMost(Duration.ofSeconds(60))
         .pollInterval(Duration.ofMillis(50))
-        .until(() -> readCheckpoint(id).at("/figures/objects").asInt() >= SCANNED_BEFORE_KILL);
+        .until(() -> readCheckpoint(id).at("/counters/objects").asInt() >= SCANNED_BEFORE_KILL);
     assertThat(scanned(rest.scan(id))).isBetween(1L, OBJECTS - 1L);
     node.killJvm();
 
