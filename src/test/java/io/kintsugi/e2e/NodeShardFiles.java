@@ -60,7 +60,7 @@ final class NodeShardFiles {
             return FileVisitResult.CONTINUE;
           }
 
-          /// The node may collect garbage during the walk.
+          // The node may collect garbage during the walk.
           @Override
           public FileVisitResult visitFileFailed(Path path, IOException failure)
               throws IOException {
