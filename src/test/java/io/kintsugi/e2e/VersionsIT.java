@@ -89,8 +89,9 @@ class VersionsIT {
     var request =
         """
         {"strategy": {"type": "Full", "mode": "Deep", "scope": {"buckets": ["%s"]}}}
-        """;
-    var started = node.rest().post("/admin/scan/start", request.formatted(bucket));
+        """
+            .formatted(bucket);
+    var started = node.rest().post("/admin/scan/start", request);
     var scan = node.rest().awaitScan(started.path("scan_id").asText());
     assertThat(scan.path("status").asText()).isEqualTo("Completed");
     return scan.path("issues");
