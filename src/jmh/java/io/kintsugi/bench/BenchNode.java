@@ -31,7 +31,7 @@ final class BenchNode implements AutoCloseable {
   private static final String SECRET_VARIABLE = "KINTSUGI_S3_SECRET_KEY";
 
   private final Process process;
-  private final HttpClient client = HttpClient.newHttpClient();
+  private final HttpClient client = BenchS3Client.httpClientBuilder().build();
   private final String http;
   private final BenchS3Client s3;
 

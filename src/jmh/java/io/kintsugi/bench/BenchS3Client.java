@@ -2,6 +2,7 @@ package io.kintsugi.bench;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.function.IntFunction;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
+import javax.net.ssl.SSLContext;
 
 /// Minimal path-style S3 client for benchmarks, using SigV4 with unsigned payloads.
 final class BenchS3Client {
@@ -26,8 +28,7 @@ final class BenchS3Client {
   private static final DateTimeFormatter TIMESTAMP_FORMAT =
       DateTimeFormatter.ofPattern("yyyyMMdd'T'HHmmss'Z'").withZone(ZoneOffset.UTC);
 
-  private final HttpClient http =
-      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+  private final HttpClient http = httpClientBuilder().version(HttpClient.Version.HTTP_1_1).build();
   private final URI base;
   private final String accessKey;
   private final String secretKey;
@@ -36,6 +37,22 @@ final class BenchS3Client {
     this.base = base;
     this.accessKey = accessKey;
     this.secretKey = secretKey;
+  }
+
+  /// Its clients accept any certificate, because they only talk to the benchmark's own servers.
+  static HttpClient.Builder httpClientBuilder() {
+    try {
+      var context = SSLContext.getInstance("TLS");
+      context.init(null, InsecureTrustManagerFactory.INSTANCE.getTrustManagers(), null);
+      return HttpClient.newBuilder().sslContext(context);
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("Cannot set up TLS", e);
+    }
+  }
+
+  BenchS3Client withHost(String host) {
+    var other = URI.create(base.getScheme() + "://" + host + ":" + base.getPort());
+    return new BenchS3Client(other, accessKey, secretKey);
   }
 
   BenchS3Client withKey(String otherAccessKey, String otherSecretKey) {

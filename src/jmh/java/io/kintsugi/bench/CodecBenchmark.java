@@ -33,7 +33,7 @@ public class CodecBenchmark {
   private static final int[] WITHOUT_TWO = {0, 2, 3, 5, 6, 7};
   private static final int[] TWO = {1, 4};
 
-  @Param({"1000", "65536", "262080"})
+  @Param({"1000", "65536", "262016"})
   public int cellBytes;
 
   private final ReedSolomonCodec codec = ReedSolomonCodec.of(6, 2);

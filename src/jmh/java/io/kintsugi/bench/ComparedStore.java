@@ -1,5 +1,6 @@
 package io.kintsugi.bench;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -7,6 +8,14 @@ import java.util.List;
 interface ComparedStore extends AutoCloseable {
   static int disksPerNode(int nodes) {
     return nodes == 1 ? 8 : 2;
+  }
+
+  /// Describes the layout and, for a cluster, its encryption.
+  default String describeLayout() throws IOException {
+    return endpoints().size() == 1
+        ? "6+2"
+        : "4+2, TLS between nodes and with clients, who get "
+            + TlsTransport.cipherSuite(endpoints().getFirst().base());
   }
 
   String name();

@@ -24,7 +24,7 @@ public final class ErasureBenchmark {
   private static final long ROUND_NANOS = 150_000_000L;
   private static final int OFFSET = 64;
   private static final long COLD_BYTES = 192L << 20;
-  private static final int PRODUCTION_CELL = 262_080;
+  private static final int PRODUCTION_CELL = 262_016;
   private static final int TILE_BYTES = 16 << 10;
 
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();

@@ -75,6 +75,8 @@ final class KintsugiStore implements ComparedStore {
               Map.entry("KINTSUGI_CLUSTER_ADDRESS", addresses.get(i)),
               Map.entry("KINTSUGI_CLUSTER_BUS_PORT", ports.get(count + i).toString()),
               Map.entry("KINTSUGI_CLUSTER_CERTS", certificates.resolve(names.get(i)).toString()),
+              // MinIO cannot encrypt between nodes without also encrypting for clients.
+              Map.entry("KINTSUGI_TLS", "on"),
               Map.entry("KINTSUGI_PEER_TIMEOUT", "15s"),
               Map.entry("KINTSUGI_PEERS", String.join(",", addresses)));
       var data = Files.createDirectories(root.resolve(names.get(i)));
@@ -90,9 +92,9 @@ final class KintsugiStore implements ComparedStore {
   }
 
   @Override
-  public String describe() throws SQLException {
+  public String describe() throws IOException, SQLException {
     return "%s; syncs at least k+1 shards and their directories, then commits to PostgreSQL %s"
-            .formatted(nodes.size() == 1 ? "6+2" : "4+2, TLS between nodes", show("server_version"))
+            .formatted(describeLayout(), show("server_version"))
         + " (fsync=%s, synchronous_commit=%s, full_page_writes=%s)"
             .formatted(show("fsync"), show("synchronous_commit"), show("full_page_writes"));
   }

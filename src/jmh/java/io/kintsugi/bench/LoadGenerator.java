@@ -2,6 +2,7 @@ package io.kintsugi.bench;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -31,6 +32,35 @@ final class LoadGenerator {
     Request create(BenchS3Client endpoint, int number) throws Exception;
   }
 
+  /// Carries bytes over a non-blocking channel, which it owns.
+  interface Transport extends Closeable {
+    /// Returns whether everything has been sent.
+    boolean write(ByteBuffer[] buffers) throws IOException;
+
+    /// Returns false at the end of the stream.
+    boolean read(ByteBuffer target) throws IOException;
+  }
+
+  private record PlainTransport(SocketChannel channel) implements Transport {
+    @Override
+    public boolean write(ByteBuffer[] buffers) throws IOException {
+      channel.write(buffers);
+      return !hasRemaining(buffers);
+    }
+
+    @Override
+    public boolean read(ByteBuffer target) throws IOException {
+      return channel.read(target) >= 0;
+    }
+
+    @Override
+    public void close() throws IOException {
+      channel.close();
+    }
+  }
+
+  private record Connection(SelectionKey key, Transport transport, BenchS3Client endpoint) {}
+
   private final RequestSource source;
   private final int maxRequests;
   private final long deadlineNanos;
@@ -58,15 +88,14 @@ final class LoadGenerator {
   }
 
   private long[] run(List<BenchS3Client> endpoints, int clients) throws Exception {
-    var channels = new ArrayList<SocketChannel>();
+    var connections = new ArrayList<Connection>();
     try (var selector = Selector.open()) {
       for (int i = 0; i < clients; i++) {
-        var endpoint = endpoints.get(i % endpoints.size());
-        var base = endpoint.base();
-        var channel = SocketChannel.open(new InetSocketAddress(base.getHost(), base.getPort()));
-        channels.add(channel);
-        channel.setOption(StandardSocketOptions.TCP_NODELAY, true).configureBlocking(false);
-        startRequest(channel.register(selector, 0), endpoint);
+        connections.add(connect(endpoints.get(i % endpoints.size()), selector));
+      }
+      // Only now, so that no request waits for the TLS handshake of another connection.
+      for (var connection : connections) {
+        startRequest(connection);
       }
       while (inFlight > 0) {
         if (selector.select(STALL_MILLIS) == 0) {
@@ -78,29 +107,46 @@ final class LoadGenerator {
         selector.selectedKeys().clear();
       }
     } finally {
-      for (var channel : channels) {
-        channel.close();
+      for (var connection : connections) {
+        connection.transport().close();
       }
     }
     return latencies.build().toArray();
   }
 
-  private void startRequest(SelectionKey key, BenchS3Client endpoint) throws Exception {
+  private static Connection connect(BenchS3Client endpoint, Selector selector) throws IOException {
+    var base = endpoint.base();
+    var channel = SocketChannel.open(new InetSocketAddress(base.getHost(), base.getPort()));
+    channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
+    Transport transport =
+        base.getScheme().equals("https") ? new TlsTransport(channel) : new PlainTransport(channel);
+    return new Connection(
+        channel.configureBlocking(false).register(selector, 0), transport, endpoint);
+  }
+
+  static boolean hasRemaining(ByteBuffer[] buffers) {
+    for (var buffer : buffers) {
+      if (buffer.hasRemaining()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private void startRequest(Connection connection) throws Exception {
     if (started == maxRequests || System.nanoTime() > deadlineNanos) {
-      key.cancel();
+      connection.key().cancel();
       return;
     }
     inFlight++;
-    var exchange = new Exchange(key, endpoint, source.create(endpoint, started++));
-    key.attach(exchange);
+    var exchange = new Exchange(connection, source.create(connection.endpoint(), started++));
+    connection.key().attach(exchange);
     exchange.send();
   }
 
   /// One request in flight.
   private final class Exchange {
-    private final SelectionKey key;
-    private final SocketChannel channel;
-    private final BenchS3Client endpoint;
+    private final Connection connection;
     private final Request request;
     private final ByteBuffer[] outgoing;
     private final long startNanos = System.nanoTime();
@@ -108,16 +154,14 @@ final class LoadGenerator {
     private boolean headComplete;
     private long remainingBytes;
 
-    Exchange(SelectionKey key, BenchS3Client endpoint, Request request) {
-      this.key = key;
-      this.endpoint = endpoint;
+    Exchange(Connection connection, Request request) {
+      this.connection = connection;
       this.request = request;
-      channel = (SocketChannel) key.channel();
       outgoing = new ByteBuffer[] {request.head().duplicate(), request.body().duplicate()};
     }
 
     void proceed() throws Exception {
-      if (key.isReadable()) {
+      if (connection.key().isReadable()) {
         receive();
       } else {
         send();
@@ -125,14 +169,12 @@ final class LoadGenerator {
     }
 
     void send() throws IOException {
-      channel.write(outgoing);
-      boolean sent = !outgoing[0].hasRemaining() && !outgoing[1].hasRemaining();
-      key.interestOps(SelectionKey.OP_READ | (sent ? 0 : SelectionKey.OP_WRITE));
+      boolean sent = connection.transport().write(outgoing);
+      connection.key().interestOps(SelectionKey.OP_READ | (sent ? 0 : SelectionKey.OP_WRITE));
     }
 
     private void receive() throws Exception {
-      int read = channel.read(incoming.clear());
-      if (read < 0) {
+      if (!connection.transport().read(incoming.clear())) {
         throw new EOFException("The server closed the connection: " + describeRequest());
       }
       incoming.flip();
@@ -146,7 +188,7 @@ final class LoadGenerator {
       if (headComplete && remainingBytes == 0) {
         latencies.add(System.nanoTime() - startNanos);
         inFlight--;
-        startRequest(key, endpoint);
+        startRequest(connection);
       }
     }
 

@@ -72,6 +72,10 @@ public final class MinioBenchmark implements Callable<Integer> {
       description = "Instead of MinIO: seaweedfs, or the bin/kintsugi of another build.")
   private @Nullable String peerLauncher;
 
+  /// Set by `bin/bench regress`.
+  @Option(names = "--regress", hidden = true)
+  private boolean regress;
+
   @Option(names = "--dir", description = "Parent of the data directories; needs about 40 GB.")
   private Path parent = Path.of(System.getProperty("java.io.tmpdir"));
 
@@ -103,14 +107,24 @@ public final class MinioBenchmark implements Callable<Integer> {
               + "  export MINIO=/opt/minio/bin/minio");
       return 1;
     }
+    print("%s", HostCpu.describe());
     print(
-        "java %s, %d processors, %s; median of %d turns of %.1f s",
+        "java %s, %d processors, %s; median of %s of %.1f s",
         Runtime.version(),
         Runtime.getRuntime().availableProcessors(),
         Files.getFileStore(parent).type(),
-        rounds,
+        regress ? "paired turns" : rounds + " turns",
         seconds);
     Runtime.getRuntime().addShutdownHook(new Thread(this::stopStores));
+    if (regress) {
+      startStores(1);
+      return new RegressionCheck(
+              stores.get(0),
+              stores.get(1),
+              turnDuration(),
+              (row, store, turns) -> measure(row, store, turns).perSecond())
+          .run(this::isSelected);
+    }
     if (patterns.contains(SPACE_ROW)) {
       startStores(1);
       for (var store : stores) {
@@ -134,7 +148,9 @@ public final class MinioBenchmark implements Callable<Integer> {
             "client",
             "busiest loop");
         for (var row : rows) {
-          run(row);
+          if (isReachable(row)) {
+            run(row);
+          }
         }
         printMemory("after the last row");
         stopStores();
@@ -146,6 +162,25 @@ public final class MinioBenchmark implements Callable<Integer> {
   private boolean appliesToPeer(Workload row) {
     return !SEAWEEDFS.equals(peerLauncher)
         || (row.nodes() == 1 && row.kind() != Workload.Kind.HEAL);
+  }
+
+  /// Says why if a row needs the delayed link and it cannot be created.
+  private static boolean isReachable(Workload row) {
+    try {
+      if (row.isDistant()) {
+        DelayedLink.address();
+      }
+      return true;
+    } catch (Exception e) {
+      print(
+          "%-16s SKIPPED: the delay needs root, /dev/net/tun and iproute2 (%s)",
+          row.name(), e.getMessage());
+      return false;
+    }
+  }
+
+  private Duration turnDuration() {
+    return Duration.ofMillis((long) (seconds * 1000));
   }
 
   private boolean isSelected(String name) {
@@ -248,7 +283,7 @@ public final class MinioBenchmark implements Callable<Integer> {
 
   private Measurement measure(Workload row, ComparedStore store, Workload.Turns turns)
       throws Exception {
-    var turn = turns.prepare(Duration.ofMillis((long) (seconds * 1000)));
+    var turn = turns.prepare(turnDuration());
     // Keeps the previous turn's dirty pages out of this one.
     BenchCommands.run("sync");
     long serverMicros = -ProcessUsage.cpuMicros(store.servers());
@@ -310,9 +345,7 @@ public final class MinioBenchmark implements Callable<Integer> {
           "ratio",
           ratio,
           first.cpuMillis() / medians.getLast().cpuMillis(),
-          peerLauncher != null
-              ? ""
-              : "target " + row.target() + (ratio >= row.target() ? " met" : " MISSED"));
+          peerLauncher != null ? "" : row.verdict(ratio));
     }
     if (only != Side.PEER) {
       kintsugiResults.put(row.name(), first);
@@ -326,7 +359,7 @@ public final class MinioBenchmark implements Callable<Integer> {
   }
 
   @SuppressWarnings("AnnotateFormatMethod")
-  private static void print(String format, Object... arguments) {
+  static void print(String format, Object... arguments) {
     System.out.println(String.format(Locale.ROOT, format, arguments));
   }
 }

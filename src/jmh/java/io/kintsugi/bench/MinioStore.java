@@ -1,6 +1,7 @@
 package io.kintsugi.bench;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.kintsugi.common.config.CertificateAuthority;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.NetworkInterface;
@@ -31,9 +32,12 @@ final class MinioStore implements ComparedStore {
     var ports = BenchCommands.findFreePorts(nodeCount);
     var address =
         nodeCount > 1 && Files.exists(Path.of("/.dockerenv")) ? externalAddress() : "127.0.0.1";
+    if (nodeCount > 1) {
+      issueCertificate(address);
+    }
     var disks = new ArrayList<String>();
     for (int node = 1; node <= nodeCount; node++) {
-      var host = nodeCount == 1 ? "" : "http://" + address + ":" + ports.get(node - 1);
+      var host = nodeCount == 1 ? "" : "https://" + address + ":" + ports.get(node - 1);
       for (int disk = 1; disk <= ComparedStore.disksPerNode(nodeCount); disk++) {
         disks.add(host + Files.createDirectories(root.resolve("n" + node + "/disk-" + disk)));
       }
@@ -41,6 +45,8 @@ final class MinioStore implements ComparedStore {
     try {
       for (int port : ports) {
         startNode(address + ":" + port, disks);
+        var base = URI.create((nodeCount == 1 ? "http://" : "https://") + address + ":" + port);
+        endpoints.add(new BenchS3Client(base, ACCESS_KEY, SECRET_KEY));
       }
       for (var endpoint : endpoints) {
         awaitReady(endpoint);
@@ -59,6 +65,17 @@ final class MinioStore implements ComparedStore {
         .findFirst()
         .orElseThrow(() -> new IOException("MinIO needs a network address in a container"))
         .getHostAddress();
+  }
+
+  /// With a certificate, MinIO uses TLS on its only port, which serves both nodes and clients.
+  private void issueCertificate(String address) throws IOException {
+    CertificateAuthority.create(root.resolve("authority"), "Benchmark");
+    var authority = CertificateAuthority.load(root.resolve("authority"));
+    var issued = authority.issue("minio", CertificateAuthority.Usage.SERVER, List.of(address));
+    Files.createDirectories(root.resolve("certs/CAs"));
+    Files.writeString(root.resolve("certs/CAs/ca.crt"), authority.certificatePem());
+    Files.writeString(root.resolve("certs/public.crt"), issued.certificatePem());
+    Files.writeString(root.resolve("certs/private.key"), issued.keyPem());
   }
 
   private void startNode(String address, List<String> disks) throws IOException {
@@ -81,7 +98,6 @@ final class MinioStore implements ComparedStore {
                 "MINIO_BROWSER", "off",
                 "MINIO_UPDATE", "off"));
     processes.add(builder.start());
-    endpoints.add(new BenchS3Client(URI.create("http://" + address), ACCESS_KEY, SECRET_KEY));
   }
 
   private void awaitReady(BenchS3Client endpoint) throws Exception {
@@ -109,7 +125,7 @@ final class MinioStore implements ComparedStore {
   public String describe() throws Exception {
     var version = BenchCommands.run(program, "--version").split("\\s+", 4)[2];
     return "%s, EC:2 (%s); default durability: syncs shard and metadata files, not directories"
-        .formatted(version, processes.size() == 1 ? "6+2" : "4+2, no TLS between nodes");
+        .formatted(version, describeLayout());
   }
 
   @Override
