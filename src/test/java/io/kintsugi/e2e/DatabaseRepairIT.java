@@ -33,6 +33,8 @@ class DatabaseRepairIT {
       store(node);
       var database = new NodeDatabase(data);
       var file = database.query("SELECT pg_relation_filepath('version')").getFirst();
+      // Otherwise a later read sets hint bits, which logs the page, and recovery undoes the damage.
+      database.execute("VACUUM FREEZE version");
       database.execute("CHECKPOINT");
       try (var table =
           new RandomAccessFile(data.resolve("postgres/data").resolve(file).toFile(), "rw")) {
