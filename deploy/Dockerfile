@@ -7,11 +7,12 @@ ADD target/release/kintsugi-*-jre.tar.gz /release/
 RUN mv /release/kintsugi-* /opt/kintsugi
 
 FROM $BASE
+# openssl brings libcrypto, whose package has different names in different releases.
 # tini reaps the embedded PostgreSQL, which detaches from the node. New named volumes take their
 # owner from the mount points that are created here.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends curl tini \
+    && apt-get install -y --no-install-recommends curl openssl tini \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --gid 10001 kintsugi \
     && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /var/lib/kintsugi \

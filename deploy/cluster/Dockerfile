@@ -9,7 +9,7 @@ FROM $BASE
 # hadolint ignore=DL3008
 RUN apt-get update \
     && apt-get install -y --no-install-recommends etcd-client etcd-server haproxy iproute2 \
-        patroni postgresql python3-etcd \
+        openssl patroni postgresql python3-etcd \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --gid 10001 kintsugi \
     && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /var/lib/kintsugi \

@@ -100,6 +100,8 @@ class ArchitectureTest {
       List.of(
           "ApiContract.loaded",
           "BlockBufferPool.IDLE",
+          "BlockBufferPool.IDLE_CHUNKS",
+          "BlockTagger.CURRENT",
           "CallerRules.COMPILED",
           "CrashPoint.INJECTOR",
           "DataDirectoryLock.LOCKED_FILES",

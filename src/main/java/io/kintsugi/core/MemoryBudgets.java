@@ -51,10 +51,15 @@ public record MemoryBudgets(long heapBytes) {
     return heapBytes / (96 * 1024);
   }
 
-  /// The transfers whose sockets may size their own send buffers. The kernel grows each to 4 MiB,
-  /// which counts against the memory of a container.
+  /// The transfers whose sockets may size their own buffers. The kernel grows a send buffer to 4
+  /// MiB, which counts against the memory of a container.
   public long maxAutoTunedSockets() {
     return heapBytes / (4 * MIB);
+  }
+
+  /// What the kernel may add to the receive buffers of all client connections.
+  public long offHeapReceiveBufferBytes() {
+    return Math.min(heapBytes / 4, 1024 * MIB);
   }
 
   /// REST block requests, divided among the gateway instances.

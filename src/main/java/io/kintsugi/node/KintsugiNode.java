@@ -21,6 +21,7 @@ import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.core.erasure.KernelSelector;
+import io.kintsugi.core.format.Gmac;
 import io.kintsugi.gateway.web.HttpServerRegistry;
 import io.kintsugi.gateway.web.TrustedProxies;
 import io.kintsugi.gateway.web.tracing.OtlpTracing;
@@ -142,6 +143,7 @@ public final class KintsugiNode {
       @Nullable DatabaseReplacer candidate) {
     var replacer = offline ? null : candidate;
     var verticles = readVerticles(config, offline);
+    Thread.ofPlatform().daemon().name("cipher-warm-up").start(KintsugiNode::prepareCipher);
     var key = new ClusterKeyCheck(config);
     key.checkDisks(cancelled);
     prepareDataDirectory(config.dataDir(), replacer);
@@ -256,6 +258,17 @@ public final class KintsugiNode {
     if (!factory.offline()) {
       // The scalar kernel is used in the meantime.
       KernelSelector.warmUp();
+    }
+  }
+
+  private static void prepareCipher() {
+    Gmac.warmUp();
+    if (Gmac.providerName().equals(Gmac.LIBCRYPTO)) {
+      LOG.info("Cipher provider selected provider={}", Gmac.LIBCRYPTO);
+    } else {
+      LOG.warn(
+          "Large transfers are slower without libcrypto.so.3. Install OpenSSL 3. provider={}",
+          Gmac.providerName());
     }
   }
 

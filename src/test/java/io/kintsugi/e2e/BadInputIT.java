@@ -35,7 +35,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 /// round-trip exactly; invalid input must be rejected without changing the catalog (F4, F6).
 @ExtendWith(NodeLogs.class)
 class BadInputIT {
-  private static final int BLOCK_BYTES = 262_080;
+  private static final int BLOCK_BYTES = 262_016;
   private static final int MAX_PACKED_BYTES = 131_072;
   private static final int MAX_KEY_BYTES = 1024;
   private static final int RANDOM_KEYS = Boolean.getBoolean("kintsugi.long") ? 10 : 1;

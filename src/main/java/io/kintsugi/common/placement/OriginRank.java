@@ -3,7 +3,6 @@ package io.kintsugi.common.placement;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
-import java.util.Comparator;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -32,15 +31,6 @@ public record OriginRank(
   /// Flags that prevent writes but do not affect reads.
   private static final Set<String> WRITE_ONLY_FLAGS =
       Set.of(OriginState.FULL, OriginState.READ_ONLY, OriginState.DRAINING);
-
-  private static final Comparator<OriginRank> HEALTH_AND_PRIORITY =
-      Comparator.comparing(OriginRank::tier)
-          .thenComparingInt(rank -> rank.tier == Tier.UNHEALTHY ? rank.failures : 0)
-          .thenComparing(OriginRank::remote)
-          .thenComparingInt(OriginRank::priority);
-
-  private static final Comparator<OriginRank> ORDER =
-      HEALTH_AND_PRIORITY.thenComparingDouble(OriginRank::latencyMillis);
 
   /// Ranks an origin by its last known state, which is null for an unknown origin.
   public static OriginRank of(@Nullable OriginState state) {
@@ -91,11 +81,20 @@ public record OriginRank(
   }
 
   public int compareIgnoringLatency(OriginRank other) {
-    return HEALTH_AND_PRIORITY.compare(this, other);
+    if (tier != other.tier) {
+      return tier.compareTo(other.tier);
+    }
+    if (tier == Tier.UNHEALTHY && failures != other.failures) {
+      return Integer.compare(failures, other.failures);
+    }
+    return remote == other.remote
+        ? Integer.compare(priority, other.priority)
+        : Boolean.compare(remote, other.remote);
   }
 
   @Override
   public int compareTo(OriginRank other) {
-    return ORDER.compare(this, other);
+    int order = compareIgnoringLatency(other);
+    return order != 0 ? order : Double.compare(latencyMillis, other.latencyMillis);
   }
 }

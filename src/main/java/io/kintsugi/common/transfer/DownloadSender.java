@@ -8,12 +8,12 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
-import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -183,7 +183,7 @@ public final class DownloadSender {
 
   private void send(ByteStreamSink destination) {
     while (!closed && !unsent.isEmpty() && destination.creditBytes() > 0) {
-      destination.write(takeUnsent(destination.creditBytes()));
+      destination.write(takeFrame(destination.creditBytes()));
     }
     if (closed) {
       return;
@@ -206,8 +206,16 @@ public final class DownloadSender {
     }
   }
 
-  /// A part of a buffer is copied, because a view would keep the whole block in memory while it
-  /// waits for the client.
+  /// Joins as much as the credit allows, so that the receiver needs one write for it.
+  private Buffer takeFrame(long maxBytes) {
+    long frameEndOffset = sentOffset + maxBytes;
+    var buffers = new ArrayList<Buffer>();
+    while (!unsent.isEmpty() && sentOffset < frameEndOffset) {
+      buffers.add(takeUnsent(frameEndOffset - sentOffset));
+    }
+    return BufferLease.join(buffers);
+  }
+
   private Buffer takeUnsent(long maxBytes) {
     var first = unsent.getFirst();
     int from = sentBytesOfFirst;
@@ -218,7 +226,7 @@ public final class DownloadSender {
     if (to - from == first.length()) {
       return unsent.remove();
     }
-    var part = ZeroCopyBuffers.wrap(first.getBytes(from, to));
+    var part = BufferLease.retainRange(first, from, to);
     if (to == first.length()) {
       BufferLease.release(unsent.remove());
     }

@@ -1,7 +1,9 @@
 package io.kintsugi.contract.origin;
 
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.PackLocation;
+import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
@@ -74,6 +76,13 @@ public final class OriginContract {
   /// Responds once the shard is open. The data follows on the ticket's stream.
   public static final RpcMethod<ReadShard, ShardOpened> READ_SHARD =
       new RpcMethod<>("origin.call.read-shard.v1", ReadShard.class, ShardOpened.class);
+
+  /// Reads and verifies blocks of one stripe, if this node's page cache holds all of them. It never
+  /// waits for a disk and reports no damage: after a miss, the caller uses [#READ_SHARD].
+  public static final RpcMethod<ReadCachedStripe, CachedStripe> READ_CACHED_STRIPE =
+      new RpcMethod<>(
+              "origin.call.read-cached-stripe.v1", ReadCachedStripe.class, CachedStripe.class, 250)
+          .sameLoopFirst();
 
   /// Verifies one shard. Used by read-back checks and heals.
   public static final RpcMethod<VerifyShard, ShardFinding> VERIFY_SHARD =
@@ -522,13 +531,40 @@ public final class OriginContract {
 
   public record ShardOpened(long sizeBytes) {}
 
+  /// Requests the same parts of `stripeCount` stripes of a segment, starting with `stripe`.
+  ///
+  /// @param authenticate false to skip the tags, if the caller authenticates every byte itself
+  public record ReadCachedStripe(
+      String writeId,
+      ErasureLayout layout,
+      long segmentBytes,
+      int footerBytes,
+      int stripe,
+      int stripeCount,
+      boolean authenticate,
+      List<CellRange> cells) {
+    public ReadCachedStripe {
+      cells = List.copyOf(cells);
+    }
+  }
+
+  /// The payload bytes `from` (inclusive) to `to` (exclusive) of a shard's block.
+  public record CellRange(ShardLocation location, int from, int to) {}
+
+  /// The bytes of each requested range, stripe after stripe, or an empty list for a miss.
+  public record CachedStripe(List<InlineBytes> cells) {
+    public CachedStripe {
+      cells = List.copyOf(cells);
+    }
+  }
+
   /// How much of a shard is verified. Each level includes the previous ones.
   public enum VerifyDepth {
     /// Checks name and size without reading the shard.
     QUICK,
     /// Checks header and footer.
     NORMAL,
-    /// Checks every block, and the SHA-256 of the shard against the authenticated manifest.
+    /// Checks every block, and the digest of the shard against the authenticated manifest.
     DEEP
   }
 

@@ -55,7 +55,7 @@ public final class ClusterRouter implements Shareable {
   /// The number of local handlers by address, except for those of [RpcMethod.Scope#LOCAL] calls.
   private final Map<String, Integer> handlerCounts = new ConcurrentHashMap<>();
 
-  /// For each [RpcMethod.Scope#ALL_LOCAL] call, the targets that address its individual handlers.
+  /// The targets that address the individual handlers of a call, if its scope needs them.
   private final Map<String, Set<String>> localTargets = new ConcurrentHashMap<>();
 
   private final AtomicBoolean announcementScheduled = new AtomicBoolean();
@@ -174,7 +174,7 @@ public final class ClusterRouter implements Shareable {
     }
   }
 
-  /// Returns the live, thread-safe set of the targets of an [RpcMethod.Scope#ALL_LOCAL] call.
+  /// Returns the live, thread-safe set of the targets that address the handlers of a call.
   Set<String> localTargets(String address) {
     return localTargets.computeIfAbsent(address, _ -> ConcurrentHashMap.newKeySet());
   }

@@ -30,6 +30,11 @@ public record RpcMethod<Q extends Record, A extends Record>(
     ALL_LOCAL,
     /// The caller's node if it has a handler, otherwise any reachable node that has one.
     LOCAL_FIRST,
+
+    /// Like [#LOCAL_FIRST], but a handler on the caller's event loop is preferred, which saves two
+    /// thread switches. It suits callers that have an instance on every loop themselves.
+    SAME_LOOP_FIRST,
+
     /// The node that holds the service's lease. A request waits while the lease changes hands.
     SINGLETON
   }
@@ -67,6 +72,12 @@ public record RpcMethod<Q extends Record, A extends Record>(
   public RpcMethod<Q, A> allLocal() {
     return new RpcMethod<>(
         address, requestType, responseType, timeoutMillis, Scope.ALL_LOCAL, node);
+  }
+
+  /// Both the handler and the caller must use the result to get that preference.
+  public RpcMethod<Q, A> sameLoopFirst() {
+    return new RpcMethod<>(
+        address, requestType, responseType, timeoutMillis, Scope.SAME_LOOP_FIRST, node);
   }
 
   public RpcMethod<Q, A> singleton() {

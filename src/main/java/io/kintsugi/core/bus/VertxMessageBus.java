@@ -130,6 +130,12 @@ public final class VertxMessageBus implements MessageBus {
           ? failLater(PeerLink.unreachable(node))
           : router.request(peer, address, request, options);
     }
+    if (method.scope() == RpcMethod.Scope.SAME_LOOP_FIRST) {
+      var loop = currentLoop();
+      if (router.localTargets(address).contains(loop)) {
+        return eventBus.request(method.at(loop).address(), request, options);
+      }
+    }
     if (node == null
         && router.isClustered()
         && method.scope() != RpcMethod.Scope.LOCAL
@@ -148,6 +154,10 @@ public final class VertxMessageBus implements MessageBus {
       }
     }
     return eventBus.request(address, request, options);
+  }
+
+  private static String currentLoop() {
+    return Long.toString(Thread.currentThread().threadId());
   }
 
   private <T> Future<T> failLater(KintsugiException failure) {
@@ -186,7 +196,7 @@ public final class VertxMessageBus implements MessageBus {
   public <Q extends Record, A extends Record> Registration handle(
       RpcMethod<Q, A> method, Function<Q, Future<A>> handler) {
     if (method.scope() == RpcMethod.Scope.ALL_LOCAL) {
-      return handleAsOneOfAll(method, handler);
+      return handleAt(UUID.randomUUID().toString(), method, handler);
     }
     var consumer =
         eventBus.<MessageEnvelope>localConsumer(
@@ -202,14 +212,20 @@ public final class VertxMessageBus implements MessageBus {
       });
     }
     addRegistration(consumer.completion());
-    return consumer::unregister;
+    if (method.scope() != RpcMethod.Scope.SAME_LOOP_FIRST) {
+      return consumer::unregister;
+    }
+    var onLoop = handleAt(currentLoop(), method, handler);
+    return () -> {
+      onLoop.cancel();
+      consumer.unregister();
+    };
   }
 
-  /// Gives the handler an address of its own, because Vert.x delivers a request to only one of the
+  /// Gives the handler an address of its own, because Vert.x delivers a request to any one of the
   /// consumers of an address.
-  private <Q extends Record, A extends Record> Registration handleAsOneOfAll(
-      RpcMethod<Q, A> method, Function<Q, Future<A>> handler) {
-    var target = UUID.randomUUID().toString();
+  private <Q extends Record, A extends Record> Registration handleAt(
+      String target, RpcMethod<Q, A> method, Function<Q, Future<A>> handler) {
     var consumer =
         eventBus.<MessageEnvelope>localConsumer(
             method.at(target).address(), message -> dispatch(method, handler, message));

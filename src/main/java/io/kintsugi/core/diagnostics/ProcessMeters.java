@@ -1,5 +1,7 @@
 package io.kintsugi.core.diagnostics;
 
+import io.kintsugi.core.erasure.KernelSelector;
+import io.kintsugi.core.format.Gmac;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
 import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
@@ -107,8 +109,18 @@ public final class ProcessMeters {
                     .scrape()
                     .lines()
                     .filter(line -> !HIDDEN.matcher(line).lookingAt())
-                    .collect(Collectors.joining("\n", "", "\n")),
+                    .collect(Collectors.joining("\n", "", "\n" + dataPathInfo())),
             false)
         .map(Objects::requireNonNull);
+  }
+
+  /// Not a meter, because its labels can change while the process runs.
+  private static String dataPathInfo() {
+    return """
+    # HELP kintsugi_data_path_info The implementations of erasure coding and block tags in use
+    # TYPE kintsugi_data_path_info gauge
+    kintsugi_data_path_info{cipher_provider="%s",erasure_kernel="%s"} 1
+    """
+        .formatted(Gmac.providerName(), KernelSelector.activeName());
   }
 }

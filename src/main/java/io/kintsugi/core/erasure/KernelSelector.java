@@ -2,17 +2,31 @@ package io.kintsugi.core.erasure;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Selects the [CodingKernel] for this process.
 ///
 /// The scalar kernel is used at startup, because vector code is hundreds of times slower until the
 /// JIT has compiled it. A vector kernel takes over once it is warmed up, matches the scalar output
-/// and is measurably faster.
+/// and is measurably faster. On a busy machine the JIT may not get to it in time, so the choice is
+/// repeated while the scalar kernel wins.
 public final class KernelSelector {
+  private static final Logger LOG = LoggerFactory.getLogger(KernelSelector.class);
+  private static final Duration FIRST_RETRY_DELAY = Duration.ofSeconds(30);
+
+  /// The delays grow, so that a processor without vector instructions wastes little time.
+  private static final int RETRY_DELAY_FACTOR = 3;
+
+  private static final Duration MAX_RETRY_DELAY = Duration.ofDays(1);
+
   private static final AtomicBoolean STARTED = new AtomicBoolean();
   private static final CountDownLatch SELECTED = new CountDownLatch(1);
   private static volatile CodingKernel active = ScalarKernel.INSTANCE;
@@ -59,9 +73,38 @@ public final class KernelSelector {
 
   private static void select() {
     try {
-      active = KernelSelfTest.selectFastest(candidates());
+      selectWithRetries(
+          candidates(),
+          KernelSelfTest::selectFastest,
+          FIRST_RETRY_DELAY,
+          kernel -> {
+            active = kernel;
+            SELECTED.countDown();
+            LOG.info("Erasure kernel selected kernel={}", kernel.name());
+          });
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
     } finally {
       SELECTED.countDown();
+    }
+  }
+
+  /// Reports each choice, and returns once it is a vector kernel or there is none to choose.
+  static void selectWithRetries(
+      List<CodingKernel> candidates,
+      Function<List<CodingKernel>, CodingKernel> choose,
+      Duration firstDelay,
+      Consumer<CodingKernel> listener)
+      throws InterruptedException {
+    var delay = firstDelay;
+    while (true) {
+      var kernel = choose.apply(candidates);
+      listener.accept(kernel);
+      if (candidates.size() == 1 || !kernel.equals(candidates.getLast())) {
+        return;
+      }
+      Thread.sleep(delay);
+      delay = Collections.min(List.of(delay.multipliedBy(RETRY_DELAY_FACTOR), MAX_RETRY_DELAY));
     }
   }
 }

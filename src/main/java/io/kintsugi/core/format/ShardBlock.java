@@ -1,18 +1,16 @@
 package io.kintsugi.core.format;
 
-import io.kintsugi.core.format.ClusterKey.Purpose;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
-import java.util.Arrays;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/// Encodes and verifies the blocks of a shard. A block is a 64-byte header that identifies its
+/// Encodes and verifies the blocks of a shard. A block is a 128-byte header that identifies its
 /// write, shard and position, followed by the payload.
 ///
-/// A CRC32C over both detects accidental damage. The header ends in a tag that an origin cannot
-/// compute: HMAC-SHA-256 of the header fields and the payload, truncated to 192 bits. The tag is
-/// deterministic, so a heal reproduces the original bytes.
+/// A CRC32C over both detects accidental damage without a key. The header also has a
+/// [tag][BlockTagger] for each *piece* of 64 KiB, which an origin cannot compute, so a short range
+/// needs only its own pieces. Tags are deterministic, so a heal reproduces the original bytes.
 public final class ShardBlock {
   private static final int MAGIC = 0x4B54424B; // KTBK
   private static final int MAGIC_OFFSET = 4;
@@ -23,7 +21,9 @@ public final class ShardBlock {
   private static final int M_OFFSET = 34;
   private static final int PAYLOAD_LENGTH_OFFSET = 36;
   private static final int TAG_OFFSET = 40;
-  private static final int TAG_BYTES = 24;
+  private static final int TAG_BYTES = BlockTagger.TAG_BYTES;
+  private static final int HEADER_BYTES = StripeLayout.BLOCK_HEADER_BYTES;
+  private static final int PIECE_BYTES = 64 * 1024;
 
   private ShardBlock() {}
 
@@ -42,47 +42,95 @@ public final class ShardBlock {
     NOT_AUTHENTIC
   }
 
-  /// Writes the block header at `offset`. The payload must already be at `offset + 64`, and must be
-  /// authentic, because the tag vouches for it.
+  /// Writes the block header at `offset`. The payload must already follow it, and must be
+  /// authentic, because the tags vouch for it.
   public static void encodeHeader(
       byte[] buffer, int offset, ShardHeader header, int blockNumber, ClusterKey key) {
     int payloadBytes = header.layout().cellBytes(blockNumber);
-    var block =
-        ByteBuffer.wrap(buffer, offset, StripeLayout.BLOCK_HEADER_BYTES + payloadBytes).slice();
-    block.putInt(0).putInt(MAGIC).putLong(blockNumber);
-    block.putLong(header.writeId().session()).putLong(header.writeId().counter());
-    block.put((byte) header.index()).put((byte) header.k()).put((byte) header.m()).put((byte) 0);
-    block.putInt(payloadBytes).rewind();
-    block.put(TAG_OFFSET, tag(block, key));
+    var block = ByteBuffer.wrap(buffer, offset, HEADER_BYTES + payloadBytes).slice();
+    block.put(MAGIC_OFFSET, fields(header, blockNumber));
+    block.put(TAG_OFFSET, tags(payload(block), 0, header, blockNumber, key));
     block.putInt(0, checksum(block));
   }
 
-  /// Verifies the buffer's remaining bytes, including the tag, without changing its position.
+  /// Verifies every one of the buffer's remaining bytes, without changing its position.
   public static BlockStatus verify(
       ByteBuffer block, ShardHeader header, int blockNumber, ClusterKey key) {
     var status = verifyChecksum(block, header, blockNumber);
-    if (status != BlockStatus.GOOD) {
-      return status;
-    }
-    var bytes = block.slice();
-    var stored = new byte[TAG_BYTES];
-    bytes.get(TAG_OFFSET, stored);
-    return MessageDigest.isEqual(tag(bytes, key), stored) ? status : BlockStatus.NOT_AUTHENTIC;
+    return status != BlockStatus.GOOD || hasTags(block, header, blockNumber, key)
+        ? status
+        : BlockStatus.NOT_AUTHENTIC;
   }
 
-  /// Verifies the checksum and the header fields, but not the tag. This detects a forgery only
-  /// together with the shard's SHA-256.
-  public static BlockStatus verifyChecksum(ByteBuffer block, ShardHeader header, int blockNumber) {
+  /// Returns whether the header has the tags of the payload, and zeros after them.
+  static boolean hasTags(ByteBuffer block, ShardHeader header, int blockNumber, ClusterKey key) {
+    var stored = new byte[HEADER_BYTES - TAG_OFFSET];
+    block.get(block.position() + TAG_OFFSET, stored);
+    return MessageDigest.isEqual(tags(payload(block), 0, header, blockNumber, key), stored);
+  }
+
+  /// Verifies the payload bytes `from` (inclusive) to `to` (exclusive) of a whole block. The
+  /// checksum is computed only to explain a failure.
+  public static BlockStatus verifyRange(
+      ByteBuffer block, ShardHeader header, int blockNumber, ClusterKey key, int from, int to) {
     int payloadBytes = header.layout().cellBytes(blockNumber);
-    if (block.remaining() != StripeLayout.BLOCK_HEADER_BYTES + payloadBytes) {
+    if (block.remaining() != HEADER_BYTES + payloadBytes) {
+      return BlockStatus.WRONG_LENGTH;
+    }
+    int start = pieceStart(from);
+    var pieces = payload(block).slice(start, pieceEnd(to, payloadBytes) - start);
+    return isAuthentic(block, pieces, start, header, blockNumber, key)
+        ? BlockStatus.GOOD
+        : verify(block, header, blockNumber, key);
+  }
+
+  /// Returns whether whole pieces of a block are those that were written.
+  ///
+  /// @param head begins with the block's header
+  /// @param start the offset of `pieces` in the payload, a result of [#pieceStart]
+  public static boolean isAuthentic(
+      ByteBuffer head,
+      ByteBuffer pieces,
+      int start,
+      ShardHeader header,
+      int blockNumber,
+      ClusterKey key) {
+    if (verifyFields(head, header, blockNumber) != BlockStatus.GOOD) {
+      return false;
+    }
+    var stored = new byte[HEADER_BYTES - TAG_OFFSET];
+    int first = start / PIECE_BYTES * TAG_BYTES;
+    int lengthBytes = Math.ceilDiv(pieces.remaining(), PIECE_BYTES) * TAG_BYTES;
+    head.get(head.position() + TAG_OFFSET + first, stored, first, lengthBytes);
+    return MessageDigest.isEqual(tags(pieces, start, header, blockNumber, key), stored);
+  }
+
+  /// Returns where the piece with this offset of the payload starts.
+  public static int pieceStart(int offset) {
+    return offset - offset % PIECE_BYTES;
+  }
+
+  /// Rounds an exclusive end in the payload up to the end of its piece.
+  public static int pieceEnd(int end, int payloadBytes) {
+    return Math.min(payloadBytes, Math.ceilDiv(end, PIECE_BYTES) * PIECE_BYTES);
+  }
+
+  /// Verifies the checksum and the header fields, which does not detect a forgery.
+  public static BlockStatus verifyChecksum(ByteBuffer block, ShardHeader header, int blockNumber) {
+    if (block.remaining() != header.layout().blockBytes(blockNumber)) {
       return BlockStatus.WRONG_LENGTH;
     }
     var head = block.slice();
+    return head.getInt(MAGIC_OFFSET) == MAGIC && head.getInt(0) != checksum(block)
+        ? BlockStatus.BAD_CHECKSUM
+        : verifyFields(block, header, blockNumber);
+  }
+
+  /// Verifies that the header at the buffer's position names the expected block.
+  public static BlockStatus verifyFields(ByteBuffer block, ShardHeader header, int blockNumber) {
+    var head = block.slice();
     if (head.getInt(MAGIC_OFFSET) != MAGIC) {
       return BlockStatus.BAD_MAGIC;
-    }
-    if (head.getInt(0) != checksum(block)) {
-      return BlockStatus.BAD_CHECKSUM;
     }
     if (head.getLong(WRITE_ID_OFFSET) != header.writeId().session()
         || head.getLong(WRITE_ID_OFFSET + Long.BYTES) != header.writeId().counter()) {
@@ -97,7 +145,7 @@ public final class ShardBlock {
     if (head.getLong(NUMBER_OFFSET) != blockNumber) {
       return BlockStatus.WRONG_NUMBER;
     }
-    if (head.getInt(PAYLOAD_LENGTH_OFFSET) != payloadBytes) {
+    if (head.getInt(PAYLOAD_LENGTH_OFFSET) != header.layout().cellBytes(blockNumber)) {
       return BlockStatus.WRONG_LENGTH;
     }
     return head.get(M_OFFSET + 1) == 0 ? BlockStatus.GOOD : BlockStatus.BAD_RESERVED;
@@ -119,12 +167,32 @@ public final class ShardBlock {
         : null;
   }
 
-  /// @param block starts at index 0
-  private static byte[] tag(ByteBuffer block, ClusterKey key) {
-    var mac = key.newMac(Purpose.BLOCK);
-    mac.update(block.slice(MAGIC_OFFSET, TAG_OFFSET - MAGIC_OFFSET));
-    mac.update(block.duplicate().position(StripeLayout.BLOCK_HEADER_BYTES));
-    return Arrays.copyOf(mac.doFinal(), TAG_BYTES);
+  private static byte[] fields(ShardHeader header, int blockNumber) {
+    var fields = ByteBuffer.allocate(TAG_OFFSET - MAGIC_OFFSET).putInt(MAGIC).putLong(blockNumber);
+    fields.putLong(header.writeId().session()).putLong(header.writeId().counter());
+    fields.put((byte) header.index()).put((byte) header.k()).put((byte) header.m()).put((byte) 0);
+    return fields.putInt(header.layout().cellBytes(blockNumber)).array();
+  }
+
+  private static ByteBuffer payload(ByteBuffer block) {
+    return block.slice(block.position() + HEADER_BYTES, block.remaining() - HEADER_BYTES);
+  }
+
+  /// Returns the end of a header, with the tags of these pieces and zeros in place of the others.
+  private static byte[] tags(
+      ByteBuffer pieces, int start, ShardHeader header, int blockNumber, ClusterKey key) {
+    var tagger = BlockTagger.of(key);
+    var fields = fields(header, blockNumber);
+    var tags = new byte[HEADER_BYTES - TAG_OFFSET];
+    for (int offset = 0; offset < pieces.remaining(); offset += PIECE_BYTES) {
+      int piece = (start + offset) / PIECE_BYTES;
+      var data =
+          pieces.slice(
+              pieces.position() + offset, Math.min(PIECE_BYTES, pieces.remaining() - offset));
+      var tag = tagger.tag(header, blockNumber, fields, piece, data);
+      System.arraycopy(tag, 0, tags, piece * TAG_BYTES, TAG_BYTES);
+    }
+    return tags;
   }
 
   private static int checksum(ByteBuffer block) {

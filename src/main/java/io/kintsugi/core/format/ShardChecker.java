@@ -27,6 +27,7 @@ public final class ShardChecker {
   private long defectCount;
   private Section section = Section.HEADER;
   private int nextBlock;
+  private int firstForgedBlock = ShardDefect.NO_BLOCK;
   private boolean blocksIntact;
   private @Nullable ShardHeader actualHeader;
   private @Nullable ShardHeader effectiveHeader;
@@ -39,7 +40,7 @@ public final class ShardChecker {
   public enum Depth {
     /// Header and footer.
     NORMAL,
-    /// Also every block, and the shard's SHA-256 against the manifest.
+    /// Also the checksum and tags of every block, and the shard's digest against the manifest.
     DEEP;
 
     public boolean readsBlocks() {
@@ -127,6 +128,18 @@ public final class ShardChecker {
         checkFooter(range, tail.array(), tail.arrayOffset(), length);
       }
       case DONE -> throw new IllegalStateException("Shard check is already complete");
+    }
+    if (section == Section.DONE) {
+      reportForgedBlock();
+    }
+  }
+
+  /// Wrong tags are damage unless the footer names a key that this node does not have.
+  private void reportForgedBlock() {
+    if (firstForgedBlock != ShardDefect.NO_BLOCK
+        && !reasons.contains(ShardDefect.Reason.FOOTER_KEY_UNKNOWN)) {
+      long offset = effectiveHeader().layout().blockOffset(firstForgedBlock);
+      addDefect(new ShardDefect(ShardDefect.Reason.BLOCK_TAG, offset, firstForgedBlock));
     }
   }
 
@@ -222,10 +235,15 @@ public final class ShardChecker {
       section = Section.DONE;
       return;
     }
-    // The digest covers the tags, so computing them as well would only double the work.
+
     var status = ShardBlock.verifyChecksum(source, header, nextBlock);
     if (status != ShardBlock.BlockStatus.GOOD) {
       addDefect(new ShardDefect(ShardDefect.ofBlock(status), range.offset(), nextBlock));
+      blocksIntact = false;
+    } else if (firstForgedBlock == ShardDefect.NO_BLOCK
+        && keys.keys().stream()
+            .noneMatch(key -> ShardBlock.hasTags(source, header, nextBlock, key))) {
+      firstForgedBlock = nextBlock;
       blocksIntact = false;
     }
     if (digest != null) {

@@ -31,6 +31,8 @@ public record ShardDefect(Reason reason, long offset, int block) {
     /// An intact block that belongs to another shard or position.
     BLOCK_MISPLACED(Kind.DAMAGE),
     BLOCK_FIELDS(Kind.DAMAGE),
+    /// The checksum matches, but the block is not the one that was written.
+    BLOCK_TAG(Kind.DAMAGE),
     FOOTER_CHECKSUM(Kind.DAMAGE),
     FOOTER_MAC(Kind.DAMAGE),
     FOOTER_MALFORMED(Kind.DAMAGE),
@@ -38,7 +40,7 @@ public record ShardDefect(Reason reason, long offset, int block) {
     FOOTER_MISMATCH(Kind.DAMAGE),
     FOOTER_KEY_UNKNOWN(Kind.UNVERIFIABLE),
     FOOTER_FORMAT_UNKNOWN(Kind.UNVERIFIABLE),
-    /// The shard's SHA-256 differs from the one in the manifest.
+    /// The shard's digest differs from the one in the manifest.
     DIGEST_MISMATCH(Kind.DAMAGE),
     /// The header belongs to another write.
     OTHER_WRITE(Kind.IDENTITY),
@@ -63,7 +65,13 @@ public record ShardDefect(Reason reason, long offset, int block) {
         case FOOTER_CHECKSUM, FOOTER_MAC, FOOTER_MALFORMED, FOOTER_MISMATCH -> true;
         case HEADER_MISMATCH, HEADER_FORMAT_UNKNOWN, FOOTER_KEY_UNKNOWN, FOOTER_FORMAT_UNKNOWN ->
             false;
-        case BLOCK_MAGIC, BLOCK_CHECKSUM, BLOCK_MISPLACED, BLOCK_FIELDS, DIGEST_MISMATCH -> false;
+        case BLOCK_MAGIC,
+            BLOCK_CHECKSUM,
+            BLOCK_MISPLACED,
+            BLOCK_FIELDS,
+            BLOCK_TAG,
+            DIGEST_MISMATCH ->
+            false;
         case OTHER_WRITE, OTHER_INDEX -> false;
       };
     }
@@ -89,7 +97,7 @@ public record ShardDefect(Reason reason, long offset, int block) {
       case BAD_CHECKSUM -> Reason.BLOCK_CHECKSUM;
       case WRONG_WRITE, WRONG_INDEX, WRONG_GEOMETRY, WRONG_NUMBER -> Reason.BLOCK_MISPLACED;
       case WRONG_LENGTH, BAD_RESERVED -> Reason.BLOCK_FIELDS;
-      case NOT_AUTHENTIC -> Reason.DIGEST_MISMATCH;
+      case NOT_AUTHENTIC -> Reason.BLOCK_TAG;
       case GOOD -> throw new IllegalArgumentException("An intact block has no defect reason");
     };
   }

@@ -5,8 +5,8 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/// Computes the SHA-256 of a shard over its 128-byte header and its blocks, excluding padding and
-/// footer.
+/// Computes the digest of a shard: the SHA-256 of its header and the headers of its blocks. Their
+/// tags stand for the payloads, so the digest vouches only for blocks that have been verified.
 public final class ShardDigest {
   private final MessageDigest sha256 = newSha256();
 
@@ -14,14 +14,16 @@ public final class ShardDigest {
     sha256.update(header.encode());
   }
 
-  /// Adds the next blocks, including their headers.
+  /// Adds the next whole blocks.
   public void update(byte[] source, int offset, int length) {
-    sha256.update(source, offset, length);
+    update(ByteBuffer.wrap(source, offset, length));
   }
 
-  /// Adds the buffer's remaining bytes without changing its position.
-  public void update(ByteBuffer source) {
-    sha256.update(source.duplicate());
+  /// Adds the buffer's remaining bytes, which are whole blocks, without changing its position.
+  public void update(ByteBuffer blocks) {
+    for (int start = blocks.position(); start < blocks.limit(); start += StripeLayout.BLOCK_BYTES) {
+      sha256.update(blocks.slice(start, StripeLayout.BLOCK_HEADER_BYTES));
+    }
   }
 
   /// Returns the digest as 64 lower-case hexadecimal digits. Call only once.

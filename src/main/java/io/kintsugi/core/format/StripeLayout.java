@@ -2,10 +2,10 @@ package io.kintsugi.core.format;
 
 /// Maps the bytes of a segment to stripes, shards and blocks.
 ///
-/// Each stripe holds the next k * 262,080 bytes of the segment; the last may be shorter. A stripe
+/// Each stripe holds the next k * 262,016 bytes of the segment; the last may be shorter. A stripe
 /// is divided into k equal cells, and cell i is the payload of one block of data shard i.
 public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
-  public static final int BLOCK_HEADER_BYTES = 64;
+  public static final int BLOCK_HEADER_BYTES = 128;
   public static final int BLOCK_BYTES = 262_144;
   public static final int PAYLOAD_BYTES = BLOCK_BYTES - BLOCK_HEADER_BYTES;
 

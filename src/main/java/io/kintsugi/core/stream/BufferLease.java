@@ -1,9 +1,13 @@
 package io.kintsugi.core.stream;
 
+import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.buffer.impl.BufferImpl;
+import io.vertx.core.internal.buffer.BufferInternal;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
@@ -30,7 +34,7 @@ public final class BufferLease implements AutoCloseable {
       throw new IllegalStateException("The buffer lease is closed");
     }
     referenceCount.incrementAndGet();
-    return new LeasedBuffer(bytes);
+    return new LeasedBuffer(Unpooled.wrappedBuffer(bytes));
   }
 
   /// Releases the owner's reference.
@@ -61,8 +65,29 @@ public final class BufferLease implements AutoCloseable {
       return copy;
     }
     return buffer instanceof LeasedBuffer leased && leased.held.getAndSet(false)
-        ? leased.lease().new LeasedBuffer(leased.bytes.slice(from, to - from))
+        ? leased.lease().new LeasedBuffer(leased.getByteBuf().slice(from, to - from))
         : buffer.slice(from, to);
+  }
+
+  /// Like [#narrow], but the caller keeps the buffer, and both must be released.
+  public static Buffer retainRange(Buffer buffer, int from, int to) {
+    if (buffer instanceof LeasedBuffer leased && leased.held.get()) {
+      leased.lease().referenceCount.incrementAndGet();
+      return narrow(leased.lease().new LeasedBuffer(leased.getByteBuf()), from, to);
+    }
+    return narrow(buffer.slice(), from, to);
+  }
+
+  /// Returns a view of the buffers in order, which takes over their leases.
+  public static Buffer join(List<Buffer> buffers) {
+    if (buffers.size() == 1) {
+      return buffers.getFirst();
+    }
+    var parts = List.copyOf(buffers);
+    var bytes = new ByteBuf[parts.size()];
+    Arrays.setAll(bytes, index -> ((BufferInternal) parts.get(index)).getByteBuf());
+    var lease = new BufferLease(() -> parts.forEach(BufferLease::release));
+    return lease.new LeasedBuffer(Unpooled.wrappedUnmodifiableBuffer(bytes));
   }
 
   /// Makes a buffer safe for several holders by never returning its memory to the pool.
@@ -82,11 +107,8 @@ public final class BufferLease implements AutoCloseable {
   private final class LeasedBuffer extends BufferImpl {
     private final AtomicBoolean held = new AtomicBoolean(true);
 
-    private final ByteBuffer bytes;
-
-    LeasedBuffer(ByteBuffer bytes) {
-      super(Unpooled.wrappedBuffer(bytes));
-      this.bytes = bytes.slice();
+    LeasedBuffer(ByteBuf bytes) {
+      super(bytes);
     }
 
     BufferLease lease() {

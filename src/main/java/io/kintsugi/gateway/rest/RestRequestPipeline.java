@@ -215,15 +215,18 @@ final class RestRequestPipeline {
           context.next();
           return ended.future();
         };
+    var connection = connections.trackerOf(context.request().connection());
     var reserved =
         bodyType == RestRoute.BodyType.OBJECT
             ? UploadBuffering.run(
                 context.request(),
-                connections.trackerOf(context.request().connection()),
+                connection,
                 RestRequest.callerOf(context.get(RestRequest.PRINCIPAL_KEY)),
                 body -> context.put(RestRequest.THROTTLED_BODY_KEY, body),
                 proceed)
-            : GatewayMemoryLimiter.SHARED.run(
+            : UploadBuffering.runReserved(
+                context.request(),
+                connection,
                 streamed ? Math.min(sizeBytes, GatewayMemoryLimiter.MAX_BUFFERED_BYTES) : sizeBytes,
                 proceed);
     reserved.onFailure(cause -> rejectBeforeBody(context, KintsugiException.from(cause)));

@@ -70,6 +70,7 @@ import io.kintsugi.gateway.web.auth.AuditRecorder;
 import io.kintsugi.gateway.web.auth.TokenAuthenticator;
 import io.kintsugi.gateway.web.connection.ConnectionLimiter;
 import io.kintsugi.gateway.web.connection.ListenerShare;
+import io.kintsugi.gateway.web.connection.ReceiveWindow;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerOptions;
@@ -221,6 +222,7 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
             .setMetricsName("rest")
             .setMaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
             .setHandle100ContinueAutomatically(true);
+    options.getInitialSettings().setInitialWindowSize(ReceiveWindow.INITIAL_STREAM_BYTES);
     var connections =
         ConnectionLimiter.monitored(
             env,

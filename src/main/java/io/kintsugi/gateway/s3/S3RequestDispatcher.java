@@ -245,7 +245,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     // Other operations discard their body.
     long bodyBytes =
         hasBody(operation) ? GatewayMemoryLimiter.bufferedBytes(exchange.request()) : 0;
-    return GatewayMemoryLimiter.SHARED.run(bodyBytes, work);
+    return UploadBuffering.runReserved(exchange.request(), exchange.idleTracker(), bodyBytes, work);
   }
 
   @Override

@@ -95,12 +95,12 @@ public final class S3Verticle extends FeatureVerticle<S3GatewaySettings> {
             });
   }
 
-  private static HttpServerOptions options() {
+  /// Sets no size for the receive buffer, which would keep the kernel from growing it.
+  static HttpServerOptions options() {
     return new HttpServerOptions()
         .setMetricsName("s3")
         .setTcpNoDelay(true)
         .setReuseAddress(true)
-        .setReceiveBufferSize(RECEIVE_BYTES)
         .setMaxChunkSize(RECEIVE_BYTES)
         .setMaxHeaderSize(MAX_HEADER_BYTES)
         .setMaxInitialLineLength(MAX_REQUEST_LINE_BYTES)

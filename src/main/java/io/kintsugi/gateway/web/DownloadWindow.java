@@ -1,12 +1,15 @@
 package io.kintsugi.gateway.web;
 
+import static java.util.Objects.requireNonNull;
+
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.StripeLayout;
+import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.gateway.web.connection.ChannelAccess;
 import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpConnection;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -89,7 +92,13 @@ public final class DownloadWindow {
     writtenBytes += bytes;
     // A write that waits for memory keeps its last frame.
     memory.resize(source.grant(windowBytes()) + (connection == null ? bytes : 0));
-    limitSendBufferIfCrowded();
+    sizeSendBuffer();
+  }
+
+  /// Releases the data of a write that has failed. The connection may still be sending a part of
+  /// it, if the client has reset only one HTTP/2 stream.
+  void releaseUnwritten(Buffer bytes) {
+    ChannelAccess.afterPendingWrites(requireNonNull(connection), () -> BufferLease.release(bytes));
   }
 
   private int windowBytes() {
@@ -98,15 +107,16 @@ public final class DownloadWindow {
     return bytes - bytes % (bytes < BLOCK_BYTES ? MIN_BYTES : BLOCK_BYTES);
   }
 
-  /// The limit lasts as long as the connection, so small responses do not set it.
-  private void limitSendBufferIfCrowded() {
-    if (connection != null
-        && !sendBufferLimited
-        && writtenBytes > CROWDED_SEND_BUFFER_BYTES
-        && GatewayMemoryLimiter.SHARED.transferCount()
-            > MemoryBudgets.PROCESS.maxAutoTunedSockets()) {
+  /// A size lasts as long as the connection, so small responses do not set it.
+  private void sizeSendBuffer() {
+    if (connection == null || sendBufferLimited || writtenBytes <= CROWDED_SEND_BUFFER_BYTES) {
+      return;
+    }
+    if (GatewayMemoryLimiter.SHARED.isCrowded()) {
       sendBufferLimited = true;
       ChannelAccess.limitSendBuffer(connection, CROWDED_SEND_BUFFER_BYTES);
+    } else if (recentBytes >= MAX_BYTES && GatewayMemoryLimiter.SHARED.allowsLargeSendBuffers()) {
+      ChannelAccess.growSendBuffer(connection);
     }
   }
 }

@@ -11,6 +11,7 @@ import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -57,6 +58,8 @@ public final class GatewayMemoryLimiter {
   private final AtomicLong loanedBytes = new AtomicLong();
   private final Map<String, Long> loanedBytesByCaller = new ConcurrentHashMap<>();
   private final AtomicInteger transfers = new AtomicInteger();
+  private final Semaphore receiveBufferBytes =
+      new Semaphore((int) MemoryBudgets.PROCESS.offHeapReceiveBufferBytes());
 
   GatewayMemoryLimiter(long budgetBytes) {
     this.budgetBytes = budgetBytes;
@@ -123,8 +126,23 @@ public final class GatewayMemoryLimiter {
     return new TransferBuffer(caller);
   }
 
-  public int transferCount() {
+  int transferCount() {
     return transfers.get();
+  }
+
+  /// Returns whether there are too many transfers to let the kernel grow their socket buffers.
+  boolean isCrowded() {
+    return transferCount() > MemoryBudgets.PROCESS.maxAutoTunedSockets();
+  }
+
+  /// Returns whether every transfer could have a send buffer of twice the kernel's limit.
+  boolean allowsLargeSendBuffers() {
+    return 2L * transferCount() <= MemoryBudgets.PROCESS.maxAutoTunedSockets();
+  }
+
+  /// Returns the budget for the growth of receive buffers, which are in the kernel.
+  Semaphore receiveBufferBytes() {
+    return receiveBufferBytes;
   }
 
   public long usedBytes() {
@@ -133,7 +151,7 @@ public final class GatewayMemoryLimiter {
 
   public void registerMeters(MeterRegistry registry) {
     Gauge.builder("kintsugi.gateway.transfers", transfers, AtomicInteger::get)
-        .description("Downloads and HTTP/1 uploads in progress")
+        .description("Downloads and uploads in progress")
         .register(registry);
     Gauge.builder("kintsugi.gateway.memory.bytes", usedBytes, AtomicLong::get)
         .description("Memory reserved for request and response bodies")

@@ -1,7 +1,6 @@
 package io.kintsugi.gateway.web;
 
 import io.kintsugi.core.stream.BufferLease;
-import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -34,13 +33,14 @@ public final class ResponseBodyWriter {
   public static Future<Void> write(
       HttpServerResponse response, DownloadWindow window, List<Buffer> buffers) {
     window.source().pause();
-    var bytes = ZeroCopyBuffers.concatenate(buffers);
+    var bytes = BufferLease.join(buffers);
     int lengthBytes = bytes.length();
     return response
         .write(bytes)
         .onSuccess(_ -> {
-          buffers.forEach(BufferLease::release);
+          BufferLease.release(bytes);
           window.onWritten(lengthBytes);
-        });
+        })
+        .onFailure(_ -> window.releaseUnwritten(bytes));
   }
 }

@@ -317,6 +317,15 @@ public interface StorageDriver extends AutoCloseable {
     return openRead(name);
   }
 
+  /// Opens a file for reads from the page cache alone. Only this call may wait for the disk. It
+  /// need not check the root or the links on the way, so the caller must authenticate what it
+  /// reads.
+  ///
+  /// @return null if the backend cannot tell what is cached, or on any error
+  default @Nullable CachedFile openCached(String name) {
+    return null;
+  }
+
   /// Returns a file's size in bytes without opening it.
   long sizeOf(String name) throws DriverException;
 
@@ -503,6 +512,18 @@ public interface StorageDriver extends AutoCloseable {
     /// Hints that `[from, to)` will be read sequentially and is no longer being written, so a
     /// remote driver may prefetch it. Does not block, and replaces any earlier hint.
     default void adviseSequentialRead(long from, long to) {}
+  }
+
+  /// A file from [StorageDriver#openCached]. It belongs to one thread.
+  interface CachedFile extends AutoCloseable {
+    /// Returns -1 on any error.
+    long sizeBytes();
+
+    /// Returns exactly this range of at most 256 KiB, or null if that is not possible at once.
+    @Nullable BorrowedBuffer read(long position, int lengthBytes);
+
+    @Override
+    void close();
   }
 
   /// Data in a driver-owned buffer.

@@ -280,7 +280,7 @@ final class CopyObjectHandler {
         @Nullable String requestId,
         @Nullable String caller) {
       this.caller = caller;
-      var stored = new ShardContentSource(readers, entry, ReadPurpose.COPY);
+      var stored = new ShardContentSource(readers, entry, ReadPurpose.CONTENT);
       source = DecryptingContentSource.plaintextOf(env, stored, entry.info(), dataKey);
       this.range = range;
       this.requestId = requestId;

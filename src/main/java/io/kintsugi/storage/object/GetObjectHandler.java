@@ -99,7 +99,7 @@ final class GetObjectHandler {
             dataKey,
             range,
             Promise.promise());
-    var shards = new ShardContentSource(readers, entry, ReadPurpose.DOWNLOAD);
+    var shards = new ShardContentSource(readers, entry, ReadPurpose.CONTENT);
     limitSegmentList(download, shards);
     return read(download, shards).onFailure(_ -> download.ended().tryComplete());
   }

@@ -38,13 +38,11 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
   /// @param spoolDirectory where uploads are staged while memory is short
   /// @param stagedSegmentBytes the size of the segments of a staged object, a multiple of 256 KiB
   /// @param streamBudgetBytes the memory budget per instance; null for an equal share
-  /// @param verifyLocalTags false to let downloads skip the block tags of shards on local origins
   public record Settings(
       Path keyFile,
       Path spoolDirectory,
       long stagedSegmentBytes,
       @Nullable Long streamBudgetBytes,
-      boolean verifyLocalTags,
       DataPathConfig dataPath) {
     public Settings(Path keyFile, Path spoolDirectory) {
       this(
@@ -53,7 +51,6 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
           /* stagedSegmentBytes= */ UploadReceiver.Staging.DEFAULT_SEGMENT_BYTES,
           /* streamBudgetBytes= */ null,
 
-          /* verifyLocalTags= */ true,
           /* dataPath= */ DataPathConfig.DEFAULT);
     }
   }
@@ -78,7 +75,7 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
     var hedging =
         new HedgedReadController(env, origins, dataPathConfig.slowReadMillis() * 1_000_000);
     hedging.start();
-    var readers = new ObjectReaderFactory(env, origins, hedging, key, settings().verifyLocalTags());
+    var readers = new ObjectReaderFactory(env, origins, hedging, key);
     var writers =
         new SegmentWriterContext(
             env,
@@ -107,9 +104,9 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
     var copyHandler =
         new CopyObjectHandler(env, key, readers, jobFactory, writePipeline, committer);
     var bus = env.bus();
-    bus.handle(ObjectContract.PUT_OBJECT, load.instrument(putHandler::putObject));
-    bus.handle(ObjectContract.PUT_PART, load.instrument(putHandler::putPart));
-    bus.handle(ObjectContract.GET_OBJECT, load.instrument(getHandler::getObject));
+    bus.handle(ObjectContract.PUT_OBJECT.sameLoopFirst(), load.instrument(putHandler::putObject));
+    bus.handle(ObjectContract.PUT_PART.sameLoopFirst(), load.instrument(putHandler::putPart));
+    bus.handle(ObjectContract.GET_OBJECT.sameLoopFirst(), load.instrument(getHandler::getObject));
     bus.handle(ObjectContract.COPY_OBJECT, load.instrument(copyHandler::copyObject));
     bus.handle(ObjectContract.COPY_PART, load.instrument(copyHandler::copyPart));
     bus.handle(ObjectContract.CREATE_DATA_KEY, request -> createDataKey(key, request));

@@ -103,6 +103,9 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends FeatureVerti
     var caller = vertx.getOrCreateContext();
     context.runOnContext(_ -> {
       liveConfig.update(definition);
+      if (hostedOrigin != null) {
+        hostedOrigin.onStateChanged();
+      }
       var state = hostedOrigin == null ? null : hostedOrigin.state();
       caller.runOnContext(_ -> applied.complete(state));
       if (hostedOrigin != null) {

@@ -13,6 +13,7 @@ import static io.kintsugi.contract.origin.OriginHealthContract.GET_ORIGIN_HEALTH
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.placement.OriginRouter;
 import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.common.verticle.FeatureVerticle.NoSettings;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
@@ -47,6 +48,8 @@ import io.kintsugi.storage.origin.registry.OriginRelocator;
 import io.kintsugi.storage.origin.registry.OriginRestorer;
 import io.kintsugi.storage.origin.registry.OriginViewBuilder;
 import io.kintsugi.storage.origin.registry.RegistryRequestHandler;
+import io.kintsugi.storage.origin.shard.CachedStripeReader;
+import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.nio.charset.StandardCharsets;
@@ -72,6 +75,7 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
 
   private final DriverFactory driverFactory;
   private final Map<String, OriginState> states = new TreeMap<>();
+  private final CachedStripeReader cachedStripes = new CachedStripeReader();
   private @Nullable OriginRegistry originRegistry;
   private @Nullable OriginDirectory originDirectory;
   private boolean allUnhealthy;
@@ -90,7 +94,13 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
     var originConfig = settings();
     driverFactory.register(OriginKind.S3, S3DriverFactory.provider(vertx));
     NetworkShareDriverFactory.registerProviders(driverFactory);
-    return loadKeyRing(originConfig.keyFile()).compose(keys -> start(env, originConfig, keys));
+    return vertx
+        .deployVerticle(
+            () -> new CachedStripeHost(cachedStripes).configure(process(), new NoSettings()),
+            new DeploymentOptions()
+                .setInstances(Math.max(2, Runtime.getRuntime().availableProcessors())))
+        .compose(_ -> loadKeyRing(originConfig.keyFile()))
+        .compose(keys -> start(env, originConfig, keys));
   }
 
   private Future<Void> start(RuntimeEnvironment env, OriginConfig originConfig, KeyRing keys) {
@@ -112,6 +122,7 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
                           liveConfig,
                           keys,
                           driver,
+                          cachedStripes,
                           contextListener,
                           () ->
                               Objects.requireNonNull(originDirectory)
@@ -188,6 +199,7 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
 
   @Override
   public Future<?> stop() {
+    cachedStripes.close();
     return originDirectory == null ? Future.succeededFuture() : originDirectory.stop();
   }
 

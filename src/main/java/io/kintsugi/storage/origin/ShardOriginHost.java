@@ -44,6 +44,7 @@ import io.kintsugi.storage.origin.pack.PackStore;
 import io.kintsugi.storage.origin.runtime.BallastFile;
 import io.kintsugi.storage.origin.runtime.JournalFileStore;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
+import io.kintsugi.storage.origin.shard.CachedStripeReader;
 import io.kintsugi.storage.origin.shard.ShardHandle;
 import io.kintsugi.storage.origin.shard.ShardReader;
 import io.kintsugi.storage.origin.shard.ShardRemover;
@@ -65,8 +66,10 @@ import org.jspecify.annotations.Nullable;
 /// addressed to its id.
 final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   private final KeyRing keys;
+  private final CachedStripeReader cachedStripes;
   private final Consumer<OriginState> listener;
   private final Supplier<Future<Void>> confirmOwnership;
+  private Runnable stopCachedReads = () -> {};
   private @Nullable PackStore packs;
   private @Nullable OriginWatcher watcher;
 
@@ -74,10 +77,12 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
       OriginConfig.LiveConfig liveConfig,
       KeyRing keys,
       StorageDriver driver,
+      CachedStripeReader cachedStripes,
       Consumer<OriginState> listener,
       Supplier<Future<Void>> confirmOwnership) {
     super(liveConfig, driver);
     this.keys = keys;
+    this.cachedStripes = cachedStripes;
     this.listener = listener;
     this.confirmOwnership = confirmOwnership;
   }
@@ -102,6 +107,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
           var packStore = new PackStore(origin);
           packs = packStore;
           registerHandlers(env, origin, packStore, selfWrites);
+          stopCachedReads = cachedStripes.add(origin, ioStats());
           TempFileSweeper.forShardOrigin(origin).start();
           return env.bus().registered();
         });
@@ -116,6 +122,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
 
   @Override
   public Future<?> stop() {
+    stopCachedReads.run();
     if (watcher != null) {
       watcher.close();
     }

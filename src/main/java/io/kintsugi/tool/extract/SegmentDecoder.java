@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Decodes one write of a segment, a stripe at a time, from any k intact blocks of each stripe.
 ///
-/// Blocks are verified by their tags. Without the key, the shards are instead compared with the
-/// hashes in the manifest. That detects a changed block only at the end, so the caller must discard
-/// the output after a failure.
+/// Blocks are verified by their tags. Without the key, they are verified by their checksums, and
+/// those by the digests in the manifest. That detects a changed checksum only at the end, so the
+/// caller must discard the output after a failure.
 final class SegmentDecoder implements AutoCloseable {
   private final OriginSet origins;
   private final SegmentWrite write;

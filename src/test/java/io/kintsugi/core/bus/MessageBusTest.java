@@ -14,12 +14,14 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.VertxInternal;
 import io.vertx.junit5.VertxExtension;
 import io.vertx.junit5.VertxTestContext;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -317,5 +319,36 @@ class MessageBusTest {
     assertThat(FailureBody.parse("not json").code()).isEqualTo(FailureCode.INTERNAL_ERROR);
     assertThat(FailureBody.parse("null").code()).isEqualTo(FailureCode.INTERNAL_ERROR);
     assertThat(FailureBody.parse("{}").text()).isNotBlank();
+  }
+
+  @Test
+  void sameLoopRequestStaysOnItsLoopAndOtherwiseGoesToAnyHandler(Vertx vertx) {
+    var method = ECHO.sameLoopFirst();
+    var loops = new ArrayList<ContextInternal>();
+    for (int i = 0; i < 3; i++) {
+      loops.add(((VertxInternal) vertx).createEventLoopContext());
+    }
+    for (int i = 0; i < 2; i++) {
+      var name = "loop " + i;
+      callOn(
+          loops.get(i),
+          bus -> {
+            bus.handle(method, _ -> Future.succeededFuture(new EchoResponse(name)));
+            return bus.registered();
+          });
+    }
+
+    for (int i = 0; i < 4; i++) {
+      assertThat(callOn(loops.get(1), bus -> bus.request(method, new EchoRequest(""))).text())
+          .isEqualTo("loop 1");
+    }
+    assertThat(callOn(loops.get(2), bus -> bus.request(method, new EchoRequest(""))).text())
+        .startsWith("loop ");
+  }
+
+  private static <T> T callOn(ContextInternal loop, Function<MessageBus, Future<T>> call) {
+    Promise<T> result = Promise.promise();
+    loop.runOnContext(_ -> call.apply(new VertxMessageBus(loop.owner())).onComplete(result));
+    return result.future().await();
   }
 }

@@ -137,4 +137,16 @@ class KernelSelectorTest {
         int from,
         int to) {}
   }
+
+  @Test
+  void scalarKernelIsReplacedByLaterChoice() throws InterruptedException {
+    var candidates = KernelSelector.candidates();
+    var vector = candidates.getFirst();
+    var choices = List.of(ScalarKernel.INSTANCE, ScalarKernel.INSTANCE, vector).iterator();
+    var chosen = new ArrayList<CodingKernel>();
+
+    KernelSelector.selectWithRetries(candidates, _ -> choices.next(), Duration.ZERO, chosen::add);
+
+    assertThat(chosen).containsExactly(ScalarKernel.INSTANCE, ScalarKernel.INSTANCE, vector);
+  }
 }

@@ -40,7 +40,7 @@ class PackRecordTest {
 
   @Test
   void recordOmitsHeaderPadding() {
-    assertThat(PackRecord.recordBytes(HEADER)).isEqualTo(128 + 64 + 500 + 700);
+    assertThat(PackRecord.recordBytes(HEADER)).isEqualTo(128 + 128 + 500 + 700);
     assertThat(PackRecord.fileBytes(PackRecord.recordBytes(HEADER))).isEqualTo(HEADER.fileBytes());
     assertThat(PackRecord.fileBytes(127)).isEqualTo(127);
     assertThat(PackRecord.fileBytes(128)).isEqualTo(4096);

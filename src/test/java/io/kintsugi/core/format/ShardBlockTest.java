@@ -16,7 +16,9 @@ import org.junit.jupiter.api.Test;
 final class ShardBlockTest {
   private static final int PAYLOAD = 100;
   private static final int OFFSET = 10;
-  private static final int LENGTH = 64 + PAYLOAD;
+  private static final int HEADER = 128;
+  private static final int PIECE = 65_536;
+  private static final int LENGTH = HEADER + PAYLOAD;
   private static final Position POSITION = new Position(WRITE, 3, 4, 2, 9);
 
   private record Position(WriteId writeId, int index, int k, int m, int number) {
@@ -30,7 +32,7 @@ final class ShardBlockTest {
 
   private static byte[] block(Position position, ClusterKey key) {
     var bytes = new byte[OFFSET + LENGTH + 5];
-    System.arraycopy(ShardSamples.data(PAYLOAD), 0, bytes, OFFSET + 64, PAYLOAD);
+    System.arraycopy(ShardSamples.data(PAYLOAD), 0, bytes, OFFSET + HEADER, PAYLOAD);
     ShardBlock.encodeHeader(bytes, OFFSET, position.header(PAYLOAD), position.number(), key);
     return bytes;
   }
@@ -41,14 +43,15 @@ final class ShardBlockTest {
 
   @Test
   void layoutMatchesSpecification() {
-    assertThat(HexFormat.of().formatHex(block(), OFFSET + 4, OFFSET + 64))
+    assertThat(HexFormat.of().formatHex(block(), OFFSET + 4, OFFSET + HEADER))
         .isEqualTo(
             "4b54424b" // KTBK
                 + "0000000000000009" // number
                 + "0123456789abcdeffedcba9876543210"
                 + "03040200" // index, k, m
                 + "00000064" // payload bytes
-                + "89f892040a9e098cb86fa5b6a291969615ffbc5a457068df"); // tag
+                + "1a1d72f1db2af0e8c52f4c132bc99410" // tag
+                + "00".repeat(72));
   }
 
   @Test
@@ -121,6 +124,53 @@ final class ShardBlockTest {
   @Test
   void rejectsZeroedBlock() {
     assertThat(verify(new byte[OFFSET + LENGTH], POSITION)).isEqualTo(BlockStatus.BAD_MAGIC);
+  }
+
+  /// The expected tags were computed with Python's `hmac` and `openssl mac`.
+  @Test
+  void eachPieceHasItsOwnTag() {
+    assertThat(HexFormat.of().formatHex(fullBlock(), 40, 104))
+        .isEqualTo(
+            "401eefcb2a6750c6c370bdf2512b75b2"
+                + "87cf68e1748fc2f9187e18dba93bc7b1"
+                + "17d0e0930b4c1fecbb923e0543dfd643"
+                + "fff0e18aec558950b74d327e872bc248");
+  }
+
+  @Test
+  void rangeVerifiesExactlyThePiecesThatItTouches() {
+    var bytes = fullBlock();
+    bytes[HEADER + 2 * PIECE + 7] ^= 1;
+    BlockForgery.updateChecksum(bytes, 0);
+
+    assertThat(verifyRange(bytes, 0, 2 * PIECE)).isEqualTo(BlockStatus.GOOD);
+    assertThat(verifyRange(bytes, 3 * PIECE, StripeLayout.PAYLOAD_BYTES))
+        .isEqualTo(BlockStatus.GOOD);
+    assertThat(verifyRange(bytes, 0, 2 * PIECE + 1)).isEqualTo(BlockStatus.NOT_AUTHENTIC);
+    assertThat(verifyRange(bytes, 3 * PIECE - 1, 3 * PIECE + 1))
+        .isEqualTo(BlockStatus.NOT_AUTHENTIC);
+  }
+
+  @Test
+  void pieceCannotBeMovedWithItsTag() {
+    var bytes = fullBlock();
+    System.arraycopy(bytes, HEADER, bytes, HEADER + PIECE, PIECE);
+    System.arraycopy(bytes, 40, bytes, 56, 16);
+    BlockForgery.updateChecksum(bytes, 0);
+
+    assertThat(verifyRange(bytes, PIECE, PIECE + 1)).isEqualTo(BlockStatus.NOT_AUTHENTIC);
+  }
+
+  private static byte[] fullBlock() {
+    var bytes =
+        ShardSamples.concat(new byte[HEADER], ShardSamples.data(StripeLayout.PAYLOAD_BYTES));
+    ShardBlock.encodeHeader(bytes, 0, POSITION.header(StripeLayout.PAYLOAD_BYTES), 9, KEY);
+    return bytes;
+  }
+
+  private static BlockStatus verifyRange(byte[] bytes, int from, int to) {
+    return ShardBlock.verifyRange(
+        ByteBuffer.wrap(bytes), POSITION.header(StripeLayout.PAYLOAD_BYTES), 9, KEY, from, to);
   }
 
   private static List<Position> otherPositions() {

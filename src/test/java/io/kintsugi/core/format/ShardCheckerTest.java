@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.core.format.ShardChecker.Depth;
 import io.kintsugi.core.format.ShardChecker.ExpectedShard;
 import io.kintsugi.core.format.ShardDefect.Reason;
+import io.kintsugi.testing.BlockForgery;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -28,7 +29,7 @@ final class ShardCheckerTest {
       ExpectedShard.of(ShardSamples.draft(WRITE, COPIES, 300).header(1));
 
   /// Three blocks for each shard, the last one short.
-  private static final int LARGE_BYTES = 2 * 524_160 + 1001;
+  private static final int LARGE_BYTES = 2 * 524_032 + 1001;
 
   private static final List<byte[]> LARGE =
       ShardSamples.shardFiles(WRITE, WIDE, ShardSamples.data(LARGE_BYTES));
@@ -77,7 +78,7 @@ final class ShardCheckerTest {
             new ShardChecker.ReadRange(0, 4096),
             new ShardChecker.ReadRange(4096, 262_144),
             new ShardChecker.ReadRange(4096 + 262_144, 262_144),
-            new ShardChecker.ReadRange(4096 + 2 * 262_144, 64 + 501),
+            new ShardChecker.ReadRange(4096 + 2 * 262_144, 128 + 501),
             new ShardChecker.ReadRange(header.layout().footerOffset(), header.footerBytes()));
   }
 
@@ -190,12 +191,12 @@ final class ShardCheckerTest {
     var result = check(Depth.DEEP, SMALL_EXPECTED, damaged);
     assertThat(result.isMetadataOnlyDamage()).isTrue();
     assertThat(result.footerMissing()).isFalse();
-    assertThat(result.detail()).isEqualTo("footer mac at 4460");
-    var truncated = check(Depth.DEEP, SMALL_EXPECTED, Arrays.copyOf(SMALL, 4096 + 364));
+    assertThat(result.detail()).isEqualTo("footer mac at 4524");
+    var truncated = check(Depth.DEEP, SMALL_EXPECTED, Arrays.copyOf(SMALL, 4096 + 428));
     assertThat(truncated.isMetadataOnlyDamage()).isTrue();
     assertThat(truncated.footerMissing()).isTrue();
-    assertThat(truncated.detail()).isEqualTo("wrong size at 4460, 1 more");
-    var truncatedInBlock = check(Depth.DEEP, SMALL_EXPECTED, Arrays.copyOf(SMALL, 4096 + 363));
+    assertThat(truncated.detail()).isEqualTo("wrong size at 4524, 1 more");
+    var truncatedInBlock = check(Depth.DEEP, SMALL_EXPECTED, Arrays.copyOf(SMALL, 4096 + 427));
     assertThat(truncatedInBlock.isMetadataOnlyDamage()).isFalse();
     assertThat(truncatedInBlock.footerMissing()).isTrue();
     assertThat(check(Depth.DEEP, SMALL_EXPECTED, SMALL).detail()).isNull();
@@ -270,7 +271,7 @@ final class ShardCheckerTest {
   @Test
   void footerOfOtherWriteIsCorrupt() {
     var other = ShardSamples.shardFiles(OTHER_WRITE, COPIES, ShardSamples.data(300)).get(1);
-    int footerOffset = 4096 + 364;
+    int footerOffset = 4096 + 428;
     var mixed =
         ShardSamples.concat(
             Arrays.copyOf(SMALL, footerOffset),
@@ -285,7 +286,7 @@ final class ShardCheckerTest {
     var data = ShardSamples.data(300);
     data[7]++;
     var other = ShardSamples.shardFiles(WRITE, COPIES, data).get(1);
-    int footerOffset = 4096 + 364;
+    int footerOffset = 4096 + 428;
     var mixed =
         ShardSamples.concat(
             Arrays.copyOf(other, footerOffset),
@@ -299,7 +300,7 @@ final class ShardCheckerTest {
   void capsDefectListButCountsAll() {
     var geometry = new ErasureGeometry(1, 0);
     int blocks = 300;
-    var header = ShardHeader.of(WRITE, 0, new StripeLayout(geometry, blocks * 262_080L), 500);
+    var header = ShardHeader.of(WRITE, 0, new StripeLayout(geometry, blocks * 262_016L), 500);
     var checker = new ShardChecker(Depth.DEEP, ExpectedShard.of(header), KEYS, header.fileBytes());
     var zeros = new byte[ShardChecker.MAX_READ_BYTES];
     checker.accept(header.encodePadded(), 0, 4096);
@@ -332,6 +333,22 @@ final class ShardCheckerTest {
                       file)
                   .status())
           .isIn(ShardCheckStatus.CORRUPT, ShardCheckStatus.UNKNOWN);
+    }
+  }
+
+  /// The digest does not cover payloads, so only the tags can show this.
+  @Test
+  void deepCheckFindsForgedPayloadEvenIfFooterIsLost() {
+    var file =
+        ShardSamples.shardFiles(WRITE, new ErasureGeometry(2, 1), ShardSamples.data(300_000))
+            .getFirst();
+    BlockForgery.forgePayload(file, 4096);
+    var expected = new ShardChecker.ExpectedShard(WRITE, 0, null);
+
+    for (var bytes : List.of(file, Arrays.copyOf(file, file.length - 1))) {
+      var result = ShardChecker.check(Depth.DEEP, expected, ShardSamples.KEYS, bytes);
+      assertThat(reasons(result)).contains(Reason.BLOCK_TAG);
+      assertThat(result.isMetadataOnlyDamage()).isFalse();
     }
   }
 }

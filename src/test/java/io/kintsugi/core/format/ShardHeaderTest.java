@@ -25,7 +25,7 @@ final class ShardHeaderTest {
                 + "0000"
                 + "0123456789abcdeffedcba9876543210"
                 + "0000000000020001" // segment bytes
-                + "0003ffc0" // 262,080
+                + "0003ff80" // 262,016
                 + "00000001" // blocks
                 + "00005556" // last cell
                 + "000004d2"); // footer bytes

@@ -25,8 +25,8 @@ final class StripeLayoutProperties {
 
   private static List<Long> sizes(int k) {
     var sizes = new ArrayList<Long>(List.of(0L, 1L, 2L, 131_071L, 131_072L, 131_073L));
-    long stripe = k * 262_080L;
-    for (long base : new long[] {k, 262_080, stripe, 2 * stripe, 7 * stripe, 1L << 32, 1L << 40}) {
+    long stripe = k * 262_016L;
+    for (long base : new long[] {k, 262_016, stripe, 2 * stripe, 7 * stripe, 1L << 32, 1L << 40}) {
       for (long delta = -2; delta <= 2; delta++) {
         sizes.add(Math.clamp(base + delta, 0, 1L << 40));
       }
@@ -63,7 +63,7 @@ final class StripeLayoutProperties {
     for (long size : sizes(geometry.k())) {
       var layout = new StripeLayout(geometry, size);
       int stripes = layout.stripes();
-      long fromSize = Math.ceilDiv(size, geometry.k() * 262_080L);
+      long fromSize = Math.ceilDiv(size, geometry.k() * 262_016L);
       assertThat((long) stripes).isEqualTo(fromSize);
       if (stripes == 0) {
         assertThat(layout.footerOffset()).isEqualTo(4096);
@@ -86,7 +86,7 @@ final class StripeLayoutProperties {
   void rangeResolvesToOverlappingStripesAndShards(long seed) {
     var random = new Random(seed);
     for (var geometry : geometries().toList()) {
-      long size = 1 + random.nextLong(3L * geometry.k() * 262_080);
+      long size = 1 + random.nextLong(3L * geometry.k() * 262_016);
       var layout = new StripeLayout(geometry, size);
       long offset = random.nextLong(size);
       long length = 1 + random.nextLong(size - offset);
@@ -126,7 +126,7 @@ final class StripeLayoutProperties {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {0, 1, 2, 1000, 131_072, 131_073, 262_079, 262_080, 262_081, 524_160})
+  @ValueSource(ints = {0, 1, 2, 1000, 131_072, 131_073, 262_015, 262_016, 262_017, 524_032})
   void predictedFileSizeMatchesBytesWritten(int size) {
     for (var geometry : List.of(new ErasureGeometry(1, 2), new ErasureGeometry(2, 1))) {
       var draft = ShardSamples.draft(ShardSamples.WRITE, geometry, size);

@@ -3,6 +3,8 @@ package io.kintsugi.core.stream;
 import static io.kintsugi.core.stream.BlockBufferPool.BLOCK_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.vertx.core.buffer.Buffer;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -51,6 +53,19 @@ class BlockBufferPoolTest {
     assertThat(narrowed.getBytes()).containsExactly(7, 0);
 
     BufferLease.release(narrowed);
+    assertThat(block[0]).as("poisoned on release").isNotZero();
+  }
+
+  @Test
+  void blockReturnsOnlyAfterEveryRangeAndTheirFrameAreReleased() {
+    var block = new byte[BLOCK_BYTES];
+    var leased = BlockBufferPool.lease(block, 0, BLOCK_BYTES);
+    var half = BufferLease.retainRange(leased, 0, BLOCK_BYTES / 2);
+    var frame = BufferLease.join(List.of(Buffer.buffer("a"), half));
+
+    BufferLease.release(leased);
+    assertThat(frame.getBytes(0, 3)).containsExactly('a', 0, 0);
+    BufferLease.release(frame);
     assertThat(block[0]).as("poisoned on release").isNotZero();
   }
 }

@@ -20,6 +20,7 @@ import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
 import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.eventbus.DeliveryContext;
 import io.vertx.core.json.JsonObject;
 import java.io.EOFException;
@@ -109,6 +110,16 @@ class RestHostileClientTest extends RestFixture {
     connect().startHttp2(65_535).request("POST", "/admin/heal/request", false);
 
     await().until(() -> !isUploadBudgetFree(0));
+  }
+
+  @Test
+  void http2WindowStartsSmallAndOpensForAReservedBody() throws IOException {
+    var raw = connect().startHttp2(65_535);
+    // Acknowledges the server's settings. A large window in them would need no update.
+    raw.send(RawHttpClient.frame(RawHttpClient.SETTINGS, 1, 0, Buffer.buffer()));
+    int stream = raw.request("POST", "/admin/heal/request", false);
+    assertThat(raw.awaitFrame(RawHttpClient.WINDOW_UPDATE)).isZero();
+    assertThat(raw.awaitFrame(RawHttpClient.WINDOW_UPDATE)).isEqualTo(stream);
   }
 
   @Test

@@ -100,6 +100,11 @@ class S3VerticleTest {
   }
 
   @Test
+  void kernelSizesTheReceiveBuffer() {
+    assertThat(S3Verticle.options().getReceiveBufferSize()).isNegative();
+  }
+
+  @Test
   @DisplayName("F6: downloads return the checksum of the upload")
   void returnsStoredChecksum() {
     var bytes = bytes(70_000);

@@ -380,6 +380,29 @@ class CatalogVerticleIT {
   }
 
   @Test
+  void createThatLosesItsKeyToAnotherTransactionLeavesNoRows() throws SQLException {
+    catalog.createBucket("lost-race");
+    var session = catalog.openSession();
+    catalog.put(session, "lost-race", "winner");
+    var request = catalog.commitRequest(session, "lost-race", "contested", ABSENT);
+    try (var connection = catalog.connect();
+        var statement = connection.createStatement()) {
+      connection.setAutoCommit(false);
+      statement.execute("UPDATE object SET key = 'contested' WHERE key = 'winner'");
+      statement.execute("UPDATE version SET key = 'contested' WHERE key = 'winner'");
+      var response = catalog.bus.request(COMMIT_OBJECT, request);
+      catalog.awaitLockWaiters(1);
+      connection.commit();
+
+      CatalogFixture.await(response.transform(_ -> Future.succeededFuture()));
+      assertThat(outcome(response)).isEqualTo("PRECONDITION_FAILED null");
+      var versions = statement.executeQuery("SELECT count(*) FROM version WHERE key = 'contested'");
+      versions.next();
+      assertThat(versions.getInt(1)).isOne();
+    }
+  }
+
+  @Test
   void deleteReportsExistenceAndChecksPreconditions() {
     catalog.createBucket("gone");
     var session = catalog.openSession();

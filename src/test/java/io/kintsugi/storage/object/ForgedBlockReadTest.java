@@ -7,7 +7,6 @@ import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.RestripeSegment;
-import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.storage.object.ObjectFakeOrigin.Fault;
@@ -20,7 +19,7 @@ import java.util.function.Consumer;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 
-/// Tests that reads which create new segments never take data from a forged block.
+/// Tests that no read takes data from a forged block.
 class ForgedBlockReadTest extends ObjectTestBase {
   private static final int BLOCK_1 = StripeLayout.FILE_HEADER_BYTES + StripeLayout.BLOCK_BYTES;
 
@@ -125,25 +124,35 @@ class ForgedBlockReadTest extends ObjectTestBase {
   }
 
   @Test
-  void onlyDownloadsSkipLocalTagsWhenConfigured() throws Exception {
-    extraConfig.put("verifyLocalTags", false);
-    redeploy(CONFIG);
+  void shortRangeFallsBackToParity() {
     forge(store(body), 0);
 
-    assertThat(fixture.get("k").bytes().equals(body)).isFalse();
-    fixture.call(() -> fixture.copyAsync("k", "copy", null, null));
-    assertContent("copy", body);
+    var download = fixture.get("k", (long) STRIPE, STRIPE + 9L, null);
+
+    assertThat(download.bytes()).isEqualTo(body.getBuffer(STRIPE, STRIPE + 10));
+    awaitReported(0);
   }
 
   @Test
-  void downloadsNeverSkipTagsOfSegmentWithRemoteOrigin() throws Exception {
-    var segment = store(body);
-    fixture.origin(segment.locations().getFirst().originId()).kind = OriginKind.NFS;
-    extraConfig.put("verifyLocalTags", false);
-    redeploy(CONFIG);
-    forge(segment, 0);
+  void encryptedDownloadFallsBackToParityAfterDecryptionFails() {
+    var large = ObjectFixture.randomBytes(3, 4 * STRIPE);
+    fixture.call(() -> fixture.putEncrypted("k", large, large.length()));
+    forge(fixture.segment("k", 0), 1);
+
+    assertContent("k", large);
+    awaitReported(1);
+  }
+
+  /// The first stripe has the salt, which tells a part from an earlier upload of it.
+  @Test
+  void encryptedDownloadVerifiesTheTagsOfOnlyTheFirstStripe() {
+    fixture.call(() -> fixture.putEncrypted("k", body, body.length()));
+    var segment = fixture.segment("k", 0);
+    edit(segment, 0, file -> BlockForgery.stripTag(file, StripeLayout.FILE_HEADER_BYTES));
+    edit(segment, 1, file -> BlockForgery.stripTag(file, BLOCK_1));
 
     assertContent("k", body);
+    awaitReported(0);
   }
 
   private void assertPartCopy(int from, int to) throws Exception {

@@ -72,6 +72,18 @@ class HedgedReadTest extends ObjectTestBase {
   }
 
   @Test
+  void longReadStillHedgesAnOriginThatStaysSlow() {
+    var large = ObjectFixture.randomBytes(8, 24 * STRIPE);
+    fixture.put("large", large);
+    read(WARMUP_READS);
+    var slow = fixture.origin(fixture.segment("large", 0).locations().getFirst().originId());
+    slow.sentBytes.set(0);
+    slow.chunkDelayMillis = 40;
+    assertContent("large", large);
+    assertThat(slow.sentBytes.get()).isLessThan(fixture.segment("large", 0).shardBytes() / 2);
+  }
+
+  @Test
   @DisplayName("G3: an origin that is late half of the time is avoided")
   void avoidsSlowOrigin() {
     read(WARMUP_READS);
@@ -85,6 +97,7 @@ class HedgedReadTest extends ObjectTestBase {
 
   @Test
   void lateReadIsNotReplacedByAnotherOnTheSamePausedNode() throws Exception {
+    fixture.origins.forEach(origin -> origin.node = "node of " + origin.id);
     // Shard 3 is the first choice for replacing a data shard.
     for (int shard : List.of(1, 3)) {
       originOf(shard).node = "paused";

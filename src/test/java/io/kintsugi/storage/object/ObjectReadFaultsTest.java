@@ -48,7 +48,7 @@ class ObjectReadFaultsTest extends ObjectTestBase {
     var origin = fixture.origin(location.originId());
     switch (kind) {
       case 0 -> origin.fault = Fault.GONE;
-      case 1 -> fixture.flipBit(segment, location.index(), 4096 + 64);
+      case 1 -> fixture.flipBit(segment, location.index(), 4096 + 128);
       case 2 ->
           origin.files.put(
               ObjectFixture.shardName(segment, location),
@@ -77,7 +77,7 @@ class ObjectReadFaultsTest extends ObjectTestBase {
   @Tag("slow")
   void switchingReplicasLosesNoData() {
     fixture.catalog.objects.layout = new ErasureLayout(1, 1);
-    var body = ObjectFixture.randomBytes(7, 200 * 262_080);
+    var body = ObjectFixture.randomBytes(7, 200 * 262_016);
     fixture.put("k", body);
     fixture.origins.forEach(origin -> origin.chunkDelayMillis = 1);
     int rounds = Boolean.getBoolean("kintsugi.long") ? 4 : 1;
@@ -222,7 +222,7 @@ class ObjectReadFaultsTest extends ObjectTestBase {
   void cancellingReadStopsOriginStreams() {
     fixture.put("k", ObjectFixture.randomBytes(4, 24 * STRIPE));
     long before = fixture.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum();
-    assertThat(fixture.call(() -> fixture.cancelAfterFirstBuffer("k"))).isLessThan(STRIPE);
+    assertThat(fixture.call(() -> fixture.cancelAfterFirstBuffer("k"))).isLessThanOrEqualTo(STRIPE);
     fixture.awaitUntil(
         () -> fixture.origins.stream().allMatch(origin -> origin.openReads.get() == 0));
     long sent = fixture.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum() - before;

@@ -31,7 +31,7 @@ public abstract class ObjectTestBase {
   static final DataPathConfig CONFIG =
       new DataPathConfig(4L << 30, 1_500, 3_000, 1_000, 200, 131_072, 2_000);
 
-  static final int STRIPE = 3 * 262_080;
+  static final int STRIPE = 3 * 262_016;
 
   final Vertx vertx = Vertx.vertx();
   public final ObjectFixture fixture = new ObjectFixture(7);

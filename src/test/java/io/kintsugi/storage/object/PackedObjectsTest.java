@@ -213,7 +213,7 @@ class PackedObjectsTest extends ObjectTestBase {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {0, 64, 4096 + 10, 4096 + 64, 4096 + 64 + 3_999})
+  @ValueSource(ints = {0, 64, 4096 + 10, 4096 + 128, 4096 + 128 + 3_999})
   void doesNotServeCorruptReplica(int offset) {
     var body = ObjectFixture.randomBytes(7, 4_000);
     fixture.put("k", body);

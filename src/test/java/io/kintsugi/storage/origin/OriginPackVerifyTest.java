@@ -179,7 +179,7 @@ class OriginPackVerifyTest {
 
   @Test
   void deepDetectsBitFlipInBlock() throws Exception {
-    flip(VICTIM, 128 + 64 + 500);
+    flip(VICTIM, 128 + 128 + 500);
     assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT);
     assertThat(verifyPack(DEEP).findings().getFirst().manifestOnly()).isFalse();
     flip(43, 400_000);

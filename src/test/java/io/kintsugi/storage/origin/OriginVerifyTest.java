@@ -150,7 +150,7 @@ class OriginVerifyTest {
       return forged;
     });
     assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT);
-    assertThat(verify(DEEP).detail()).contains("DIGEST_MISMATCH");
+    assertThat(verify(DEEP).detail()).contains("BLOCK_TAG");
   }
 
   @Test

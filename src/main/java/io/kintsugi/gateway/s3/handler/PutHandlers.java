@@ -78,7 +78,7 @@ public final class PutHandlers {
                 env.bus()
                     .requestWithBody(
                         sink,
-                        ObjectContract.PUT_OBJECT,
+                        ObjectContract.PUT_OBJECT.sameLoopFirst(),
                         new ObjectContract.PutObject(
                             put.bucket(),
                             put.key(),
@@ -130,7 +130,7 @@ public final class PutHandlers {
                 env.bus()
                     .requestWithBody(
                         sink,
-                        ObjectContract.PUT_PART,
+                        ObjectContract.PUT_PART.sameLoopFirst(),
                         new ObjectContract.PutPart(
                             put.bucket(),
                             put.key(),

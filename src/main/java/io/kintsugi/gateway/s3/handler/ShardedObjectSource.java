@@ -26,7 +26,7 @@ public record ShardedObjectSource(RuntimeEnvironment env) implements ObjectSourc
   public Future<ObjectContract.ObjectOpened> open(
       S3Exchange exchange, ObjectContract.GetObject request) {
     return env.bus()
-        .request(ObjectContract.GET_OBJECT, request)
+        .request(ObjectContract.GET_OBJECT.sameLoopFirst(), request)
         .map(opened -> {
           exchange.access().requireObjectAccess(opened.info().attributes());
           return opened;

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.s3.http;
 
+import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
@@ -182,7 +183,7 @@ public final class RequestBodyPump {
       var bytes = ZeroCopyBuffers.toArray(buffer, 0, buffer.length());
       int payloadBytes = verifier.update(bytes, bytes.length);
       if (payloadBytes > 0) {
-        payload.add(ZeroCopyBuffers.wrap(bytes, 0, payloadBytes));
+        payload.add(BlockBufferPool.lease(bytes, 0, payloadBytes));
       }
     }
     return new DecodedBatch(payload, last ? verifier.finish() : null);

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.s3.http;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.gateway.web.DownloadWindow;
 import io.kintsugi.gateway.web.ResponseBodyWriter;
@@ -65,6 +66,7 @@ public final class ResponseBodyStreamer {
 
   private void onData(Buffer bytes) {
     if (exchange.isDisconnected()) {
+      BufferLease.release(bytes);
       return;
     }
     sendHeadersOnce();

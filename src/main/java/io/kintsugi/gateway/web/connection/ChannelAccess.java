@@ -1,6 +1,7 @@
 package io.kintsugi.gateway.web.connection;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -11,15 +12,35 @@ import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.impl.tcp.Http1xOrH2CHandler;
 import io.vertx.core.net.impl.ConnectionBase;
+import java.io.IOException;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
+import java.net.InetSocketAddress;
+import java.net.StandardSocketOptions;
+import java.nio.channels.SocketChannel;
 
 /// Operations on the Netty channel of a connection that the public Vert.x API does not offer.
 public final class ChannelAccess {
   /// The input that a decoder keeps between reads. Netty shows it only to subclasses.
   private static final VarHandle CUMULATION = findCumulation();
 
+  /// Twice the size at which Linux stops growing a send buffer. It allocates twice the size that
+  /// Java sets and reports.
+  private static final int LARGE_SEND_BUFFER_BYTES = 4 << 20;
+
+  private static final boolean LARGE_SEND_BUFFER_ALLOWED = isLargeSendBufferAllowed();
+
   private ChannelAccess() {}
+
+  /// Linux silently lowers a size to `net.core.wmem_max`, which can be as little as 208 KiB.
+  private static boolean isLargeSendBufferAllowed() {
+    try (var socket = SocketChannel.open()) {
+      socket.setOption(StandardSocketOptions.SO_SNDBUF, LARGE_SEND_BUFFER_BYTES);
+      return socket.getOption(StandardSocketOptions.SO_SNDBUF) >= LARGE_SEND_BUFFER_BYTES;
+    } catch (IOException _) {
+      return false;
+    }
+  }
 
   private static VarHandle findCumulation() {
     try {
@@ -69,6 +90,24 @@ public final class ChannelAccess {
     if (channel.isOpen()) {
       channel.config().setOption(ChannelOption.SO_SNDBUF, sizeBytes);
     }
+  }
+
+  /// Doubles the send buffer of a socket to another machine if the kernel has grown it to its
+  /// default limit, which then bounds what is sent per round trip.
+  public static void growSendBuffer(HttpConnection connection) {
+    var channel = channel(connection);
+    if (LARGE_SEND_BUFFER_ALLOWED
+        && channel.isOpen()
+        && channel.remoteAddress() instanceof InetSocketAddress peer
+        && !peer.getAddress().isLoopbackAddress()
+        && channel.config().getOption(ChannelOption.SO_SNDBUF) == LARGE_SEND_BUFFER_BYTES / 2) {
+      channel.config().setOption(ChannelOption.SO_SNDBUF, LARGE_SEND_BUFFER_BYTES);
+    }
+  }
+
+  /// Runs `task` when everything that was written to the connection has been sent or dropped.
+  public static void afterPendingWrites(HttpConnection connection, Runnable task) {
+    var _ = channel(connection).writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(_ -> task.run());
   }
 
   static Channel channel(HttpConnection connection) {

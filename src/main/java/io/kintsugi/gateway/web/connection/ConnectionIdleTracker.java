@@ -17,6 +17,7 @@ public final class ConnectionIdleTracker {
   private final Channel channel;
   private final ConnectionLimiter limiter;
   private final BodyReadGate bodyGate;
+  private final ReceiveWindow receiveWindow;
   private @Nullable MeteredRequestDecoder decoder;
   private @Nullable ConnectionMonitor monitor;
   private int openFiles;
@@ -37,6 +38,7 @@ public final class ConnectionIdleTracker {
     this.channel = channel;
     this.limiter = limiter;
     bodyGate = new BodyReadGate(channel, () -> decoder != null);
+    receiveWindow = new ReceiveWindow(channel);
     onIdle = this::close;
     restart();
   }
@@ -86,6 +88,10 @@ public final class ConnectionIdleTracker {
     return bodyGate;
   }
 
+  public ReceiveWindow receiveWindow() {
+    return receiveWindow;
+  }
+
   boolean isClosed() {
     return closed;
   }
@@ -98,6 +104,7 @@ public final class ConnectionIdleTracker {
     setBufferBytes(0);
     setOpenFiles(0);
     closed = true;
+    receiveWindow.onClosed();
     limiter.remove(this, channel);
     if (decoder != null) {
       decoder.discard();
@@ -126,6 +133,7 @@ public final class ConnectionIdleTracker {
 
   void onHeadAnswered() {
     bodyGate.onResponseEnded();
+    receiveWindow.onResponseEnded();
     if (decoder != null) {
       decoder.onResponseEnded();
     }

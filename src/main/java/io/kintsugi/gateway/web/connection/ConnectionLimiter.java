@@ -6,6 +6,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.netty.channel.Channel;
+import io.netty.channel.FixedRecvByteBufAllocator;
 import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.netty.util.AttributeKey;
 import io.vertx.core.http.Http1ServerConfig;
@@ -73,7 +74,8 @@ public final class ConnectionLimiter {
     env.bus().subscribe(ObjectContract.MEMORY_CONTENDED, _ -> timeOutSlowTransfers());
   }
 
-  /// For an HTTP/1 gateway that calls [#onRequest] and reports its progress to the tracker.
+  /// For an HTTP/1 gateway that calls [#onRequest] and reports its progress to the tracker. Its
+  /// sockets are read in chunks of the maximum size.
   public static ConnectionLimiter reported(
       RuntimeEnvironment env, Http1ServerConfig http, Limits limits) {
     return new ConnectionLimiter(env, http, limits, false);
@@ -114,6 +116,12 @@ public final class ConnectionLimiter {
     var known = channel.attr(TRACKER).get();
     if (known != null) {
       return known;
+    }
+    if (!monitored) {
+      // The option of Vert.x for this would also fix the size of the socket's buffer.
+      channel
+          .config()
+          .setRecvByteBufAllocator(new FixedRecvByteBufAllocator(http.getMaxChunkSize()));
     }
     var tracker = new ConnectionIdleTracker(env, channel, this);
     channel.attr(TRACKER).set(tracker);

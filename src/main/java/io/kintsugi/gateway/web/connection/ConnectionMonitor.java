@@ -117,6 +117,9 @@ final class ConnectionMonitor extends ChannelDuplexHandler {
     for (var request : requests) {
       if (http2 == null || request.http().streamId() == streamId) {
         request.state().addBodyBytes(sizeBytes + CHUNK_OVERHEAD_BYTES);
+        if (http2 != null) {
+          request.state().onFrame(sizeBytes);
+        }
       }
     }
   }
@@ -235,6 +238,9 @@ final class ConnectionMonitor extends ChannelDuplexHandler {
     if (http2 == null) {
       return response.ended() ? 0 : receivedBytes;
     }
+    var stream = http2.connection().stream((int) request.http().streamId());
+    int unreadBytes = http2.decoder().flowController().unconsumedBytes(stream);
+    receivedBytes += request.state().countUnreadFrames(unreadBytes) * CHUNK_OVERHEAD_BYTES;
     // A response that is still being written is a static file, or a download with its own budget.
     var length = response.headers().get(HttpHeaders.CONTENT_LENGTH);
     return length == null || (request.state().isAuthenticated() && !response.ended())

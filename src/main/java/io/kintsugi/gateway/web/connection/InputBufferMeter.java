@@ -43,9 +43,12 @@ final class InputBufferMeter extends ChannelInboundHandlerAdapter {
       ReferenceCountUtil.release(message);
       return;
     }
-    if (encrypted && message instanceof ByteBuf bytes) {
-      lastReadBytes = bytes.readableBytes();
-      undecryptedBytes += lastReadBytes;
+    if (message instanceof ByteBuf bytes) {
+      tracker.receiveWindow().onRead(bytes.readableBytes());
+      if (encrypted) {
+        lastReadBytes = bytes.readableBytes();
+        undecryptedBytes += lastReadBytes;
+      }
     }
     context.fireChannelRead(message);
   }

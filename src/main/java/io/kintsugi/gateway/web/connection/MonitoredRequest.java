@@ -5,6 +5,8 @@ import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServerRequest;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
 /// What a gateway has told the [ConnectionMonitor] about one request.
@@ -21,6 +23,10 @@ public final class MonitoredRequest {
   private boolean authenticated;
   private boolean bodyReserved;
   private long bodyBytes;
+  private long framedBytes;
+
+  /// The value of `framedBytes` after each frame that may be unread.
+  private final Deque<Long> frameEnds = new ArrayDeque<>(0);
 
   MonitoredRequest(long startNanos, Runnable onChange) {
     this.onChange = onChange;
@@ -71,6 +77,22 @@ public final class MonitoredRequest {
 
   void addBodyBytes(long bytes) {
     bodyBytes += bodyReserved ? 0 : bytes;
+  }
+
+  void onFrame(int sizeBytes) {
+    if (bodyReserved) {
+      framedBytes += sizeBytes;
+      frameEnds.add(framedBytes);
+    }
+  }
+
+  /// Returns how many HTTP/2 frames hold the unread end of a reserved body. The reservation covers
+  /// only their data, and a window has room for millions of tiny ones.
+  int countUnreadFrames(int unreadBytes) {
+    while (!frameEnds.isEmpty() && frameEnds.element() <= framedBytes - unreadBytes) {
+      frameEnds.remove();
+    }
+    return frameEnds.size();
   }
 
   long bodyBytes() {

@@ -76,7 +76,9 @@ final class StripeReconstructor {
     sources.forEach((index, block) -> {
       var header = segmentHeader.withIndex(index);
       var bytes = ByteBuffer.wrap(block, 0, header.layout().blockBytes(stripe));
-      if (ShardBlock.verify(bytes, header, stripe, key) != ShardBlock.BlockStatus.GOOD) {
+      var status =
+          ShardBlock.verifyRange(bytes, header, stripe, key, 0, header.layout().cellBytes(stripe));
+      if (status != ShardBlock.BlockStatus.GOOD) {
         corruptSources.add(index);
       }
     });
@@ -114,10 +116,9 @@ final class StripeReconstructor {
       ReedSolomonCodec.of(segmentHeader.k(), segmentHeader.m())
           .rebuild(
               shards, sourceIndexes, missingIndexes, StripeLayout.BLOCK_HEADER_BYTES, cellBytes);
-      for (int index : missing) {
-        ShardBlock.encodeHeader(shards[index], 0, segmentHeader.withIndex(index), stripe, key);
-      }
     }
+    rebuilt.forEach((index, block) ->
+        ShardBlock.encodeHeader(block, 0, segmentHeader.withIndex(index), stripe, key));
     return rebuilt;
   }
 }

@@ -14,6 +14,7 @@ import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.db.TransactionConflictException;
 import io.kintsugi.metadata.catalog.object.CommitBatcher.Outcome;
 import io.kintsugi.metadata.catalog.object.CommitDecision.AlreadyCommitted;
 import io.kintsugi.metadata.catalog.object.CommitDecision.Create;
@@ -42,7 +43,8 @@ import java.util.stream.Stream;
 /// Commits a batch of objects with distinct keys in one transaction.
 ///
 /// Statements are pipelined in three round trips: lock and read (sessions, buckets, then keys, each
-/// in sorted order); insert new keys; write everything else, with the change log last.
+/// in sorted order); insert new keys; write everything else, with the change log last. A single
+/// commit combines the last two, and starts again if its key was created in the meantime.
 public final class CommitTransaction {
   private final List<CommitObject> requests;
   private final RetentionCap retentionCap;
@@ -63,7 +65,17 @@ public final class CommitTransaction {
   Future<List<Outcome>> run(SqlConnection tx) {
     return lock(tx)
         .map(_ -> requests.stream().map(this::decide).toList())
-        .compose(decisions -> insertNewKeys(tx, decisions).compose(created -> write(tx, created)));
+        .compose(decisions -> {
+          var inserted = insertNewKeys(tx, decisions);
+          if (requests.size() > 1) {
+            return inserted.compose(created -> write(tx, created));
+          }
+          var written = write(tx, decisions);
+          return inserted.compose(created ->
+              created.equals(decisions)
+                  ? written
+                  : Future.failedFuture(new TransactionConflictException()));
+        });
   }
 
   private Future<Void> lock(SqlConnection tx) {

@@ -3,6 +3,7 @@ package io.kintsugi.storage.driver.local;
 import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -11,6 +12,7 @@ import java.lang.foreign.Linker;
 import java.lang.foreign.MemoryLayout.PathElement;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
+import java.lang.ref.Reference;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
@@ -36,10 +38,15 @@ final class DescriptorCalls {
   private static final int AT_FDCWD = -100;
   private static final int O_DIRECTORY = ARM_FLAGS ? 040000 : 0200000;
   private static final int O_NOFOLLOW = ARM_FLAGS ? 0100000 : 0400000;
+  private static final int O_NOCTTY = 0400;
   private static final int O_NONBLOCK = 04000;
   private static final int O_CLOEXEC = 02000000;
   private static final int O_PATH = 010000000;
 
+  private static final int SEEK_END = 2;
+  private static final int RWF_NOWAIT = 8;
+
+  static final int EOPNOTSUPP = 95;
   private static final int ENOENT = 2;
   private static final int EINTR = 4;
   private static final int EACCES = 13;
@@ -71,6 +78,40 @@ final class DescriptorCalls {
 
   static int openForReading(Path file) throws IOException {
     return openAt(AT_FDCWD, LocalFileNameCodec.encode(file.toString()), O_NONBLOCK);
+  }
+
+  /// Opens a file for reading with one call. Only the last segment is known not to be a link.
+  static int openUnlessLink(byte[] path) throws IOException {
+    return openAt(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK | O_NOCTTY);
+  }
+
+  static boolean canReadCached() {
+    return SUPPORTED && Linker.nativeLinker().defaultLookup().find("preadv2").isPresent();
+  }
+
+  /// Reads as much as the page cache holds, and returns its length or the negated error number.
+  static long readCached(int descriptor, MemorySegment target, long position) {
+    try (var arena = Arena.ofConfined()) {
+      var state = arena.allocate(Linker.Option.captureStateLayout());
+      var vector = arena.allocateFrom(JAVA_LONG, target.address(), target.byteSize());
+      long read =
+          (long)
+              CachedReads.PREADV2.invokeExact(state, descriptor, vector, 1, position, RWF_NOWAIT);
+      return read >= 0 ? read : -state.get(JAVA_INT, LibC.ERRNO_OFFSET);
+    } catch (Throwable e) {
+      throw new IllegalStateException("Failed to call preadv2", e);
+    } finally {
+      Reference.reachabilityFence(target);
+    }
+  }
+
+  /// Returns the size of an open file, or -1.
+  static long sizeOf(int descriptor) {
+    try {
+      return (long) CachedReads.LSEEK.invokeExact(descriptor, 0L, SEEK_END);
+    } catch (Throwable e) {
+      throw new IllegalStateException("Failed to call lseek", e);
+    }
   }
 
   /// Calls `fcntl` with a command that takes a pointer.
@@ -137,6 +178,17 @@ final class DescriptorCalls {
         yield new FileSystemException(name, null, text.reinterpret(Integer.MAX_VALUE).getString(0));
       }
     };
+  }
+
+  /// Separate from [LibC], because some C libraries lack `preadv2`.
+  private static final class CachedReads {
+    static final MethodHandle PREADV2 =
+        LibC.find(
+            "preadv2",
+            FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_INT, JAVA_LONG, JAVA_INT),
+            LibC.ERRNO);
+    static final MethodHandle LSEEK =
+        LibC.find("lseek", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, JAVA_LONG, JAVA_INT));
   }
 
   /// Lazily initialized downcall handles.

@@ -72,6 +72,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   private final Path root;
+  private final PageCacheReader pageCache;
   private final StatVfs statVfs = new StatVfs();
   private final OpenFileRegistry files = new OpenFileRegistry();
   private volatile Expectation expectation = new Expectation(null);
@@ -80,6 +81,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   public LocalDriver(Path root) {
     this.root = root.toAbsolutePath().normalize();
+    pageCache = new PageCacheReader(this.root);
   }
 
   final Path root() {
@@ -397,6 +399,11 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   @Override
   public ReadHandle openRead(String name) throws DriverException {
     return new LocalFile.Reader(name, openChannel(name, READ), files);
+  }
+
+  @Override
+  public @Nullable CachedFile openCached(String name) {
+    return pageCache.open(name);
   }
 
   @Override

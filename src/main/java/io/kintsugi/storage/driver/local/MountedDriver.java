@@ -60,6 +60,12 @@ public final class MountedDriver extends LocalDriver {
                         : "mount=" + source + ",ino=" + identity.inode()));
   }
 
+  /// Unsupported, because even opening a file takes a round trip.
+  @Override
+  public @Nullable CachedFile openCached(String name) {
+    return null;
+  }
+
   /// Does not use direct I/O, whose support and semantics depend on the server.
   @Override
   boolean supportsDirectIo() {

@@ -26,7 +26,7 @@ final class StatVfs {
   private static final long FSID_OFFSET = 8 * Long.BYTES;
   private static final long STRUCT_BYTES = 256;
 
-  private final @Nullable MethodHandle statvfs = findStatvfs();
+  private static final @Nullable MethodHandle STATVFS = findStatvfs();
 
   /// Returns [#UNKNOWN] if inodes are unlimited or not reported.
   long freeInodes(Path path) {
@@ -47,13 +47,13 @@ final class StatVfs {
   }
 
   private long query(Path path, ToLongFunction<MemorySegment> field) {
-    if (statvfs == null) {
+    if (STATVFS == null) {
       return UNKNOWN;
     }
     try (var arena = Arena.ofConfined()) {
       var stats = arena.allocate(STRUCT_BYTES, Long.BYTES);
       var name = arena.allocateFrom(path.toString());
-      return (int) statvfs.invokeExact(name, stats) == 0 ? field.applyAsLong(stats) : UNKNOWN;
+      return (int) STATVFS.invokeExact(name, stats) == 0 ? field.applyAsLong(stats) : UNKNOWN;
     } catch (Throwable e) {
       throw new IllegalStateException("Failed to call statvfs", e);
     }

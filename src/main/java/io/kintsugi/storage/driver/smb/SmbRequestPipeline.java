@@ -26,8 +26,8 @@ final class SmbRequestPipeline {
   /// The payload of one request, which costs four SMB credits.
   private static final int CHUNK_BYTES = SmbResponseValidator.MAX_PAYLOAD_BYTES;
 
-  /// The maximum number of outstanding requests per file.
-  static final int MAX_IN_FLIGHT = 4;
+  /// The maximum number of outstanding requests per file, which together carry 2 MiB.
+  static final int MAX_IN_FLIGHT = 8;
 
   private final Session session;
   private final SMB2Dialect dialect;

@@ -19,6 +19,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// The plaintext of an encrypted object, on top of a source that handles only ciphertext.
+///
+/// Decrypting authenticates the data, so the source need not. Only after a chunk has failed is it
+/// asked for verified data, which makes it find, replace and report the damaged shard.
 public final class DecryptingContentSource implements ContentSource {
   private final RuntimeEnvironment env;
   private final ContentSource stored;
@@ -27,6 +30,8 @@ public final class DecryptingContentSource implements ContentSource {
 
   /// The last header that was read separately. The next range is likely to need it too.
   private @Nullable PartHeader lastHeader;
+
+  private boolean damageSeen;
 
   private record PartHeader(ByteRange.Slice range, Buffer bytes) {}
 
@@ -46,13 +51,52 @@ public final class DecryptingContentSource implements ContentSource {
 
   @Override
   public ContentReader open(long offset, long lengthBytes) {
-    return new DecryptingReader(
-        EncryptionMetadata.layout(info).plan(new ByteRange.Slice(offset, lengthBytes)));
+    return new RetryingReader(offset, offset + lengthBytes);
   }
 
   @Override
   public long memoryBytes(long lengthBytes) {
     return stored.memoryBytes(lengthBytes) + CipherStream.memoryBytes(lengthBytes);
+  }
+
+  private final class RetryingReader implements ContentReader {
+    private final long endOffset;
+    private long offset;
+    private DecryptingReader reader;
+
+    RetryingReader(long offset, long endOffset) {
+      this.offset = offset;
+      this.endOffset = endOffset;
+      reader = new DecryptingReader(offset, endOffset);
+    }
+
+    @Override
+    public Future<List<Buffer>> next() {
+      return reader.next().compose(this::advance, this::retryVerified);
+    }
+
+    private Future<List<Buffer>> advance(List<Buffer> buffers) {
+      buffers.forEach(buffer -> offset += buffer.length());
+      return Future.succeededFuture(buffers);
+    }
+
+    private Future<List<Buffer>> retryVerified(Throwable cause) {
+      if (damageSeen
+          || reader.closed
+          || offset == endOffset
+          || !KintsugiException.from(cause).is(FailureCode.CORRUPT)) {
+        return Future.failedFuture(cause);
+      }
+      damageSeen = true;
+      reader.close();
+      reader = new DecryptingReader(offset, endOffset);
+      return next();
+    }
+
+    @Override
+    public void close() {
+      reader.close();
+    }
   }
 
   private final class DecryptingReader implements ContentReader {
@@ -64,8 +108,8 @@ public final class DecryptingContentSource implements ContentSource {
     private boolean ended;
     private boolean closed;
 
-    DecryptingReader(ReadPlan plan) {
-      this.plan = plan;
+    DecryptingReader(long offset, long endOffset) {
+      plan = EncryptionMetadata.layout(info).plan(new ByteRange.Slice(offset, endOffset - offset));
       stream = new DecryptingStream(env, key, plan, this::collect);
     }
 
@@ -98,7 +142,11 @@ public final class DecryptingContentSource implements ContentSource {
       var started =
           range == null ? Future.<Void>succeededFuture() : readHeader(range).compose(stream::write);
       return started.map(_ -> {
-        bodyReader = stored.open(plan.body().offset(), plan.body().lengthBytes());
+        var body = plan.body();
+        bodyReader =
+            damageSeen
+                ? stored.open(body.offset(), body.lengthBytes())
+                : stored.openCiphertext(body.offset(), body.lengthBytes());
         return null;
       });
     }

@@ -116,6 +116,11 @@ public final class HedgedReadController {
     return origin != null && origin.stalled();
   }
 
+  boolean isOnOtherNode(String originId) {
+    var origin = origins.find(originId);
+    return origin != null && origin.node() != null && !env.node().equals(origin.node());
+  }
+
   /// Returns whether both origins are reached through the same other node of a cluster.
   boolean shareRemoteNode(String originId, String otherOriginId) {
     var first = origins.find(originId);

@@ -13,7 +13,7 @@ import java.util.ArrayDeque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Reads a byte range of an object stripe by stripe, with prefetching. Returns only verified data.
+/// Reads a byte range of an object stripe by stripe, with prefetching.
 ///
 /// A long read can outlive the shards that it looked up, because a restripe or a drain replaces
 /// them. After a failure it therefore resumes with the version's current segments, if they differ.
@@ -24,6 +24,7 @@ public final class ObjectDataReader implements ContentReader {
   private static final int BUFFERED_BLOCKS = PREFETCH_STRIPES + 1 + ShardBlockStream.WINDOW_BLOCKS;
 
   private final ShardContentSource source;
+  private final boolean authenticate;
   private final long endOffset;
   private final ArrayDeque<SegmentSlice> slices;
   private final ArrayDeque<Future<List<Buffer>>> prefetched = new ArrayDeque<>();
@@ -33,7 +34,9 @@ public final class ObjectDataReader implements ContentReader {
   private int nextStripe;
   private boolean closed;
 
-  ObjectDataReader(ShardContentSource source, long offset, long lengthBytes) {
+  /// @param authenticate false if the caller authenticates every byte, so that tags can be skipped
+  ObjectDataReader(ShardContentSource source, long offset, long lengthBytes, boolean authenticate) {
+    this.authenticate = authenticate;
     this.source = source;
     nextOffset = offset;
     endOffset = offset + lengthBytes;
@@ -119,7 +122,7 @@ public final class ObjectDataReader implements ContentReader {
     if (slice == null) {
       return null;
     }
-    var nextReader = source.openSegment(slice);
+    var nextReader = source.openSegment(slice, authenticate);
     // Only the most recent readers can still have stripes in flight.
     while (openReaders.size() > PREFETCH_STRIPES + 1) {
       openReaders.remove().close();

@@ -12,14 +12,11 @@ import io.vertx.core.Future;
 import org.jspecify.annotations.Nullable;
 
 /// Looks up objects and opens readers that share one view of origin health and latency.
-///
-/// @param verifyLocalTags false if downloads skip the tags of segments that have only local origins
 public record ObjectReaderFactory(
     RuntimeEnvironment env,
     OriginStateCache origins,
     HedgedReadController hedging,
-    ClusterKey clusterKey,
-    boolean verifyLocalTags) {
+    ClusterKey clusterKey) {
   /// Looks up a version. Segments outside a non-null `range` may be omitted.
   public Future<ObjectEntry> find(
       String bucket, String key, @Nullable String versionId, @Nullable ByteRange range) {

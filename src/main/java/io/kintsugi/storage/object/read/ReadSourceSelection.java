@@ -33,7 +33,10 @@ sealed interface ReadSourceSelection {
   }
 
   /// A shard replica that could be read, with the rank of its origin.
-  record Candidate(int index, String attemptId, Preference preference, OriginRank rank) {
+  ///
+  /// @param onOtherNode whether its blocks would cross the network between two nodes
+  record Candidate(
+      int index, String attemptId, Preference preference, OriginRank rank, boolean onOtherNode) {
     boolean isPoor() {
       return preference.compareTo(Preference.POOR) >= 0;
     }
@@ -45,6 +48,8 @@ sealed interface ReadSourceSelection {
 
   Comparator<Candidate> BEST_FIRST =
       Comparator.comparing(Candidate::preference)
+          .thenComparing(Candidate::rank, OriginRank::compareIgnoringLatency)
+          .thenComparing(Candidate::onOtherNode)
           .thenComparing(Candidate::rank)
           .thenComparingInt(Candidate::index)
           .thenComparing(Candidate::attemptId);
@@ -54,9 +59,9 @@ sealed interface ReadSourceSelection {
       Comparator.<List<Candidate>>comparingLong(list -> count(list, Candidate::isLate))
           .thenComparingLong(list -> count(list, Candidate::isPoor));
 
-  /// A full stripe is read from the best origins by health and priority, preferring data shards
-  /// among equals to avoid decoding. A partial stripe is read directly from its data shards unless
-  /// one of them is poor.
+  /// A full stripe is read from the best origins by health and priority, preferring this node's
+  /// among equals, because decoding costs less than the network, and then data shards. A partial
+  /// stripe is read directly from its data shards unless one of them is poor.
   ///
   /// @param first the first data shard that contains requested bytes
   /// @param last the last data shard that contains requested bytes
@@ -65,6 +70,9 @@ sealed interface ReadSourceSelection {
       int k, int first, int last, List<Candidate> candidates, boolean explore) {
     if (k == 1) {
       return chooseReplica(candidates, explore);
+    }
+    if (isUniform(k, candidates)) {
+      return new Direct(candidates.subList(first, last + 1));
     }
     var best = new TreeMap<Integer, Candidate>();
     candidates.forEach(c -> best.merge(c.index(), c, ReadSourceSelection::better));
@@ -85,6 +93,21 @@ sealed interface ReadSourceSelection {
       return new Direct(dataShards);
     }
     return new Rebuild(sources);
+  }
+
+  /// Recognizes the usual case without sorting: one replica per shard in index order, all equally
+  /// good.
+  private static boolean isUniform(int k, List<Candidate> candidates) {
+    for (int i = 0; i < candidates.size(); i++) {
+      var candidate = candidates.get(i);
+      if (candidate.index() != i
+          || candidate.preference() != Preference.GOOD
+          || candidate.onOtherNode()
+          || candidate.rank().compareIgnoringLatency(candidates.getFirst().rank()) != 0) {
+        return false;
+      }
+    }
+    return candidates.size() >= k;
   }
 
   private static ReadSourceSelection chooseReplica(List<Candidate> candidates, boolean explore) {
@@ -109,6 +132,7 @@ sealed interface ReadSourceSelection {
     sorted.sort(
         Comparator.comparing(Candidate::preference)
             .thenComparing(Candidate::rank, OriginRank::compareIgnoringLatency)
+            .thenComparing(Candidate::onOtherNode)
             .thenComparing(candidate -> candidate.index() >= k)
             .thenComparing(BEST_FIRST));
     return sorted.stream().limit(k).sorted(Comparator.comparingInt(Candidate::index)).toList();

@@ -8,33 +8,50 @@ import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.CellRange;
+import io.kintsugi.contract.origin.OriginContract.ReadCachedStripe;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.format.WriteId;
+import io.kintsugi.core.stream.BufferLease;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Reads a byte range of one segment. It holds the shard streams and replica state that the
 /// segment's stripe readers share.
 final class SegmentReader {
+  /// A request costs about a sixth of reading and sending a stripe. The further stripes take the
+  /// memory that the streams' windows would.
+  private static final int CACHED_STRIPES_PER_REQUEST = 2;
+
   private final ObjectReaderFactory factory;
   private final FindObject lookupRequest;
   private final Segment segment;
   private final ShardHeader header;
-  private final ReadPurpose purpose;
+  private final boolean authenticate;
   private final StripeLayout.Range range;
   private final ReadDamageReporter damageReporter;
   private final List<ShardReplica> replicas;
 
+  /// The cached stripes that have arrived and not been taken, in order.
+  private final ArrayDeque<List<Buffer>> cachedStripes = new ArrayDeque<>();
+
   private @Nullable Future<Set<String>> pendingLookup;
+  private Future<Boolean> allCached = Future.succeededFuture(true);
+  private List<ShardReplica> lastSources = List.of();
   private boolean closed;
 
   SegmentReader(
@@ -42,10 +59,10 @@ final class SegmentReader {
       ObjectEntry entry,
       SegmentSlice slice,
       List<ShardReplica> replicas,
-      ReadPurpose purpose,
+      boolean authenticate,
       ReadDamageReporter damageReporter) {
     this.factory = factory;
-    this.purpose = purpose;
+    this.authenticate = authenticate;
     this.damageReporter = damageReporter;
     segment = slice.segment();
     var segmentRange =
@@ -60,21 +77,99 @@ final class SegmentReader {
     return range;
   }
 
-  BlockVerifier verifier() {
-    return maySkipTags()
-        ? new BlockVerifier.ByChecksum(header)
-        : new BlockVerifier.ByTag(header, factory.clusterKey());
+  /// The first stripe is always authenticated. It holds the header that tells the ciphertext of a
+  /// part from that of an earlier upload of the same part.
+  StripeDecoder decoder(int stripe) {
+    var key = authenticate || stripe == 0 ? factory.clusterKey() : null;
+    return new StripeDecoder(header, key, stripe, range.from(stripe), range.to(stripe));
   }
 
-  private boolean maySkipTags() {
-    return purpose == ReadPurpose.DOWNLOAD
-        && !factory.verifyLocalTags()
-        && replicas.stream().allMatch(this::isOnLocalOrigin);
+  /// Gets the requested bytes of a stripe from this node's page cache, with one request at a time.
+  /// After the first miss only `fromStreams` is used, because streams run on to the range's end.
+  ///
+  /// @param sources the shards that hold those bytes, or none if they must be decoded
+  Future<List<Buffer>> readCached(
+      int stripe,
+      Supplier<List<ShardReplica>> sources,
+      Supplier<Future<List<Buffer>>> fromStreams) {
+    Future<List<Buffer>> cached =
+        allCached
+            .compose(hit ->
+                hit && !closed && cachedStripes.isEmpty()
+                    ? requestCached(directSources(stripe, sources), decoder(stripe))
+                    : Future.succeededFuture())
+            .map(_ -> cachedStripes.isEmpty() ? List.of() : cachedStripes.remove());
+    // This stripe must open the streams before the next one learns of the miss.
+    var result =
+        cached.compose(
+            cells -> cells.isEmpty() ? fromStreams.get() : Future.succeededFuture(cells));
+    allCached = cached.map(cells -> !cells.isEmpty());
+    return result;
   }
 
-  private boolean isOnLocalOrigin(ShardReplica replica) {
+  /// Between the first and the last stripe, each needs the same shards.
+  private List<ShardReplica> directSources(int stripe, Supplier<List<ShardReplica>> select) {
+    if (stripe <= range.firstStripe() + 1 || stripe == range.lastStripe()) {
+      lastSources = select.get();
+    }
+    return lastSources;
+  }
+
+  private boolean isOnOwnDisk(ShardReplica replica) {
     var state = factory.origins().find(replica.location().originId());
-    return state != null && state.kind() == OriginKind.LOCAL;
+    return state != null
+        && state.kind() == OriginKind.LOCAL
+        && factory.env().node().equals(state.node());
+  }
+
+  private Future<Void> requestCached(List<ShardReplica> sources, StripeDecoder decoder) {
+    if (sources.isEmpty() || !sources.stream().allMatch(this::isOnOwnDisk)) {
+      return Future.succeededFuture();
+    }
+    int stripe = decoder.stripe();
+    int stripeCount =
+        stripe == range.firstStripe()
+            ? 1
+            : Math.clamp(range.lastStripe() - stripe, 1, CACHED_STRIPES_PER_REQUEST);
+    var cells = new ArrayList<CellRange>();
+    for (var source : sources) {
+      int index = source.location().index();
+      cells.add(
+          new CellRange(source.location(), decoder.fromInCell(index), decoder.toInCell(index)));
+    }
+    var request =
+        new ReadCachedStripe(
+            segment.writeId(),
+            segment.layout(),
+            segment.sizeBytes(),
+            segment.footerBytes(),
+            stripe,
+            stripeCount,
+            decoder.key() != null,
+            cells);
+    return factory
+        .env()
+        .bus()
+        .request(OriginContract.READ_CACHED_STRIPE, request)
+        .map(cached -> cached.cells().stream().map(InlineBytes::buffer).toList())
+        .otherwise(List.of())
+        .onSuccess(read -> {
+          if (stripe == range.firstStripe()) {
+            read.forEach(_ -> factory.hedging().recordRead());
+          }
+          for (int from = 0; from < read.size(); from += cells.size()) {
+            cachedStripes.add(read.subList(from, from + cells.size()));
+          }
+          if (closed) {
+            releaseCached();
+          }
+        })
+        .mapEmpty();
+  }
+
+  private void releaseCached() {
+    cachedStripes.forEach(cells -> cells.forEach(BufferLease::release));
+    cachedStripes.clear();
   }
 
   List<ShardReplica> replicas() {
@@ -217,6 +312,7 @@ final class SegmentReader {
 
   void close() {
     closed = true;
+    releaseCached();
     replicas.forEach(replica -> replica.streams().forEach(ShardBlockStream::close));
   }
 }

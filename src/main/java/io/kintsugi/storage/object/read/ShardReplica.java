@@ -12,6 +12,7 @@ final class ShardReplica {
   private final List<ShardBlockStream> streams = new ArrayList<>();
   private boolean suspect;
   private boolean silent;
+  private long overdueNanos;
   private @Nullable ShardStatus failureStatus;
 
   ShardReplica(ShardLocation location) {
@@ -48,6 +49,15 @@ final class ShardReplica {
   /// Cancels a block read and closes its stream if no other read is pending.
   void cancelRead(int block) {
     streams.removeIf(stream -> stream.cancelRead(block));
+  }
+
+  /// Records by how much a block missed its expected time, if it did.
+  void addOverdue(long nanos) {
+    overdueNanos += Math.max(0, nanos);
+  }
+
+  long overdueNanos() {
+    return overdueNanos;
   }
 
   /// Makes the replica a last resort after a slow or failed read.

@@ -1,7 +1,9 @@
 package io.kintsugi.storage.object.read;
 
 import io.kintsugi.core.erasure.ReedSolomonCodec;
+import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.ShardBlock;
+import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.core.stream.BufferLease;
@@ -11,10 +13,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /// Verifies the blocks of one stripe and decodes its bytes `from` (inclusive) to `to` (exclusive).
+///
+/// @param header that of any shard of the segment, as derived from the catalog
+/// @param key null to check only the blocks' identity, if the caller authenticates every byte
 public record StripeDecoder(
-    BlockVerifier verifier, StripeLayout stripeLayout, int stripe, int from, int to) {
+    ShardHeader header, @Nullable ClusterKey key, int stripe, int from, int to) {
   /// An unverified block and its shard index.
   public record SourceBlock(int index, Buffer block) {}
 
@@ -34,8 +40,9 @@ public record StripeDecoder(
   /// @param sources in index order: all data shards that overlap the range, or any k shards
   public Outcome decode(List<SourceBlock> sources) {
     var findings = new ArrayList<Finding>();
+    boolean rebuilding = needsRebuild(sources);
     for (var source : sources) {
-      var verdict = verifier.verify(source.index(), stripe, ZeroCopyBuffers.view(source.block()));
+      var verdict = verify(source, rebuilding);
       if (verdict != ShardBlock.BlockStatus.GOOD) {
         findings.add(new Finding(source.index(), verdict));
       }
@@ -45,46 +52,72 @@ public record StripeDecoder(
     }
     return new Outcome.Decoded(
         sliceRange(
-            needsRebuild(sources)
-                ? rebuild(sources)
-                : index -> sources.get(index - firstCell()).block()));
+            rebuilding ? rebuild(sources) : index -> sources.get(index - firstCell()).block()));
   }
 
-  /// Returns the number of bytes that [#decode] must hash or reconstruct. Checksums do not count:
-  /// they cost less than a thread switch, and far less than sending the data.
+  /// @param whole false to verify only the part of the block that lies in the range
+  private ShardBlock.BlockStatus verify(SourceBlock source, boolean whole) {
+    var block = ZeroCopyBuffers.view(source.block());
+    var shard = header.withIndex(source.index());
+    if (key == null) {
+      return ShardBlock.verifyFields(block, shard, stripe);
+    }
+    return whole
+        ? ShardBlock.verifyRange(block, shard, stripe, key, 0, header.layout().cellBytes(stripe))
+        : ShardBlock.verifyRange(
+            block, shard, stripe, key, fromInCell(source.index()), toInCell(source.index()));
+  }
+
+  /// Returns where the range starts in the block of a shard that needs no decoding.
+  int fromInCell(int index) {
+    return Math.max(0, from - cellOffset(index));
+  }
+
+  int toInCell(int index) {
+    return Math.min(header.layout().cellBytes(stripe), to - cellOffset(index));
+  }
+
+  private int cellOffset(int index) {
+    return header.k() == 1 ? 0 : index * header.layout().cellBytes(stripe);
+  }
+
+  /// Returns about how many bytes [#decode] must hash or reconstruct.
   int costBytes(List<SourceBlock> sources) {
-    return verifier.authenticates() || needsRebuild(sources)
-        ? sources.size() * stripeLayout.cellBytes(stripe)
-        : 0;
+    if (needsRebuild(sources)) {
+      return sources.size() * header.layout().cellBytes(stripe);
+    }
+    return key == null ? 0 : to - from;
   }
 
   /// Returns false if the sources are exactly the cells of the range. With k = 1, every shard is a
   /// full replica.
   private boolean needsRebuild(List<SourceBlock> sources) {
-    return stripeLayout.geometry().k() > 1
+    return header.layout().geometry().k() > 1
         && (sources.size() != lastCell() - firstCell() + 1
             || sources.getFirst().index() != firstCell()
             || sources.getLast().index() != lastCell());
   }
 
   private int firstCell() {
-    return from / stripeLayout.cellBytes(stripe);
+    return from / header.layout().cellBytes(stripe);
   }
 
   private int lastCell() {
-    return (to - 1) / stripeLayout.cellBytes(stripe);
+    return (to - 1) / header.layout().cellBytes(stripe);
   }
 
-  /// Returns the block of each data shard that overlaps the range. The codec works on arrays.
+  /// Returns the block of each data shard that overlaps the range. The codec works on arrays, but
+  /// the originals are returned, which a socket can take without another copy.
   private IntFunction<Buffer> rebuild(List<SourceBlock> sources) {
-    var geometry = stripeLayout.geometry();
-    int cellBytes = stripeLayout.cellBytes(stripe);
+    var geometry = header.layout().geometry();
+    int cellBytes = header.layout().cellBytes(stripe);
     int blockBytes = StripeLayout.BLOCK_HEADER_BYTES + cellBytes;
     var shards = new byte[geometry.n()][0];
+    var blocks = new Buffer[geometry.n()];
     for (var source : sources) {
       shards[source.index()] = BlockBufferPool.acquire(blockBytes);
       source.block().getBytes(shards[source.index()]);
-      BufferLease.release(source.block());
+      blocks[source.index()] = source.block();
     }
     int[] missing =
         IntStream.rangeClosed(firstCell(), lastCell())
@@ -93,19 +126,23 @@ public record StripeDecoder(
     if (missing.length > 0) {
       for (int index : missing) {
         shards[index] = BlockBufferPool.acquire(blockBytes);
+        blocks[index] = BlockBufferPool.lease(shards[index], 0, blockBytes);
       }
       int[] present = sources.stream().mapToInt(SourceBlock::index).toArray();
       ReedSolomonCodec.of(geometry.k(), geometry.m())
           .rebuild(shards, present, missing, StripeLayout.BLOCK_HEADER_BYTES, cellBytes);
     }
-    IntStream.range(0, shards.length)
-        .filter(index -> index < firstCell() || index > lastCell())
-        .forEach(index -> BlockBufferPool.release(shards[index]));
-    return index -> BlockBufferPool.lease(shards[index], 0, blockBytes);
+    for (var source : sources) {
+      BlockBufferPool.release(shards[source.index()]);
+      if (source.index() < firstCell() || source.index() > lastCell()) {
+        BufferLease.release(source.block());
+      }
+    }
+    return index -> blocks[index];
   }
 
   private List<Buffer> sliceRange(IntFunction<Buffer> blocks) {
-    int cellBytes = stripeLayout.cellBytes(stripe);
+    int cellBytes = header.layout().cellBytes(stripe);
     var buffers = new ArrayList<Buffer>();
     for (int position = from; position < to; ) {
       int cellOffset = position % cellBytes;

@@ -29,8 +29,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Reads the requested bytes of one stripe, with failover and hedging.
 ///
-/// The reader selects sources again whenever a block fails, is late or fails verification, and
-/// decodes as soon as all selected blocks are present. If too few shards remain, it retries the
+/// A stripe that is in this node's page cache takes one request. Any other is read from shard
+/// streams. The reader selects sources again whenever a block fails, is late or fails verification,
+/// and decodes as soon as all selected blocks are present. If too few shards remain, it retries the
 /// unresponsive ones before it fails.
 ///
 /// Remote origins are slow or metered, so they are held in reserve while `k` local shards respond.
@@ -42,6 +43,9 @@ final class StripeReader {
 
   /// A remote origin replaces a local read only after this multiple of the slow-read timeout.
   private static final int REMOTE_TIMEOUT_FACTOR = 4;
+
+  /// About the time that it takes to decode a stripe.
+  private static final long DECODE_NANOS = 2_000_000;
 
   private final RuntimeEnvironment env;
   private final HedgedReadController hedging;
@@ -99,6 +103,17 @@ final class StripeReader {
   }
 
   Future<List<Buffer>> read() {
+    return segment.readCached(stripe, this::directSources, this::readFromStreams);
+  }
+
+  private List<ShardReplica> directSources() {
+    var usable = usableReplicas();
+    return select(usable) instanceof ReadSourceSelection.Direct(var shards)
+        ? toReplicas(shards, usable)
+        : List.of();
+  }
+
+  private Future<List<Buffer>> readFromStreams() {
     selectAndRead();
     return done.future()
         .onFailure(_ -> arrived.values().forEach(BufferLease::release))
@@ -113,18 +128,34 @@ final class StripeReader {
     changed = true;
     while (changed && !busy && !backingOff && !done.future().isComplete()) {
       changed = false;
-      var usable =
-          segment.replicas().stream()
-              .filter(replica -> segment.isReadable(replica) && !failed.containsKey(replica))
-              .collect(
-                  Collectors.toMap(replica -> replica.location().attemptId(), replica -> replica));
-      var candidates = selectCandidates(usable.values());
-      switch (ReadSourceSelection.choose(k, firstShard, lastShard, candidates, explore)) {
-        case ReadSourceSelection.Direct(var shards) -> readOrDecode(shards, usable);
-        case ReadSourceSelection.Rebuild(var shards) -> readOrDecode(shards, usable);
+      var usable = usableReplicas();
+      switch (select(usable)) {
+        case ReadSourceSelection.Direct(var shards) -> readOrDecode(toReplicas(shards, usable));
+        case ReadSourceSelection.Rebuild(var shards) -> readOrDecode(toReplicas(shards, usable));
         case ReadSourceSelection.Insufficient() -> retryOrFail(usable);
       }
     }
+  }
+
+  /// Returns the replicas by attempt id.
+  private Map<String, ShardReplica> usableReplicas() {
+    var usable = new LinkedHashMap<String, ShardReplica>();
+    for (var replica : segment.replicas()) {
+      if (segment.isReadable(replica) && !failed.containsKey(replica)) {
+        usable.put(replica.location().attemptId(), replica);
+      }
+    }
+    return usable;
+  }
+
+  private ReadSourceSelection select(Map<String, ShardReplica> usable) {
+    return ReadSourceSelection.choose(
+        k, firstShard, lastShard, selectCandidates(usable.values()), explore);
+  }
+
+  private static List<ShardReplica> toReplicas(
+      List<ReadSourceSelection.Candidate> shards, Map<String, ShardReplica> usable) {
+    return shards.stream().map(shard -> usable.get(shard.attemptId())).toList();
   }
 
   private List<ReadSourceSelection.Candidate> selectCandidates(Collection<ShardReplica> usable) {
@@ -163,7 +194,8 @@ final class StripeReader {
         replica.location().index(),
         replica.location().attemptId(),
         preferenceOf(replica, rating),
-        rating.rank());
+        rating.rank(),
+        hedging.isOnOtherNode(replica.location().originId()));
   }
 
   private OriginRating rateOrigin(String originId) {
@@ -197,9 +229,7 @@ final class StripeReader {
         && arrived.keySet().stream().noneMatch(onSameNode);
   }
 
-  private void readOrDecode(
-      List<ReadSourceSelection.Candidate> shards, Map<String, ShardReplica> usable) {
-    var replicas = shards.stream().map(shard -> usable.get(shard.attemptId())).toList();
+  private void readOrDecode(List<ShardReplica> replicas) {
     selected = replicas;
     if (replicas.stream().allMatch(arrived::containsKey)) {
       decode(replicas);
@@ -229,6 +259,10 @@ final class StripeReader {
         .onComplete(block -> {
           if (block.succeeded() || late.contains(replica)) {
             recordLatency(replica);
+          }
+          if (block.succeeded() && 2 * arrived.size() > requests.size()) {
+            replica.addOverdue(
+                waitedNanos(replica) - hedging.hedgeDelayNanos(replica.location().originId()));
           }
           if (!isUneventful()) {
             onStateChanged();
@@ -275,6 +309,14 @@ final class StripeReader {
     return env.nanos() - Objects.requireNonNull(requests.get(replica)).startNanos();
   }
 
+  /// After a hedge, the rest of the segment is decoded. A shard may therefore cause as much delay
+  /// as that would, before it is hedged like that of a short read.
+  private long hedgeDelayNanos(ShardReplica replica) {
+    long decodeNanos = k == 1 ? 0 : DECODE_NANOS * (segment.range().lastStripe() - stripe);
+    long delayNanos = hedging.hedgeDelayNanos(replica.location().originId());
+    return Math.min(slowNanos, delayNanos + Math.max(0, decodeNanos - replica.overdueNanos()));
+  }
+
   private void cancelHedgeTimer() {
     if (hedgeTimer != null) {
       hedgeTimer.cancel();
@@ -294,7 +336,7 @@ final class StripeReader {
         long limit =
             late.contains(replica) || replaced.contains(replica)
                 ? slowNanos
-                : hedging.hedgeDelayNanos(replica.location().originId());
+                : hedgeDelayNanos(replica);
         long waited = waitedNanos(replica);
         delayNanos = Math.min(delayNanos, waited < limit ? limit - waited : limit);
       }
@@ -309,7 +351,7 @@ final class StripeReader {
     for (var replica : pendingReplicas()) {
       if (!late.contains(replica)
           && !replaced.contains(replica)
-          && waitedNanos(replica) >= hedging.hedgeDelayNanos(replica.location().originId())) {
+          && waitedNanos(replica) >= hedgeDelayNanos(replica)) {
         hedge(replica);
       }
     }
@@ -376,10 +418,7 @@ final class StripeReader {
 
   private void decode(List<ShardReplica> replicas) {
     busy = true;
-    var range = segment.range();
-    var decoder =
-        new StripeDecoder(
-            segment.verifier(), range.layout(), stripe, range.from(stripe), range.to(stripe));
+    var decoder = segment.decoder(stripe);
     var reads =
         replicas.stream()
             .map(replica ->

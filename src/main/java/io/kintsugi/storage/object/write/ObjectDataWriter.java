@@ -75,7 +75,7 @@ public final class ObjectDataWriter implements UploadTarget {
                 dataKey,
                 upload == null ? 0 : upload.part(),
                 job.sizeBytes(),
-                this::writeCiphertext);
+                ciphertext -> write(ciphertext, 0));
     etagHasher = new EtagHasher(context.env(), encryptor == null || !encryptor.hashesPlaintext());
   }
 
@@ -169,13 +169,15 @@ public final class ObjectDataWriter implements UploadTarget {
     if (!session.isValid(context.env().nanos())) {
       return Future.failedFuture(sessionLost());
     }
-    return encryptor == null ? write(bytes, 0) : encryptor.write(bytes);
+    if (encryptor == null) {
+      return write(bytes, 0);
+    }
+    var writable = encryptor.write(bytes);
+    BufferLease.release(bytes);
+    return writable;
   }
 
-  private Future<Void> writeCiphertext(Buffer bytes) {
-    return write(bytes, 0).onSuccess(_ -> BufferLease.release(bytes));
-  }
-
+  /// Releases the buffer once all of it has been copied.
   private Future<Void> write(Buffer bytes, int from) {
     var current = segment;
     if (failure != null || current == null) {
@@ -183,6 +185,7 @@ public final class ObjectDataWriter implements UploadTarget {
     }
     int end = from + current.append(bytes, from);
     if (end == bytes.length()) {
+      BufferLease.release(bytes);
       return current.whenWritable();
     }
     return nextSegment(current).compose(_ -> write(bytes, end));

@@ -1,7 +1,6 @@
 package io.kintsugi.storage.object.write;
 
-/// The k+m blocks of one stripe, data before parity. Each block is a 64-byte header followed by its
-/// cell.
+/// The k+m blocks of one stripe, data before parity. Each block is a header followed by its cell.
 final class StripeBuffer {
   private final int number;
   private final int cellBytes;

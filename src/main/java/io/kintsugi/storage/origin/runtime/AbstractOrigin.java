@@ -93,7 +93,7 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
   public abstract OriginState state();
 
   /// Runs before a state that may have changed is published.
-  void onStateChanged() {}
+  public void onStateChanged() {}
 
   abstract Future<OriginState> runProbe();
 

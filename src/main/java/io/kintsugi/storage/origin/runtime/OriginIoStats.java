@@ -4,13 +4,14 @@ import io.kintsugi.contract.origin.OriginRegistryContract.IoCounters;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
+import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /// Counts the reads, writes, bytes and errors of one origin.
 public final class OriginIoStats {
-  private long reads;
+  private final LongAdder reads = new LongAdder();
   private long writes;
-  private long bytesRead;
+  private final LongAdder bytesRead = new LongAdder();
   private long bytesWritten;
   private long errors;
   private @Nullable TrafficMeter meter;
@@ -26,17 +27,18 @@ public final class OriginIoStats {
   }
 
   public IoCounters snapshot() {
-    return new IoCounters(reads, writes, bytesRead, bytesWritten, errors);
+    return new IoCounters(reads.sum(), writes, bytesRead.sum(), bytesWritten, errors);
   }
 
   public <T> Future<T> trackRead(long bytes, Future<T> response) {
-    return response
-        .onSuccess(_ -> {
-          reads++;
-          bytesRead += bytes;
-          recordTraffic(bytes, 0);
-        })
-        .onFailure(this::recordFailure);
+    return response.onSuccess(_ -> recordRead(bytes)).onFailure(this::recordFailure);
+  }
+
+  /// May be called on any thread.
+  public void recordRead(long bytes) {
+    reads.increment();
+    bytesRead.add(bytes);
+    recordTraffic(bytes, 0);
   }
 
   public <T> Future<T> trackWrite(long bytes, Future<T> response) {

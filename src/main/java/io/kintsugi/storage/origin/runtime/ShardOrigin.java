@@ -83,6 +83,8 @@ public final class ShardOrigin extends AbstractOrigin {
   /// The declared size of the writes in progress.
   private long claimedBytes;
 
+  private volatile @Nullable String cachedReadIncarnation;
+
   public ShardOrigin(
       Context context,
       RuntimeEnvironment env,
@@ -144,7 +146,13 @@ public final class ShardOrigin extends AbstractOrigin {
   }
 
   @Override
-  void onStateChanged() {
+  public void onStateChanged() {
+    boolean readable =
+        ownership.isOwned()
+            && liveConfig.readEnabled()
+            && !capabilities.isHung()
+            && !isOutOfService();
+    cachedReadIncarnation = readable ? ownership.incarnation() : null;
     if (!isOutOfService()) {
       cancelRelease();
       if (released) {
@@ -374,6 +382,12 @@ public final class ShardOrigin extends AbstractOrigin {
     if (!liveConfig.readEnabled()) {
       throw unavailable("is disabled for reading");
     }
+  }
+
+  /// Returns whether shards of this incarnation may be read from the page cache. May be called on
+  /// any thread.
+  public boolean allowsCachedReads(String incarnation) {
+    return incarnation.equals(cachedReadIncarnation);
   }
 
   /// Fails with UNAVAILABLE if a scan would only wait for another timeout, or exceed the budget.

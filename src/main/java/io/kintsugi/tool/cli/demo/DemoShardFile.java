@@ -1,5 +1,8 @@
 package io.kintsugi.tool.cli.demo;
 
+import io.kintsugi.core.format.ShardFooter;
+import io.kintsugi.core.format.ShardHeader;
+import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -32,8 +35,8 @@ record DemoShardFile(
     int footerBytes,
     boolean packed,
     String object) {
-  static final int HEADER_BYTES = 128;
-  static final int BLOCKS_OFFSET = 4096;
+  static final int HEADER_BYTES = ShardHeader.BYTES;
+  static final int BLOCKS_OFFSET = StripeLayout.FILE_HEADER_BYTES;
 
   private static final Pattern NAME = Pattern.compile("([0-9a-f]{32})\\.([0-9]{2})\\.[0-9a-f]{32}");
   private static final Pattern PACK = Pattern.compile("packs/[0-9a-f]{16}-[0-9]+");
@@ -46,12 +49,10 @@ record DemoShardFile(
   private static final int BLOCK_COUNT_OFFSET = 44;
   private static final int LAST_CELL_OFFSET = 48;
   private static final int FOOTER_BYTES_OFFSET = 52;
-  private static final int BLOCK_BYTES = 256 * 1024;
-  private static final int BLOCK_HEAD_BYTES = 64;
   private static final int PACK_ALIGN_BYTES = 64;
 
   /// The fixed-size end of the footer, which starts with the length of the preceding JSON.
-  private static final int FOOTER_TAIL_BYTES = 48;
+  private static final int FOOTER_TAIL_BYTES = ShardFooter.TRAILER_BYTES;
 
   /// Returns the complete shards in a shard file or pack, or an empty list for other files.
   static List<DemoShardFile> read(Path root, Path path, String origin) throws IOException {
@@ -94,9 +95,9 @@ record DemoShardFile(
 
   private static long packedBytes(ByteBuffer header) {
     long blocks = header.getInt(BLOCK_COUNT_OFFSET);
-    long last = header.getInt(LAST_CELL_OFFSET) + (long) BLOCK_HEAD_BYTES;
+    long last = header.getInt(LAST_CELL_OFFSET) + (long) StripeLayout.BLOCK_HEADER_BYTES;
     return HEADER_BYTES
-        + (blocks == 0 ? 0 : (blocks - 1) * BLOCK_BYTES + last)
+        + (blocks == 0 ? 0 : (blocks - 1) * StripeLayout.BLOCK_BYTES + last)
         + header.getInt(FOOTER_BYTES_OFFSET);
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.core.Secret;
+import io.kintsugi.storage.driver.CountingTcpProxy;
 import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverConformance;
 import io.kintsugi.storage.driver.DriverError;
@@ -91,6 +92,31 @@ class SmbDriverIT extends DriverConformance {
     driver.createRoot();
     assertThat(driver.watch("", _ -> {})).isNull();
     assertThat(driver.limitations()).isEmpty();
+  }
+
+  @Test
+  void readsTwoMebibytesAhead() throws Exception {
+    driver.createRoot();
+    driver.createSmall("large", new byte[4 << 20]);
+    var direct = server.settings(root);
+    try (var proxy = new CountingTcpProxy(direct.port());
+        var counted =
+            new SmbDriver(
+                new SmbSettings(
+                    direct.host(),
+                    proxy.port(),
+                    direct.share(),
+                    root,
+                    direct.user(),
+                    null,
+                    direct.password(),
+                    false,
+                    direct.pool()));
+        var file = counted.openRead("large")) {
+      file.adviseSequentialRead(0, 4 << 20);
+      file.read(ByteBuffer.allocate(1), 0);
+      await().until(() -> proxy.bytes() > 2 << 20);
+    }
   }
 
   @Test

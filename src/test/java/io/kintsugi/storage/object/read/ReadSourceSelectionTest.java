@@ -18,24 +18,26 @@ class ReadSourceSelectionTest {
 
   private void addGood(int... indexes) {
     for (int index : indexes) {
-      shards.add(new Candidate(index, "a" + index, Preference.GOOD, rank(HEALTHY, 100, 10)));
+      shards.add(new Candidate(index, "a" + index, Preference.GOOD, rank(HEALTHY, 100, 10), false));
     }
   }
 
   private void addPoor(int... indexes) {
     for (int index : indexes) {
-      shards.add(new Candidate(index, "p" + index, Preference.POOR, rank(DEGRADED, 100, 10)));
+      shards.add(
+          new Candidate(index, "p" + index, Preference.POOR, rank(DEGRADED, 100, 10), false));
     }
   }
 
   private void addArrived(int... indexes) {
     for (int index : indexes) {
-      shards.add(new Candidate(index, "h" + index, Preference.ARRIVED, rank(DEGRADED, 100, 10)));
+      shards.add(
+          new Candidate(index, "h" + index, Preference.ARRIVED, rank(DEGRADED, 100, 10), false));
     }
   }
 
   private void addRanked(int index, OriginRank rank) {
-    shards.add(new Candidate(index, "r" + index, Preference.GOOD, rank));
+    shards.add(new Candidate(index, "r" + index, Preference.GOOD, rank, false));
   }
 
   private static OriginRank rank(OriginRank.Tier tier, int priority, double millis) {
@@ -108,7 +110,7 @@ class ReadSourceSelectionTest {
   @Test
   void prefersPoorShardToLateShard() {
     addGood(0, 2);
-    shards.add(new Candidate(1, "l1", Preference.LATE, rank(HEALTHY, 100, 10)));
+    shards.add(new Candidate(1, "l1", Preference.LATE, rank(HEALTHY, 100, 10), false));
     addPoor(3, 4);
     assertThat(choose(0, 2)).isEqualTo("rebuild [0, 2, 3]");
     assertThat(choose(1, 1)).isEqualTo("rebuild [0, 2, 3]");
@@ -118,7 +120,7 @@ class ReadSourceSelectionTest {
 
   @Test
   void waitsForLateShardWithoutAlternatives() {
-    shards.add(new Candidate(0, "l0", Preference.LATE, rank(HEALTHY, 100, 10)));
+    shards.add(new Candidate(0, "l0", Preference.LATE, rank(HEALTHY, 100, 10), false));
     addPoor(1, 2);
     assertThat(choose(0, 2)).isEqualTo("direct [0, 1, 2]");
   }
@@ -132,10 +134,10 @@ class ReadSourceSelectionTest {
 
   @Test
   void readsBestReplica() {
-    shards.add(new Candidate(0, "far", Preference.GOOD, rank(HEALTHY, 200, 1)));
-    shards.add(new Candidate(1, "ill", Preference.GOOD, rank(DEGRADED, 100, 1)));
-    shards.add(new Candidate(2, "near", Preference.GOOD, rank(HEALTHY, 100, 5)));
-    shards.add(new Candidate(3, "nearer", Preference.GOOD, rank(HEALTHY, 100, 4)));
+    shards.add(new Candidate(0, "far", Preference.GOOD, rank(HEALTHY, 200, 1), false));
+    shards.add(new Candidate(1, "ill", Preference.GOOD, rank(DEGRADED, 100, 1), false));
+    shards.add(new Candidate(2, "near", Preference.GOOD, rank(HEALTHY, 100, 5), false));
+    shards.add(new Candidate(3, "nearer", Preference.GOOD, rank(HEALTHY, 100, 4), false));
     assertThat(ReadSourceSelection.choose(1, 0, 0, shards, false))
         .isEqualTo(new ReadSourceSelection.Direct(List.of(shards.get(3))));
     assertThat(ReadSourceSelection.choose(1, 0, 0, List.of(), false))
@@ -188,5 +190,25 @@ class ReadSourceSelectionTest {
   void recoverableOnlyWithEnoughUnreachableShards() {
     assertThat(ReadSourceSelection.isRecoverable(3, 2, 1)).isTrue();
     assertThat(ReadSourceSelection.isRecoverable(3, 2, 0)).isFalse();
+  }
+
+  @Test
+  void fullStripePrefersParityOfThisNodeToDataOfAnother() {
+    for (int index = 0; index < 5; index++) {
+      shards.add(
+          new Candidate(index, "a" + index, Preference.GOOD, rank(HEALTHY, 100, 10), index < 4));
+    }
+
+    assertThat(choose(0, 2)).isEqualTo("rebuild [0, 1, 4]");
+    assertThat(choose(1, 1)).isEqualTo("direct [1]");
+  }
+
+  @Test
+  void replicaOfThisNodeIsPreferredToFasterOne() {
+    var far = new Candidate(0, "far", Preference.GOOD, rank(HEALTHY, 100, 1), true);
+    var near = new Candidate(1, "near", Preference.GOOD, rank(HEALTHY, 100, 5), false);
+
+    assertThat(ReadSourceSelection.choose(1, 0, 0, List.of(far, near), false))
+        .isEqualTo(new ReadSourceSelection.Direct(List.of(near)));
   }
 }

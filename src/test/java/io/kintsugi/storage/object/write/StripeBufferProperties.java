@@ -11,7 +11,6 @@ import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.storage.object.ObjectFixture;
-import io.kintsugi.storage.object.read.BlockVerifier;
 import io.kintsugi.storage.object.read.StripeDecoder;
 import io.vertx.core.buffer.Buffer;
 import java.time.Instant;
@@ -44,7 +43,7 @@ class StripeBufferProperties {
       int from = random.nextInt(bytes);
       int to = from + 1 + random.nextInt(bytes - from);
       var decoder =
-          new StripeDecoder(verifier(stripeLayout), stripeLayout, stripe.number(), from, to);
+          new StripeDecoder(header(stripeLayout), ObjectFixture.KEY, stripe.number(), from, to);
       var outcome = decoder.decode(anyK(stripe, geometry, random));
       assertThat(outcome).isInstanceOf(StripeDecoder.Outcome.Decoded.class);
       var decoded = Buffer.buffer();
@@ -90,7 +89,7 @@ class StripeBufferProperties {
       int from,
       int to) {
     var outcome =
-        new StripeDecoder(verifier(stripeLayout), stripeLayout, 0, from, to).decode(reads);
+        new StripeDecoder(header(stripeLayout), ObjectFixture.KEY, 0, from, to).decode(reads);
     var decoded = Buffer.buffer();
     ((StripeDecoder.Outcome.Decoded) outcome).buffers().forEach(decoded::appendBuffer);
     if (!decoded.equals(body.getBuffer(from, to))) {
@@ -109,12 +108,17 @@ class StripeBufferProperties {
     var stripe = encodeStripes(stripeLayout, body, random).getFirst();
     var reads = anyK(stripe, geometry, random);
     var victim = reads.get(random.nextInt(reads.size()));
-    int position = random.nextInt(victim.block().length());
+    // A read needs neither the CRC nor the places of further tags.
+    int position =
+        random.nextBoolean()
+            ? random.nextInt(4, 56)
+            : random.nextInt(StripeLayout.BLOCK_HEADER_BYTES, victim.block().length());
     victim
         .block()
         .setByte(position, (byte) (victim.block().getByte(position) ^ (1 << random.nextInt(8))));
     var outcome =
-        new StripeDecoder(verifier(stripeLayout), stripeLayout, 0, 0, stripeLayout.stripeBytes(0))
+        new StripeDecoder(
+                header(stripeLayout), ObjectFixture.KEY, 0, 0, stripeLayout.stripeBytes(0))
             .decode(reads);
     assertThat(outcome).isInstanceOf(StripeDecoder.Outcome.Corrupt.class);
     var findings = ((StripeDecoder.Outcome.Corrupt) outcome).findings();
@@ -123,8 +127,8 @@ class StripeBufferProperties {
     assertThat(findings.getFirst().verdict()).isNotEqualTo(ShardBlock.BlockStatus.GOOD);
   }
 
-  private static BlockVerifier verifier(StripeLayout layout) {
-    return new BlockVerifier.ByTag(ShardHeader.of(WRITE, 0, layout, 500), ObjectFixture.KEY);
+  private static ShardHeader header(StripeLayout layout) {
+    return ShardHeader.of(WRITE, 0, layout, 500);
   }
 
   private static List<StripeBuffer> encodeStripes(

@@ -1,0 +1,75 @@
+package io.kintsugi.storage.driver.local;
+
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.support.PathValidator;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Reads the files below a root with `RWF_NOWAIT`, which fails instead of waiting for the disk.
+/// ext4, XFS and Btrfs support it; ZFS and FUSE do not. Thread-safe.
+final class PageCacheReader {
+  private static final Logger LOG = LoggerFactory.getLogger(PageCacheReader.class);
+
+  private final Path root;
+  private volatile boolean supported = DescriptorCalls.canReadCached();
+
+  PageCacheReader(Path root) {
+    this.root = root;
+  }
+
+  StorageDriver.@Nullable CachedFile open(String name) {
+    if (!supported) {
+      return null;
+    }
+    try {
+      PathValidator.validate(name);
+      return new OpenFile(
+          DescriptorCalls.openUnlessLink(LocalFileNameCodec.encode(root + "/" + name)));
+    } catch (IOException | DriverException _) {
+      // An ordinary read will classify and report the error.
+      return null;
+    }
+  }
+
+  private final class OpenFile implements StorageDriver.CachedFile {
+    private final int descriptor;
+
+    OpenFile(int descriptor) {
+      this.descriptor = descriptor;
+    }
+
+    @Override
+    public long sizeBytes() {
+      return DescriptorCalls.sizeOf(descriptor);
+    }
+
+    @Override
+    public StorageDriver.@Nullable BorrowedBuffer read(long position, int lengthBytes) {
+      var lease = OffHeapPool.BLOCKS.tryLease();
+      if (lease == null) {
+        return null;
+      }
+      var bytes = lease.bytes().clear().slice(0, lengthBytes);
+      long read = DescriptorCalls.readCached(descriptor, MemorySegment.ofBuffer(bytes), position);
+      if (read == lengthBytes) {
+        return new StorageDriver.BorrowedBuffer(bytes, lease.release());
+      }
+      lease.release().run();
+      if (read == -DescriptorCalls.EOPNOTSUPP && supported) {
+        supported = false;
+        LOG.info("File system lacks RWF_NOWAIT, so cached reads take more CPU time path={}", root);
+      }
+      return null;
+    }
+
+    @Override
+    public void close() {
+      DescriptorCalls.close(descriptor);
+    }
+  }
+}

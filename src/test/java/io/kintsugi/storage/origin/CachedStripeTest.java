@@ -1,0 +1,204 @@
+package io.kintsugi.storage.origin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.CellRange;
+import io.kintsugi.contract.origin.OriginContract.ReadCachedStripe;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.core.format.StripeLayout;
+import io.kintsugi.storage.driver.local.LocalDriver;
+import io.kintsugi.testing.BlockForgery;
+import io.vertx.core.Vertx;
+import io.vertx.junit5.VertxExtension;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Tests reading a stripe from the page cache.
+@ExtendWith(VertxExtension.class)
+class CachedStripeTest {
+  private static final int CELL = StripeLayout.PAYLOAD_BYTES;
+  private static final int PAYLOAD_OFFSET =
+      ShardFiles.blockOffset(1) + StripeLayout.BLOCK_HEADER_BYTES;
+
+  private final ShardFiles shards = ShardFiles.of(ShardFiles.writeId(1));
+  private final CompletableFuture<Boolean> released = new CompletableFuture<>();
+  private final AtomicInteger hungOpens = new AtomicInteger();
+  private volatile boolean hanging;
+  private OriginFixture fixture;
+
+  @BeforeEach
+  void start(Vertx vertx, @TempDir Path directory) throws Exception {
+    assumeThat(Files.getFileStore(directory).type())
+        .as("a file system with RWF_NOWAIT")
+        .isIn("ext4", "xfs", "btrfs");
+    fixture = new OriginFixture(vertx, directory).origin("disk-0").origin("disk-1");
+    fixture.start(root ->
+        new ForwardingDriver(new LocalDriver(root)) {
+          private final LocalDriver cache = new LocalDriver(root);
+
+          @Override
+          public @Nullable CachedFile openCached(String name) {
+            if (hanging && root.endsWith("disk-1")) {
+              hungOpens.incrementAndGet();
+              released.join();
+            }
+            return cache.openCached(name);
+          }
+        });
+    for (int index = 0; index < 2; index++) {
+      fixture.write("disk-" + index, shards, index);
+      store(index, shards.file(index));
+    }
+  }
+
+  @AfterEach
+  void release() {
+    released.complete(true);
+  }
+
+  @Test
+  void returnsExactlyTheRequestedRanges() {
+    assertHit(cell(0, 0, CELL), cell(1, 0, 1));
+    assertHit(cell(0, 65_535, 65_537));
+    assertHit(cell(0, 200_000, CELL), cell(1, 70_000, 100_000));
+  }
+
+  @Test
+  void returnsSeveralStripesInOrderOrNone() throws Exception {
+    var read =
+        Awaitility.await()
+            .until(() -> read(0, 2, cell(0, 0, CELL), cell(1, 0, CELL)), found -> !found.isEmpty());
+    assertThat(read).hasSize(4);
+    for (int i = 0; i < 4; i++) {
+      int from = ShardFiles.blockOffset(i / 2) + StripeLayout.BLOCK_HEADER_BYTES;
+      assertThat(read.get(i).toByteArray())
+          .isEqualTo(Arrays.copyOfRange(shards.file(i % 2), from, from + CELL));
+    }
+
+    var file = shards.file(1);
+    file[PAYLOAD_OFFSET] ^= 1;
+    store(1, file);
+    assertThat(read(0, 2, cell(0, 0, CELL), cell(1, 0, CELL))).isEmpty();
+  }
+
+  @Test
+  void forgedPieceIsMissWhileTheOthersAreStillServed() throws Exception {
+    var file = shards.file(1);
+    file[PAYLOAD_OFFSET + 140_000] ^= 1;
+    BlockForgery.updateChecksum(file, ShardFiles.blockOffset(1));
+    store(1, file);
+
+    assertHit(cell(1, 0, 131_072));
+    assertThat(read(cell(0, 0, CELL), cell(1, 0, CELL))).isEmpty();
+    assertThat(read(cell(1, 131_072, 131_073))).isEmpty();
+  }
+
+  @Test
+  void truncatedSwappedMissingOrLinkedShardIsMiss() throws Exception {
+    assertHit(cell(1, 0, 10));
+    store(1, Arrays.copyOf(shards.file(1), shards.file(1).length - 1));
+    assertThat(read(cell(1, 0, 10))).isEmpty();
+
+    store(1, shards.file(0));
+    assertThat(read(cell(1, 0, 10))).isEmpty();
+
+    var path = fixture.path(shards, 1, "disk-1");
+    Files.delete(path);
+    assertThat(read(cell(1, 0, 10))).isEmpty();
+
+    Files.createSymbolicLink(
+        path, Files.write(fixture.directory.resolve("elsewhere"), shards.file(1)));
+    assertThat(read(cell(1, 0, 10))).isEmpty();
+  }
+
+  @Test
+  void shardOfAnotherIncarnationIsMiss() throws Exception {
+    var attempt = shards.name(0).attemptId().toString();
+
+    assertHit(cell(0, 0, 10));
+    assertThat(
+            read(
+                new CellRange(
+                    new ShardLocation(0, attempt, "disk-0", "f".repeat(16), true), 0, 10)))
+        .isEmpty();
+  }
+
+  @Test
+  void hungDiskTakesFewThreadsAndLeavesTheOtherReadable() throws Exception {
+    hanging = true;
+
+    for (int i = 0; i < 100; i++) {
+      assertThat(read(cell(0, 0, 10), cell(1, 0, 10))).isEmpty();
+    }
+
+    assertThat(hungOpens.get()).isBetween(1, 16);
+    assertHit(cell(0, 0, CELL));
+  }
+
+  /// Writes through the page cache.
+  private void store(int index, byte[] file) throws IOException {
+    Files.write(fixture.path(shards, index, "disk-" + index), file);
+  }
+
+  private CellRange cell(int index, int from, int to) {
+    var id = "disk-" + index;
+    var attempt = shards.name(index).attemptId().toString();
+    return new CellRange(
+        new ShardLocation(index, attempt, id, fixture.incarnation(id), true), from, to);
+  }
+
+  /// A slow `open` is a miss by design, and the first ones are slow.
+  private void assertHit(CellRange... cells) {
+    var read =
+        Awaitility.await()
+            .atMost(Duration.ofSeconds(10))
+            .until(() -> read(cells), found -> !found.isEmpty());
+    assertThat(read).hasSameSizeAs(cells);
+    for (int i = 0; i < cells.length; i++) {
+      var file = shards.file(cells[i].location().index());
+      assertThat(read.get(i).toByteArray())
+          .isEqualTo(
+              Arrays.copyOfRange(
+                  file, PAYLOAD_OFFSET + cells[i].from(), PAYLOAD_OFFSET + cells[i].to()));
+    }
+  }
+
+  private List<InlineBytes> read(CellRange... cells) throws Exception {
+    return read(1, 1, cells);
+  }
+
+  private List<InlineBytes> read(int firstStripe, int stripeCount, CellRange... cells)
+      throws Exception {
+    var request =
+        new ReadCachedStripe(
+            shards.writeId().toString(),
+            new ErasureLayout(2, 1),
+            ShardFiles.SEGMENT_BYTES,
+            (int) (shards.file(0).length - ShardFiles.footerOffset()),
+            firstStripe,
+            stripeCount,
+            true,
+            List.of(cells));
+    return fixture
+        .onContext(
+            () -> fixture.env().bus().request(OriginContract.READ_CACHED_STRIPE, request, 60_000))
+        .cells();
+  }
+}
