@@ -6,8 +6,14 @@ paths:
     post:
       operationId: createBackup
       summary: Back up users, credentials, policies, the audit log, alerts and history
+      description: Returns the main part, or with a cursor the policies of further buckets.
       tags: [backup]
       x-permission: admin
+      parameters:
+        - name: cursor
+          in: query
+          description: The `next_cursor` of the previous part
+          schema: {type: string}
       responses:
         "200":
           description: Success
@@ -16,19 +22,20 @@ paths:
             properties:
               created_at: {type: string, format: date-time}
               tables: {$ref: "#/components/schemas/BackupTables"}
-              content: {type: string, description: "The backup file, encrypted with the cluster key"}
+              content: {type: string, description: "A part of the backup file, encrypted with the cluster key"}
               skipped_schemas:
                 type: array
                 description: Has `analytics` if the metrics history is unavailable or does not fit
                 items: {type: string}
-            required: [created_at, tables, content, skipped_schemas]
+              next_cursor: {type: [string, "null"], description: Set if more policies follow}
+            required: [created_at, tables, content, skipped_schemas, next_cursor]
             additionalProperties: false
 
   /admin/backup/metrics:
     post:
       operationId: backUpMetrics
       summary: Back up a part of the metrics that users have written
-      description: A complete backup file is these parts followed by the content of `/admin/backup`.
+      description: A complete backup file is these parts and those of `/admin/backup`, with the main part last.
       tags: [backup]
       x-permission: admin
       parameters:

@@ -19,11 +19,13 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.services.s3.model.LifecycleRule;
 
 /// Backs up a node with the CLI, changes and loses parts of it, and restores them (F11).
 @ExtendWith(NodeLogs.class)
@@ -77,7 +79,7 @@ class BackupIT {
       requireRefusalOfDamagedFiles(backup);
       assertThat(cli("restore --dry-run " + backup).path("changed_policies").toString())
           .isEqualTo(
-              "[\"bucket-policy/photos\",\"bucket-policy/private\",\"retention/photos\",\"retention/private\",\"scan\"]");
+              "[\"scan\",\"bucket-policy/photos\",\"bucket-policy/private\",\"retention/photos\",\"retention/private\"]");
       assertThat(node.rest().get(SCAN_POLICY).path("concurrent_scanners").asInt()).isEqualTo(5);
 
       assertThat(run("restore " + backup).out()).contains("Changed policy retention/photos");
@@ -131,6 +133,7 @@ class BackupIT {
       }
     }
     cli("policy scan --set concurrent_scanners=3");
+    fillFirstPageOfPolicies(node);
     node.rest().patch("/api/v1/monitoring/rules/HealStalled", "{\"threshold\":9}");
     cli("users add viewer --permission monitoring:read");
     awaitAnalytics(node);
@@ -140,6 +143,29 @@ class BackupIT {
         var request = HttpRequest.newBuilder(URI.create(node.httpUrl() + "/metrics")).POST(sample);
         assertThat(http.send(request.build(), BodyHandlers.discarding()).statusCode())
             .isLessThan(300);
+      }
+    }
+  }
+
+  /// Moves the policies of the other buckets into a further part of the backup.
+  private static void fillFirstPageOfPolicies(RunningNode node) {
+    var rules =
+        IntStream.range(0, 250)
+            .mapToObj(i ->
+                LifecycleRule.builder()
+                    .id("r" + i)
+                    .status("Enabled")
+                    .filter(f -> f.prefix(i + "x".repeat(1_000)))
+                    .expiration(e -> e.days(1))
+                    .build())
+            .toList();
+    try (var store = new NodeS3Client(node.s3Url())) {
+      for (var bucket : List.of("large-a", "large-b")) {
+        store.createBucket(bucket);
+        store
+            .client()
+            .putBucketLifecycleConfiguration(
+                put -> put.bucket(bucket).lifecycleConfiguration(c -> c.rules(rules)));
       }
     }
   }
@@ -174,8 +200,12 @@ class BackupIT {
 
   private void requireRefusalOfDamagedFiles(Path backup) throws Exception {
     var lines = Files.readAllLines(backup);
-    var damaged = Files.write(scratch.resolve("damaged"), lines.subList(0, 2));
-    assertThat(run("restore " + damaged).err()).contains("its end is missing");
+    assertThat(lines).as("a part each for policies, metrics and the rest").hasSize(6);
+    var damaged = scratch.resolve("damaged");
+    for (int kept : List.of(2, 4)) {
+      Files.write(damaged, lines.subList(0, kept));
+      assertThat(run("restore " + damaged).err()).contains("its end is missing");
+    }
     Files.writeString(damaged, Files.readString(backup).replaceFirst("created=2", "created=1"));
     assertThat(run("restore " + damaged).err()).contains("is damaged", "INVALID_REQUEST");
   }

@@ -354,6 +354,28 @@ class LoginIT {
   }
 
   @Test
+  void tenantCannotOpenAndEndSessionsWithoutLimit() {
+    client.createUser("restless", PASSWORD);
+    var token =
+        client.admin("POST", "tokens", JsonObject.of("user", "restless")).getString("token");
+    String[] bearer = {"Authorization", "Bearer " + token};
+    var first = Session.of(client.call("POST", "/api/v1/session", null, bearer));
+    try (var rest = new RestTestClient(URI.create(node.httpUrl()).getPort())) {
+      for (int i = 1; i < 200; i++) {
+        assertThat(rest.call("POST", "/api/v1/session", null, bearer).status()).isEqualTo(200);
+      }
+    }
+
+    var refused = client.call("POST", "/api/v1/session", null, bearer);
+
+    assertThat(refused.status()).isEqualTo(429);
+    assertThat(refused.header("Set-Cookie")).isNull();
+    assertThat(client.call(first, "DELETE", "/api/v1/session", null).status()).isEqualTo(200);
+    awaitEnded(first);
+    assertThat(client.signIn("restless", PASSWORD).status()).isEqualTo(200);
+  }
+
+  @Test
   void floodOfATenantIsSummarizedAndHidesNoChange() {
     client.admin("POST", "users", JsonObject.of("name", "noisy"));
     client.admin("PUT", "buckets/noisy", new JsonObject());

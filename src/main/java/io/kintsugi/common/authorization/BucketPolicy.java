@@ -1,5 +1,6 @@
 package io.kintsugi.common.authorization;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.core.Pure;
@@ -11,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /// A compiled bucket policy or access policy. [BucketPolicyParser] creates it.
 @Pure
 public final class BucketPolicy {
-  /// The estimated heap of a compiled policy for each character of its text.
+  /// The estimated heap of a compiled policy for each character of its plain text.
   public static final int BYTES_PER_CHAR = 16;
 
   static final BucketPolicy EMPTY = new BucketPolicy(List.of());
@@ -32,6 +33,13 @@ public final class BucketPolicy {
 
   private BucketPolicy(Supplier<Statements> source) {
     this.source = source;
+  }
+
+  /// Estimates the heap of the compiled form. Each value becomes up to three patterns, which add
+  /// 200 bytes, and 72 per wildcard. No policy needs more than 64 bytes per character.
+  public static int estimateBytes(String text) {
+    int extra = text.chars().map(c -> c == ',' ? 200 : c == '*' ? 72 : 0).sum();
+    return Math.min(BYTES_PER_CHAR * text.getBytes(UTF_8).length + extra, 64 * text.length());
   }
 
   /// Returns a policy that looks up another one for each use, and so does not keep it in memory.

@@ -43,7 +43,7 @@ public record CallerRules(List<BucketPolicy> attached, List<BucketPolicy> narrow
         .map(text ->
             CompiledDocumentCache.SHARED.findOrCompile(
                 keyOf(tenant, text),
-                (long) BucketPolicy.BYTES_PER_CHAR * text.length(),
+                () -> BucketPolicy.estimateBytes(text),
                 () -> BucketPolicyParser.parseAccessPolicy(text)))
         .map(BucketPolicy.class::cast)
         .toList();

@@ -76,11 +76,11 @@ public final class CompiledDocumentCache {
   /// Compiles a missing document on the calling thread. The result must be immutable.
   ///
   /// @param sizeBytes the estimated heap of the result
-  public Object findOrCompile(Key key, long sizeBytes, Supplier<?> compiler) {
+  public Object findOrCompile(Key key, LongSupplier sizeBytes, Supplier<?> compiler) {
     var value = find(key);
     if (value == null) {
       value = compiler.get();
-      add(key, new Entry(value, ENTRY_OVERHEAD_BYTES + sizeBytes, nanos.getAsLong()));
+      add(key, new Entry(value, ENTRY_OVERHEAD_BYTES + sizeBytes.getAsLong(), nanos.getAsLong()));
     }
     return value;
   }

@@ -20,6 +20,12 @@ public final class CatalogMultipartContract {
       new RpcMethod<>("catalog.call.create-upload.v1", CreateUpload.class, Upload.class);
   public static final RpcMethod<FindUpload, Upload> FIND_UPLOAD =
       new RpcMethod<>("catalog.call.find-upload.v1", FindUpload.class, Upload.class);
+
+  /// Finds an upload to a tree, in any state and in any of the staging buckets.
+  public static final RpcMethod<FindUpload, UploadLocation> LOCATE_STAGED_UPLOAD =
+      new RpcMethod<>(
+          "catalog.call.locate-staged-upload.v1", FindUpload.class, UploadLocation.class);
+
   public static final RpcMethod<CommitPart, Part> COMMIT_PART =
       new RpcMethod<>("catalog.call.commit-part.v1", CommitPart.class, Part.class);
   public static final RpcMethod<ListParts, PartPage> LIST_PARTS =
@@ -51,6 +57,11 @@ public final class CatalogMultipartContract {
       String uploadId, String bucket, String key, ObjectInfo info, Instant created) {}
 
   public record FindUpload(String bucket, String key, String uploadId) {}
+
+  /// Where the catalog keeps an upload.
+  ///
+  /// @param assembledEtag that of the object, if the upload is completed and waits for its tree
+  public record UploadLocation(String bucket, String key, @Nullable String assembledEtag) {}
 
   /// Commits a part, replacing any part with the same number. Idempotent by the write id of the
   /// first segment. Fails with CONFLICT (`what=session`) if the session cannot commit it.

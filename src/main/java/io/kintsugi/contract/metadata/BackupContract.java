@@ -19,7 +19,7 @@ public final class BackupContract {
   public static final Topic<BackupSummary> BACKUP_RESTORED =
       new Topic<>("backup.event.backup-restored.v1", BackupSummary.class);
 
-  /// Reads all tables from one database snapshot.
+  /// Reads all tables from one database snapshot, or the policies of further buckets.
   public static final RpcMethod<CreateBackup, BackupFile> CREATE_BACKUP =
       new RpcMethod<>(
           "backup.call.create-backup.v1", CreateBackup.class, BackupFile.class, TIMEOUT_MILLIS);
@@ -52,12 +52,16 @@ public final class BackupContract {
           BackupSummary.class,
           TIMEOUT_MILLIS);
 
-  public record CreateBackup() {}
+  /// Requests a part of a backup.
+  ///
+  /// @param cursor empty for the main part, or the `next` of the previous part
+  public record CreateBackup(String cursor) {}
 
   /// A backup and its description.
   ///
   /// @param content ASCII text, encrypted with the cluster key
-  public record BackupFile(BackupSummary summary, String content) {}
+  /// @param next the first bucket whose policies did not fit, or null
+  public record BackupFile(BackupSummary summary, String content, @Nullable String next) {}
 
   /// A part of a backup that holds user metrics.
   ///

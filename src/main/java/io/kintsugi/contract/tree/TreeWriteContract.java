@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
 /// Bus API for writing and deleting files in trees. A read-only tree rejects changes with FORBIDDEN
 /// (`what=read-only`).
 public final class TreeWriteContract {
-  /// The internal bucket in which multipart uploads to trees are assembled.
+  /// The internal bucket in which multipart uploads to trees are assembled. Those that count for a
+  /// user's quota are in a bucket of that user, named like this with a hyphen and a suffix.
   public static final String STAGING_BUCKET = ".trees";
 
   public static final Topic<EntryChanged> ENTRY_CHANGED =

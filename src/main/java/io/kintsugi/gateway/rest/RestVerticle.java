@@ -234,7 +234,8 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
         new RestRequestPipeline(env, accessControl, connections, TenantScheduler.of(vertx));
     var events = new EventGateway(vertx, env, authenticator, settings().tuning().events());
     var routes = new ArrayList<>(resources);
-    var sessions = new SessionResource(authenticator, BuildVersion.TEXT);
+    var sessions =
+        new SessionResource(authenticator, new AuditRecorder(env, "rest"), BuildVersion.TEXT);
     routes.addAll(sessions.routes());
     routes.addAll(new LoginResource(env, authenticator.proxies(), sessions).routes());
     routes.addAll(new CallerRightsResource(env, authenticator.proxies()).routes());

@@ -2,7 +2,10 @@ package io.kintsugi.gateway.web;
 
 import static io.kintsugi.contract.tree.TreeWriteContract.STAGING_BUCKET;
 
+import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.checksum.ChecksumCalculator;
+import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -10,8 +13,10 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadLocation;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.model.bucket.BucketEventType;
 import io.kintsugi.contract.model.object.ByteRange;
@@ -34,8 +39,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Stages the multipart uploads to trees, for both gateways. Parts are regular shards in an
-/// internal bucket. On completion, the staged object is written to the tree as one file and
-/// deleted.
+/// internal bucket of the user who has started the upload, and so count for that user's quota. On
+/// completion, the staged object is written to the tree as one file and deleted.
 public final class TreeUploadStaging {
   private static final Logger LOG = LoggerFactory.getLogger(TreeUploadStaging.class);
 
@@ -50,27 +55,40 @@ public final class TreeUploadStaging {
     return tree + "/" + key;
   }
 
-  /// Starts an upload, and creates the staging bucket if this is the first.
-  public Future<Upload> create(String stagingKey, ObjectInfo info) {
-    var request = new CreateUpload(STAGING_BUCKET, stagingKey, info);
+  /// Starts an upload, and creates the caller's staging bucket if this is the first.
+  public Future<Upload> create(Principal caller, String stagingKey, ObjectInfo info) {
+    var owner = caller.user().isEmpty() ? null : AccessPolicy.quotaOwner(caller);
+    var bucket = owner == null ? STAGING_BUCKET : STAGING_BUCKET + "-" + suffixOf(owner);
+    var request = new CreateUpload(bucket, stagingKey, info);
     return env.bus()
         .request(CatalogMultipartContract.CREATE_UPLOAD, request)
         .recover(cause ->
             KintsugiException.from(cause).is(FailureReason.BUCKET)
-                ? ensureStagingBucket()
+                ? ensureBucket(new CreateBucket(bucket, null, null, null, Map.of(), owner))
                     .compose(
                         _ -> env.bus().request(CatalogMultipartContract.CREATE_UPLOAD, request))
                 : Future.failedFuture(cause));
   }
 
-  private Future<?> ensureStagingBucket() {
+  /// The name of an external identity can be long and have any character.
+  private static String suffixOf(String user) {
+    return user.matches(Principal.USER_NAME_SYNTAX) ? user : "_" + Digests.sha256Hex(user);
+  }
+
+  private Future<?> ensureBucket(CreateBucket request) {
     return env.bus()
-        .request(CatalogContract.CREATE_BUCKET, new CreateBucket(STAGING_BUCKET, null, null, null))
+        .request(CatalogContract.CREATE_BUCKET, request)
         .mapEmpty()
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.CONFLICT)
                 ? Future.succeededFuture()
                 : Future.failedFuture(cause));
+  }
+
+  /// Finds an upload, which another user may have started.
+  public Future<UploadLocation> locate(String stagingKey, String uploadId) {
+    var request = new FindUpload(STAGING_BUCKET, stagingKey, uploadId);
+    return env.bus().request(CatalogMultipartContract.LOCATE_STAGED_UPLOAD, request);
   }
 
   /// Lists uploads as if the tree that the request names were a bucket.
@@ -86,10 +104,6 @@ public final class TreeUploadStaging {
             request.max());
     return env.bus()
         .request(CatalogMultipartContract.LIST_UPLOADS, staged)
-        .recover(cause ->
-            KintsugiException.from(cause).is(FailureReason.BUCKET)
-                ? Future.succeededFuture(new UploadPage(List.of(), false))
-                : Future.failedFuture(cause))
         .map(page ->
             new UploadPage(
                 page.uploads().stream().map(upload -> inTree(tree, upload)).toList(),
@@ -102,22 +116,22 @@ public final class TreeUploadStaging {
   }
 
   /// Writes a completed upload to its tree. After a transient failure the staged object remains, so
-  /// the client can repeat the completion.
+  /// the client can repeat the completion or abort the upload.
   public Future<StoredEntry> publish(
-      String tree, String key, CommitResult staged, WritePrecondition condition, String caller) {
-    var stagingKey = keyOf(tree, key);
+      UploadLocation at, CommitResult staged, WritePrecondition condition, String caller) {
+    var treeAndKey = at.key().split("/", 2);
     return DownloadWindow.runCopy(
             env,
             caller,
             window ->
-                open(stagingKey, staged, window, caller)
+                open(at, staged, window, caller)
                     .compose(opened -> {
                       var info = opened.info().withAttributes(Map.of());
                       var sink = env.streams().offer();
                       var request =
                           new PutEntry(
-                              tree,
-                              key,
+                              treeAndKey[0],
+                              treeAndKey[1],
                               info.sizeBytes(),
                               condition,
                               info,
@@ -130,11 +144,11 @@ public final class TreeUploadStaging {
                           .pipe(window.source(), sink, window::onWritten);
                       return stored;
                     }))
-        .andThen(result -> {
-          if (result.succeeded() || isRefusal(KintsugiException.from(result.cause()))) {
-            deleteStaged(stagingKey, staged.info().etag());
-          }
-        });
+        .transform(result ->
+            result.succeeded() || isRefusal(KintsugiException.from(result.cause()))
+                ? deleteAssembled(at, staged.info().etag())
+                    .transform(_ -> Future.future(promise -> promise.handle(result)))
+                : Future.failedFuture(result.cause()));
   }
 
   /// Returns whether the tree has refused the file for good.
@@ -147,16 +161,10 @@ public final class TreeUploadStaging {
   }
 
   private Future<ObjectOpened> open(
-      String stagingKey, CommitResult staged, DownloadWindow window, String caller) {
+      UploadLocation at, CommitResult staged, DownloadWindow window, String caller) {
     var request =
         new GetObject(
-            STAGING_BUCKET,
-            stagingKey,
-            null,
-            ByteRange.ALL,
-            window.source().ticket(),
-            null,
-            caller);
+            at.bucket(), at.key(), null, ByteRange.ALL, window.source().ticket(), null, caller);
     return env.bus()
         .request(ObjectContract.GET_OBJECT, request)
         .recover(cause ->
@@ -174,17 +182,15 @@ public final class TreeUploadStaging {
         });
   }
 
-  private void deleteStaged(String stagingKey, String etag) {
-    env.bus()
-        .request(
-            CatalogContract.DELETE_OBJECTS,
-            new DeleteObjects(
-                STAGING_BUCKET,
-                List.of(new DeleteKey(stagingKey, null, new WritePrecondition(etag, null)))))
+  /// Deletes the object that the completion of an upload has assembled.
+  public Future<?> deleteAssembled(UploadLocation at, String etag) {
+    var key = new DeleteKey(at.key(), null, new WritePrecondition(etag, null));
+    return env.bus()
+        .request(CatalogContract.DELETE_OBJECTS, new DeleteObjects(at.bucket(), List.of(key)))
         .onFailure(cause ->
             LOG.warn(
                 "Failed to delete staged upload key={} error={}",
-                stagingKey,
+                at.key(),
                 KintsugiException.from(cause).text()));
   }
 }

@@ -12,6 +12,7 @@ import java.sql.SQLException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Reads and writes the tables of all [BackupScope]s in a single transaction. All methods block.
 final class BackupRepository {
@@ -31,22 +32,24 @@ final class BackupRepository {
   /// @param policies those that remain to be restored through the catalog
   record RestoredTables(BackupSummary summary, List<ChangedPolicy> policies) {}
 
+  record Part(BackupArchive archive, @Nullable String next) {}
+
   BackupRepository(PgConnectionConfig database) {
     this.database = database;
   }
 
-  BackupArchive read(Instant now) {
+  Part read(Instant now, String cursor) {
     try (var connection = database.connect()) {
       begin(connection, Connection.TRANSACTION_REPEATABLE_READ);
       var schemas = new ArrayList<SchemaDump>();
       for (var scope : BackupScope.ALL) {
         var tables = new SchemaTables(connection, scope);
-        if (tables.exists()) {
+        if (cursor.isEmpty() && tables.exists()) {
           schemas.add(tables.dump());
         }
       }
-      schemas.add(PolicyBackup.dump(connection));
-      return new BackupArchive(cluster(connection).id(), now, schemas);
+      var next = PolicyBackup.dumpPage(connection, cursor, schemas);
+      return new Part(new BackupArchive(cluster(connection).id(), now, schemas), next);
     } catch (SQLException e) {
       throw translate("create the backup", e);
     }

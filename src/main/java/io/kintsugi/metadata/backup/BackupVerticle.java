@@ -30,6 +30,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,7 +51,8 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
   public Future<?> start() {
     var env = createEnvironment();
     var bus = env.bus();
-    bus.handle(BackupContract.CREATE_BACKUP, _ -> runExclusive(() -> create(env)));
+    bus.handle(
+        BackupContract.CREATE_BACKUP, request -> runExclusive(() -> create(env, request.cursor())));
     bus.handle(BackupContract.RESTORE_BACKUP, request -> runExclusive(() -> restore(env, request)));
     bus.handle(
         BackupContract.BACK_UP_METRICS, from -> runExclusive(() -> backUpMetrics(env, from)));
@@ -84,26 +86,31 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
   }
 
   /// The history is optional: the backup goes without it if analytics is down or it does not fit.
-  private Future<BackupFile> create(RuntimeEnvironment env) {
+  private Future<BackupFile> create(RuntimeEnvironment env, String cursor) {
     var now = env.clock().instant().truncatedTo(ChronoUnit.SECONDS);
-    var history = new HistoryBackup(env).export();
     // A scheduled backup must not replace a good file with that of an empty or outdated database.
-    return new JournaledWriter(env.bus())
-        .requireUnfenced()
-        .compose(_ -> blocking(() -> repository().read(now)))
-        .compose(archive ->
-            history
-                .compose(dump -> blocking(() -> encode(archive.with(dump), List.of())))
-                .recover(cause -> {
-                  LOG.warn("Backup omits the metrics history cause=\"{}\"", cause.getMessage());
-                  return blocking(() -> encode(archive, List.of(HistoryBackup.FEATURE)));
-                }));
+    var read =
+        new JournaledWriter(env.bus())
+            .requireUnfenced()
+            .compose(_ -> blocking(() -> repository().read(now, cursor)));
+    if (!cursor.isEmpty()) {
+      return read.compose(part -> encode(part.archive(), part.next(), List.of()));
+    }
+    var history = new HistoryBackup(env).export();
+    return read.compose(part ->
+        history
+            .compose(dump -> encode(part.archive().with(dump), part.next(), List.of()))
+            .recover(cause -> {
+              LOG.warn("Backup omits the metrics history cause=\"{}\"", cause.getMessage());
+              return encode(part.archive(), part.next(), List.of(HistoryBackup.FEATURE));
+            }));
   }
 
-  private BackupFile encode(BackupArchive archive, List<String> skipped) throws IOException {
+  private Future<BackupFile> encode(
+      BackupArchive archive, @Nullable String next, List<String> skipped) {
     var tables = archive.schemas().stream().flatMap(dump -> rowsOf(dump).stream()).toList();
-    return new BackupFile(
-        new BackupSummary(archive.createdAt(), tables, skipped, List.of()), archive.encode(keys()));
+    var summary = new BackupSummary(archive.createdAt(), tables, skipped, List.of());
+    return blocking(() -> new BackupFile(summary, archive.encode(keys()), next));
   }
 
   private static List<TableRows> rowsOf(SchemaDump dump) {

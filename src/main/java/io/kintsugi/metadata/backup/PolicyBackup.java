@@ -35,36 +35,59 @@ final class PolicyBackup {
   private static final String RETENTION = "retention";
   private static final String BUCKET_POLICY = "bucket-policy";
 
+  /// Tenants decide how large their policies are, so those that exceed this go into further parts.
+  private static final int PAGE_BYTES = 1 << 20;
+
+  private static final String OWNER =
+      "WITH owner AS (SELECT name, created FROM bucket UNION ALL SELECT name, created FROM tree),";
+
+  /// Has the policies of the buckets in `page`, where the empty name stands for the global ones.
   private static final String CURRENT =
       """
-      WITH owner AS (SELECT name, created FROM bucket UNION ALL SELECT name, created FROM tree),
       current AS (
         SELECT split_part(p.name, '/', 1) AS kind, split_part(p.name, '/', 2) AS bucket,
                (p.json::jsonb - 'version')::text AS content, p.version
           FROM policy p WHERE split_part(p.name, '/', 1) IN ('scan', 'heal', 'pool', 'retention')
+           AND split_part(p.name, '/', 2) IN (SELECT bucket FROM page)
         UNION ALL
-        SELECT 'bucket-policy', bucket, content, 0 FROM bucket_document WHERE kind = 'policy')
+        SELECT 'bucket-policy', bucket, content, 0 FROM bucket_document
+         WHERE kind = 'policy' AND bucket IN (SELECT bucket FROM page))
       """;
 
   /// Includes the policies that are not set, so that a restore removes later ones.
   private static final String DUMP =
-      CURRENT
+      OWNER
           + """
-          SELECT count(content), coalesce(json_agg(p), '[]') FROM (
-            SELECT kind, bucket, created, content FROM current FULL JOIN (
+          rest AS (
+            SELECT o.name AS bucket, ? > coalesce(
+                     sum(256 + coalesce(octet_length(p.json), 0) + coalesce(octet_length(d.content), 0))
+                     OVER (ORDER BY o.name ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING), 0) AS fits
+              FROM (SELECT name COLLATE "C" FROM owner WHERE name NOT LIKE '.%' UNION SELECT '') o
+              LEFT JOIN policy p ON p.name = 'retention/' || o.name
+              LEFT JOIN bucket_document d ON d.bucket = o.name AND d.kind = 'policy'
+             WHERE o.name >= ?),
+          page AS (SELECT bucket FROM rest WHERE fits),
+          """
+          + CURRENT
+          + """
+          SELECT count(content), coalesce(json_agg(p), '[]'), (SELECT min(bucket) FROM rest WHERE NOT fits)
+            FROM (SELECT kind, bucket, created, content FROM current FULL JOIN (
               SELECT 'retention' AS kind, '' AS bucket, null::timestamptz AS created
-              UNION ALL SELECT 'retention', name, created FROM bucket WHERE name NOT LIKE '.%'
-              UNION ALL SELECT 'bucket-policy', name, created FROM owner WHERE name NOT LIKE '.%'
-            ) possible USING (kind, bucket)) p
+              UNION ALL SELECT 'retention', name, created FROM bucket
+              UNION ALL SELECT 'bucket-policy', name, created FROM owner
+            ) possible USING (kind, bucket) WHERE bucket IN (SELECT bucket FROM page)) p
           """;
 
   private static final String CHANGED =
-      CURRENT
+      OWNER
+          + """
+          page AS (SELECT * FROM json_to_recordset(?::json)
+                       AS s(kind text, bucket text, created timestamptz, content text)),
+          """
+          + CURRENT
           + """
           SELECT s.kind, s.bucket, coalesce(s.content, unset.content), coalesce(c.version, 0)
-            FROM json_to_recordset(?::json)
-                 AS s(kind text, bucket text, created timestamptz, content text)
-            LEFT JOIN current c USING (kind, bucket)
+            FROM page s LEFT JOIN current c USING (kind, bucket)
             LEFT JOIN (SELECT 'retention' AS kind, (?::jsonb - 'version')::text AS content) unset
                  USING (kind)
            WHERE coalesce(s.content, unset.content) IS DISTINCT FROM coalesce(c.content, unset.content)
@@ -86,13 +109,18 @@ final class PolicyBackup {
 
   private PolicyBackup() {}
 
-  /// Blocks.
-  static SchemaDump dump(Connection connection) throws SQLException {
-    try (var statement = connection.createStatement();
-        var row = statement.executeQuery(DUMP)) {
-      row.next();
-      return new SchemaDump(
-          FEATURE, VERSION, List.of(new TableDump("policy", row.getLong(1), row.getString(2))));
+  /// Adds the page that starts at a bucket, and returns the start of the next one. Blocks.
+  static @Nullable String dumpPage(Connection connection, String first, List<SchemaDump> schemas)
+      throws SQLException {
+    try (var statement = connection.prepareStatement(DUMP)) {
+      statement.setInt(1, PAGE_BYTES);
+      statement.setString(2, first);
+      try (var row = statement.executeQuery()) {
+        row.next();
+        var table = new TableDump("policy", row.getLong(1), row.getString(2));
+        schemas.add(new SchemaDump(FEATURE, VERSION, List.of(table)));
+        return row.getString(3);
+      }
     }
   }
 

@@ -25,6 +25,9 @@ import java.util.List;
 final class SchemaTables {
   private static final int MAX_LOG_ROWS = 100_000;
 
+  /// For the column `target`, whose text tenants choose, and which therefore may not compress.
+  private static final int MAX_LOG_BYTES = 6 << 20;
+
   private static final String LIST_COLUMNS =
       "SELECT attname FROM pg_attribute WHERE attrelid = ?::regclass AND attnum > 0 AND NOT attisdropped AND ";
 
@@ -59,15 +62,16 @@ final class SchemaTables {
   SchemaDump dump() throws SQLException {
     var tables = new ArrayList<TableDump>();
     for (var table : tableNames()) {
-      var newest =
-          scope.ruleFor(table) instanceof MergeLog log
-              ? " ORDER BY row_number() OVER (PARTITION BY %2$s ORDER BY (%1$s) DESC), (%1$s) DESC LIMIT %3$s"
-                  .formatted(log.order(), log.source(), MAX_LOG_ROWS)
-              : "";
-      var result =
-          strings(
-              "SELECT count(*), coalesce(json_agg(t), '[]') FROM (SELECT * FROM %s%s) t"
-                  .formatted(qualify(table), newest));
+      var rows =
+          scope.ruleFor(table) instanceof MergeLog(var order, var source)
+              ? """
+              (SELECT t, sum(octet_length(target)) OVER (ORDER BY place, (%2$s) DESC) AS bytes FROM (
+                 SELECT t, *, row_number() OVER (PARTITION BY %3$s ORDER BY (%2$s) DESC) AS place
+                   FROM %1$s t ORDER BY place, (%2$s) DESC LIMIT %4$s) ranked) kept WHERE bytes <= %5$s
+              """
+                  .formatted(qualify(table), order, source, MAX_LOG_ROWS, MAX_LOG_BYTES)
+              : qualify(table) + " t";
+      var result = strings("SELECT count(*), coalesce(json_agg(t), '[]') FROM " + rows);
       tables.add(new TableDump(table, Long.parseLong(result.get(0)), result.get(1)));
     }
     return new SchemaDump(scope.feature(), version(), tables);

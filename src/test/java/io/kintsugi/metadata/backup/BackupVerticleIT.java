@@ -196,6 +196,49 @@ class BackupVerticleIT {
   }
 
   @Test
+  @Tag("long")
+  void longAuditEntriesOfATenantDoNotBreakTheBackup() throws Exception {
+    audit("important", 30);
+    sql(
+        """
+        INSERT INTO access.audit_entry (id, time, node, user_name, credential_id, protocol, client, action, target)
+        SELECT n, now(), '', 'eve', '', '', '', '', string_agg(encode(sha512((n || '/' || i)::bytea), 'base64'), '')
+          FROM generate_series(1, 17000) n, generate_series(1, 13) i GROUP BY n
+        """);
+    var backup = backup();
+    sql("DELETE FROM access.audit_entry WHERE id = 'important'");
+
+    assertThat(restore(backup).tables()).contains(new TableRows("access.audit_entry", 1));
+  }
+
+  @Test
+  void policiesBeyondTheLimitOfAPartGoIntoFurtherParts() throws Exception {
+    sql(
+        """
+        INSERT INTO bucket (name, k, m, class, strategy) SELECT 'b' || n, 1, 1, 'standard', '' FROM generate_series(10, 29) n;
+        INSERT INTO policy (name, json, version)
+        SELECT 'retention/' || name, json_build_object('rules', json_agg(sha512((name || i)::bytea)))::text, 1
+          FROM bucket, generate_series(1, 10000) i GROUP BY name
+        """);
+    var parts = new ArrayList<String>();
+    for (var cursor = ""; cursor != null; ) {
+      var part = client.request(BackupContract.CREATE_BACKUP, new CreateBackup(cursor));
+      parts.add(part.content());
+      cursor = part.next();
+    }
+    sql("DELETE FROM policy");
+
+    assertThat(parts.stream().mapToInt(String::length).sum())
+        .isGreaterThan(BackupContract.MAX_BACKUP_BYTES);
+    assertThat(parts)
+        .flatMap(part ->
+            client
+                .request(BackupContract.RESTORE_BACKUP, new RestoreBackup(part, true))
+                .changedPolicies())
+        .isEqualTo(IntStream.range(10, 30).mapToObj(n -> "retention/b" + n).toList());
+  }
+
+  @Test
   void restoreMergesAuditLogChronologically() throws Exception {
     audit("first", 30);
     audit("second", 20);
@@ -286,7 +329,7 @@ class BackupVerticleIT {
 
   @Test
   void backupWithoutAnalyticsSucceedsAndSaysSo() {
-    var file = client.request(BackupContract.CREATE_BACKUP, new CreateBackup());
+    var file = client.request(BackupContract.CREATE_BACKUP, new CreateBackup(""));
     assertThat(file.summary().skippedSchemas()).containsExactly("analytics");
     assertThat(restore(file.content()).skippedSchemas()).isEmpty();
   }
@@ -423,7 +466,7 @@ class BackupVerticleIT {
   }
 
   private String backup() {
-    return client.request(BackupContract.CREATE_BACKUP, new CreateBackup()).content();
+    return client.request(BackupContract.CREATE_BACKUP, new CreateBackup("")).content();
   }
 
   private BackupSummary restore(String backup) {

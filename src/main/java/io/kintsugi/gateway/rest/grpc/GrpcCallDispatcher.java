@@ -7,6 +7,7 @@ import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.Message;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -27,6 +28,9 @@ import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
 import io.kintsugi.gateway.web.RequestClient;
+import io.kintsugi.gateway.web.RequestTurns;
+import io.kintsugi.gateway.web.TenantScheduler;
+import io.kintsugi.gateway.web.TenantScheduler.Lane;
 import io.kintsugi.gateway.web.auth.AuditRecorder;
 import io.kintsugi.gateway.web.auth.TokenAuthenticator;
 import io.kintsugi.gateway.web.connection.MonitoredRequest;
@@ -66,21 +70,25 @@ final class GrpcCallDispatcher {
   private final ScanResource scans;
   private final ScanProgressStreams streams;
   private final List<RestRoute> routes;
+  private final RuntimeEnvironment env;
+  private final TenantScheduler scheduler;
 
   GrpcCallDispatcher(
       RuntimeEnvironment env,
+      TenantScheduler scheduler,
       TokenAuthenticator authenticator,
-      ApiContract contract,
-      String version) {
+      ApiContract contract) {
     this.authenticator = authenticator;
     this.contract = contract;
+    this.env = env;
+    this.scheduler = scheduler;
     failureLog = new LogThrottle(LOG, env::nanos);
     access =
         new RestAccessControl(
             env, authenticator, new AuditRecorder(env, "grpc"), contract.operations());
     scans = new ScanResource(env);
     streams = new ScanProgressStreams(env);
-    var health = new HealthResource(env, version);
+    var health = new HealthResource(env, BuildVersion.TEXT);
     routes =
         Stream.of(
                 new SystemResource(env).routes(),
@@ -136,15 +144,20 @@ final class GrpcCallDispatcher {
     call.response().headers().set(REQUEST_ID, requestId);
     var monitored = MonitoredRequest.current(call.connection());
     var message = readMessage(call);
+    var lane = method.getName().equals(WATCH_SCAN) ? Lane.UNLIMITED : Lane.MANAGEMENT;
+    var turns = new RequestTurns(scheduler, env);
+    call.response().exceptionHandler(_ -> turns.onClientLeft());
     call.pause();
     authenticate(call)
+        .onSuccess(principal -> turns.assign(principal.user(), lane))
         .compose(principal -> access.authorize(callerOf(call, principal, ""), operation))
         .onSuccess(_ -> {
           monitored.onAuthenticated();
           call.resume();
         })
         .compose(_ -> message)
-        // The token may have been revoked while the client held back the message.
+        .compose(received -> turns.acquire().map(received))
+        // The token may have been revoked while the call waited for its message or its turn.
         .compose(received ->
             authenticate(call)
                 .map(principal -> {
@@ -158,6 +171,7 @@ final class GrpcCallDispatcher {
                     .map(json -> ProtoJsonMapper.toMessage(json, method.getOutputType()))
                     .onSuccess(call.response()::end)
                     .mapEmpty())
+        .andThen(_ -> turns.close())
         .onFailure(cause -> fail(call, requestId, cause));
   }
 

@@ -1,11 +1,11 @@
 package io.kintsugi.gateway.rest.grpc;
 
 import io.kintsugi.common.verticle.FeatureVerticle;
-import io.kintsugi.core.BuildVersion;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.grpc.proto.AdminProto;
 import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.web.HttpListeners;
+import io.kintsugi.gateway.web.TenantScheduler;
 import io.kintsugi.gateway.web.auth.ApiSettings;
 import io.kintsugi.gateway.web.auth.TokenAuthenticator;
 import io.kintsugi.gateway.web.connection.ConnectionLimiter;
@@ -115,7 +115,8 @@ public final class GrpcVerticle extends FeatureVerticle<ApiSettings> {
     }
     var created = GrpcServer.server(vertx, options);
     var file = AdminProto.getDescriptor();
-    var dispatcher = new GrpcCallDispatcher(env, authenticator, contract, BuildVersion.TEXT);
+    var dispatcher =
+        new GrpcCallDispatcher(env, TenantScheduler.of(vertx), authenticator, contract);
     dispatcher.register(created, file);
     new GrpcReflectionHandler(file).register(created, dispatcher);
     return created;

@@ -20,6 +20,7 @@ import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
+import io.kintsugi.gateway.web.TenantScheduler.Lane;
 import io.kintsugi.gateway.web.auth.AuditRecorder;
 import io.kintsugi.gateway.web.auth.FailedLoginThrottle;
 import io.vertx.core.Future;
@@ -145,8 +146,11 @@ public final class StsHandler {
       S3Exchange exchange, StsRequest request, TemporaryKeyScope scope) {
     var user = scope.user();
     var parent = scope.parent();
-    return env.bus()
-        .request(LoginContract.ISSUE_TEMPORARY_KEY, scope)
+    var turns = exchange.turns();
+    turns.assign(user, Lane.METADATA);
+    return turns
+        .acquire()
+        .compose(_ -> env.bus().request(LoginContract.ISSUE_TEMPORARY_KEY, scope))
         .compose(key ->
             audit
                 .recordEvent(

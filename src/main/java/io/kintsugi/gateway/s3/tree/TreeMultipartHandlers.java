@@ -1,8 +1,7 @@
 package io.kintsugi.gateway.s3.tree;
 
-import static io.kintsugi.contract.tree.TreeWriteContract.STAGING_BUCKET;
-
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadLocation;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -49,33 +48,42 @@ public final class TreeMultipartHandlers {
 
     var info = ObjectHeaders.parseUploadInfo(context.head(), env.clock().instant());
     return staging
-        .create(stagingKey(create.bucket(), create.key()), info)
+        .create(
+            context.authenticated().principal(), stagingKey(create.bucket(), create.key()), info)
         .onSuccess(upload -> MultipartHandlers.respondCreated(context, create, upload))
         .mapEmpty();
   }
 
+  private Future<UploadLocation> locate(String bucket, String key, String uploadId) {
+    return staging.locate(stagingKey(bucket, key), uploadId);
+  }
+
   Future<Void> uploadPart(S3RequestContext context, S3Operation.UploadPart put) {
-    return putHandlers.uploadPart(
-        context,
-        new S3Operation.UploadPart(
-            STAGING_BUCKET, stagingKey(put.bucket(), put.key()), put.uploadId(), put.number()));
+    return locate(put.bucket(), put.key(), put.uploadId())
+        .map(at -> new S3Operation.UploadPart(at.bucket(), at.key(), put.uploadId(), put.number()))
+        .compose(staged -> putHandlers.uploadPart(context, staged));
   }
 
   Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {
-    return copyHandlers.copyPart(
-        context, copy, STAGING_BUCKET, stagingKey(copy.bucket(), copy.key()));
+    return locate(copy.bucket(), copy.key(), copy.uploadId())
+        .compose(at -> copyHandlers.copyPart(context, copy, at.bucket(), at.key()));
   }
 
   Future<Void> abort(S3RequestContext context, S3Operation.AbortUpload abort) {
-    return multipartHandlers.abort(
-        context,
-        new S3Operation.AbortUpload(
-            STAGING_BUCKET, stagingKey(abort.bucket(), abort.key()), abort.uploadId()));
+    return locate(abort.bucket(), abort.key(), abort.uploadId())
+        .compose(at ->
+            at.assembledEtag() == null
+                ? multipartHandlers.abort(
+                    context, new S3Operation.AbortUpload(at.bucket(), at.key(), abort.uploadId()))
+                : staging
+                    .deleteAssembled(at, at.assembledEtag())
+                    .onSuccess(_ -> context.exchange().respond(204))
+                    .mapEmpty());
   }
 
   Future<Void> listParts(S3RequestContext context, S3Operation.ListParts list) {
-    return multipartHandlers.listParts(
-        context, list, STAGING_BUCKET, stagingKey(list.bucket(), list.key()));
+    return locate(list.bucket(), list.key(), list.uploadId())
+        .compose(at -> multipartHandlers.listParts(context, list, at.bucket(), at.key()));
   }
 
   Future<Void> listUploads(S3RequestContext context, S3Operation.ListUploads list) {
@@ -97,24 +105,17 @@ public final class TreeMultipartHandlers {
   /// Completes the upload. After a transient failure the staged data remains for a retry.
   Future<Void> complete(S3RequestContext context, S3Operation.CompleteUpload complete) {
     var condition = ReadPreconditions.parseWriteCondition(context.head());
-    var stagingKey = stagingKey(complete.bucket(), complete.key());
-    return multipartHandlers
-        .readCompletion(
-            context,
-            new S3Operation.CompleteUpload(STAGING_BUCKET, stagingKey, complete.uploadId()),
-            WritePrecondition.NONE)
+    var located = locate(complete.bucket(), complete.key(), complete.uploadId());
+    return located
+        .map(at -> new S3Operation.CompleteUpload(at.bucket(), at.key(), complete.uploadId()))
+        .compose(op -> multipartHandlers.readCompletion(context, op, WritePrecondition.NONE))
         .compose(request -> {
           var response =
               env.bus()
                   .request(CatalogMultipartContract.COMPLETE_UPLOAD, request)
                   .compose(staged ->
                       staging
-                          .publish(
-                              complete.bucket(),
-                              complete.key(),
-                              staged,
-                              condition,
-                              context.caller())
+                          .publish(located.result(), staged, condition, context.caller())
                           .map(stored ->
                               MultipartHandlers.completeResult(
                                   context,

@@ -67,11 +67,16 @@ public final class AuditRecorder {
       String action,
       Supplier<String> target,
       Supplier<Future<T>> change) {
+    return count(principal, client, action, target.get())
+        .compose(_ -> run(newCall(principal, client, action), target, change));
+  }
+
+  /// Counts a call towards the limit on changes, without recording it. Fails like [#record].
+  public Future<?> count(Principal principal, RequestClient client, String action, String target) {
     var call = newCall(principal, client, action);
     return AccessPolicy.allows(principal.withUnconfirmed(false), Permission.ADMIN)
-        ? run(call, target, change)
-        : admit(toEntry(call, target.get(), FailureCode.RATE_LIMIT_EXCEEDED.name()))
-            .compose(_ -> run(call, target, change));
+        ? Future.succeededFuture()
+        : admit(toEntry(call, target, FailureCode.RATE_LIMIT_EXCEEDED.name()));
   }
 
   private Call newCall(Principal principal, RequestClient client, String action) {

@@ -15,6 +15,7 @@ import io.kintsugi.core.KintsugiException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /// The configuration documents of one bucket or tree at one moment: the texts of the short ones,
@@ -126,8 +127,7 @@ public final class BucketDocuments {
 
   /// Estimates the heap of the short documents and their compiled forms.
   public int estimatedBytes() {
-    return BucketPolicy.BYTES_PER_CHAR
-        * stored.documents().values().stream().mapToInt(String::length).sum();
+    return stored.documents().values().stream().mapToInt(BucketPolicy::estimateBytes).sum();
   }
 
   String bucket() {
@@ -149,10 +149,12 @@ public final class BucketDocuments {
   }
 
   Object compile(DocumentFormat<?> format, String text) {
+    LongSupplier sizeBytes =
+        format.type() == BucketPolicy.class
+            ? () -> BucketPolicy.estimateBytes(text)
+            : () -> (long) format.bytesPerChar() * text.length();
     return cache.findOrCompile(
-        keyOf(format),
-        (long) format.bytesPerChar() * text.length(),
-        () -> format.compiler().apply(bucket, text));
+        keyOf(format), sizeBytes, () -> format.compiler().apply(bucket, text));
   }
 
   private CompiledDocumentCache.Key keyOf(DocumentFormat<?> format) {

@@ -25,7 +25,7 @@ public final class BucketValidator {
   private static final Pattern IPV4 = Pattern.compile("[0-9]+(\\.[0-9]+){3}");
 
   /// Internal buckets. Clients cannot create other names that start with a dot.
-  private static final Set<String> SYSTEM_BUCKETS = Set.of(".blocks", ".trees");
+  private static final Pattern SYSTEM_BUCKET = Pattern.compile("\\.(blocks|trees(-[\\w.@-]+)?)");
 
   private static final Set<String> CLASSES = Set.of("critical", "important", "standard");
   private static final Set<String> SHORTAGE_POLICIES = Set.of("degrade", "refuse");
@@ -38,7 +38,7 @@ public final class BucketValidator {
 
   public static void requireName(String name) {
     boolean valid =
-        SYSTEM_BUCKETS.contains(name)
+        SYSTEM_BUCKET.matcher(name).matches()
             || (NAME.matcher(name).matches()
                 && !INVALID_IN_HOSTNAME.matcher(name).find()
                 && !IPV4.matcher(name).matches());

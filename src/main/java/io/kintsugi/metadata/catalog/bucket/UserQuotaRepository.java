@@ -25,7 +25,8 @@ final class UserQuotaRepository {
       """
       SELECT name, max_bytes, %s, coalesce(bytes, 0), coalesce(buckets, 0)
         FROM user_quota q FULL JOIN (
-          SELECT owner AS name, sum(bytes)::bigint AS bytes, count(*) AS buckets
+          SELECT owner AS name, sum(bytes)::bigint AS bytes,
+                 count(*) FILTER (WHERE NOT starts_with(name, '.')) AS buckets
             FROM bucket LEFT JOIN bucket_usage USING (bucket_id)
            WHERE owner IS NOT NULL GROUP BY owner) owned USING (name)
       """
@@ -34,8 +35,8 @@ final class UserQuotaRepository {
   private static final String COUNT_BUCKETS =
       "SELECT buckets, "
           + MAX_BUCKETS
-          + " FROM (SELECT count(*) AS buckets FROM bucket WHERE owner = $1) owned"
-          + " LEFT JOIN user_quota q ON q.name = $1";
+          + " FROM (SELECT count(*) AS buckets FROM bucket WHERE owner = $1"
+          + " AND NOT starts_with(name, '.')) owned LEFT JOIN user_quota q ON q.name = $1";
 
   private static final String SET =
       """
@@ -81,7 +82,7 @@ final class UserQuotaRepository {
   /// Fails with QUOTA_EXCEEDED if the transaction has created one bucket too many. Must follow
   /// [ChangeSequencer#append], whose lock orders it with the creations on all nodes.
   static Future<?> requireWithinBucketLimit(SqlConnection tx, CreateBucket request) {
-    if (request.owner() == null) {
+    if (request.owner() == null || request.name().startsWith(".")) {
       return Future.succeededFuture();
     }
     return Database.run(tx, COUNT_BUCKETS, request.owner())

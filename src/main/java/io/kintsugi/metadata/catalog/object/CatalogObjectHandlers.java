@@ -104,6 +104,8 @@ public final class CatalogObjectHandlers {
     var uploads =
         new MultipartUploadRepository(databases.general(), dispatcher.env(), retentionCap);
     dispatcher.handle(CatalogMultipartContract.FIND_UPLOAD, CHECK_FENCE, uploads::find);
+    dispatcher.handle(
+        CatalogMultipartContract.LOCATE_STAGED_UPLOAD, CHECK_FENCE, uploads::locateStaged);
     dispatcher.handle(CatalogMultipartContract.LIST_PARTS, CHECK_FENCE, uploads::listParts);
     dispatcher.handle(
         CatalogMultipartContract.LIST_PART_CHECKSUMS, CHECK_FENCE, uploads::listPartChecksums);

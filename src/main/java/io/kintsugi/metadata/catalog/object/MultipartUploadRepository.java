@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.catalog.object;
 
+import static io.kintsugi.contract.tree.TreeWriteContract.STAGING_BUCKET;
+
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.common.key.Utf8Order;
@@ -14,13 +16,13 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartChecksums;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadLocation;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.object.ObjectInfo;
-import io.kintsugi.contract.tree.TreeWriteContract;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -67,10 +69,16 @@ public final class MultipartUploadRepository {
           + shortValuesOf("headers")
           + ", "
           + shortValuesOf("attributes")
-          + " FROM upload u JOIN bucket b USING (bucket_id)"
-          + " WHERE b.name = $1 AND u.state = 'open' AND u.key >= $2 AND (u.key < $3 OR $3 = '')"
+          + " FROM bucket b, LATERAL (SELECT * FROM upload u WHERE u.bucket_id = b.bucket_id"
+          + " AND u.state = 'open' AND u.key >= $2 AND (u.key < $3 OR $3 = '')"
           + " AND (u.key > $4 OR (u.key = $4 AND u.upload_id > $5::uuid))"
-          + " ORDER BY u.key, u.upload_id LIMIT $6";
+          + " ORDER BY u.key, u.upload_id LIMIT $6) u"
+          + " WHERE b.name BETWEEN $1 AND $7 ORDER BY u.key, u.upload_id LIMIT $6";
+
+  private static final String LOCATE =
+      "SELECT b.name, o.etag FROM upload u JOIN bucket b USING (bucket_id)"
+          + " LEFT JOIN object o USING (bucket_id, key, version_id)"
+          + " WHERE u.upload_id = $1 AND starts_with(b.name, $2) AND u.key = $3";
 
   private static final String RETURNING_PARTS =
       " RETURNING part_id, size_bytes,"
@@ -167,6 +175,12 @@ public final class MultipartUploadRepository {
         .map(rows -> toUpload(requireOpen(rows, request.uploadId())));
   }
 
+  public Future<UploadLocation> locateStaged(FindUpload request) {
+    return db.query(LOCATE, parseId(request.uploadId()), STAGING_BUCKET, request.key())
+        .map(rows -> rows.stream().findAny().orElseThrow(() -> uploadNotFound(request.uploadId())))
+        .map(row -> new UploadLocation(row.getString(0), request.key(), row.getString(1)));
+  }
+
   public Future<PartPage> listParts(ListParts request) {
     var id = parseId(request.uploadId());
     return db.query(FIND, id, request.bucket(), request.key())
@@ -202,9 +216,11 @@ public final class MultipartUploadRepository {
     var upperBound = Utf8Order.prefixUpperBound(request.prefix());
     // A key marker without an upload id skips all uploads of that key.
     var defaultAfterId = request.afterKey() == null ? FIRST_ID : LAST_ID;
+    // The staging buckets are listed as one. A dot sorts after the hyphen in their names.
+    var lastBucket = request.bucket() + (request.bucket().equals(STAGING_BUCKET) ? "." : "");
     return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
         .compose(rows -> {
-          if (rows.size() == 0) {
+          if (rows.size() == 0 && !request.bucket().equals(STAGING_BUCKET)) {
             throw CatalogErrors.bucketNotFound(request.bucket());
           }
           return db.query(
@@ -214,7 +230,8 @@ public final class MultipartUploadRepository {
               upperBound == null ? "" : upperBound,
               afterKey,
               afterId == null ? UUID.fromString(defaultAfterId) : afterId,
-              requireMax(request.max()) + 1);
+              requireMax(request.max()) + 1,
+              lastBucket);
         })
         .map(rows -> {
           var uploads = SqlRows.map(rows, MultipartUploadRepository::toUpload);
@@ -356,22 +373,32 @@ public final class MultipartUploadRepository {
                 }
               }
               requireOpen(rows, request.uploadId());
-              return abortIfOpen(tx, request.bucket(), List.of(uploadId)).map(new EmptyResponse());
+              return abortIfOpen(tx, List.of(uploadId)).map(new EmptyResponse());
             }));
   }
 
   /// Aborts those of the uploads that are still open, and returns their ids.
-  public static Future<List<UUID>> abortIfOpen(SqlConnection tx, String bucket, List<UUID> ids) {
+  public static Future<List<UUID>> abortIfOpen(SqlConnection tx, List<UUID> ids) {
+    return abortWhere(tx, "upload_id = ANY($1::uuid[])", (Object) ids.toArray(UUID[]::new));
+  }
+
+  /// Aborts the uploads to a tree, which are staged under its name in internal buckets.
+  public static Future<?> abortStaged(SqlConnection tx, String tree) {
+    return abortWhere(
+        tx, "starts_with(name, $1) AND starts_with(key, $2)", STAGING_BUCKET, tree + "/");
+  }
+
+  private static Future<List<UUID>> abortWhere(SqlConnection tx, String where, Object... values) {
     var sequencer = new ChangeSequencer();
-    return Database.run(
-            tx,
-            "UPDATE upload SET state = 'aborted' WHERE upload_id = ANY($1::uuid[])"
-                + " AND state = 'open' RETURNING upload_id, key, bucket_id",
-            (Object) ids.toArray(UUID[]::new))
+    var sql =
+        "UPDATE upload u SET state = 'aborted' FROM bucket b WHERE b.bucket_id = u.bucket_id"
+            + " AND state = 'open' AND %s RETURNING upload_id, key, b.bucket_id, name"
+                .formatted(where);
+    return Database.run(tx, sql, values)
         .compose(rows ->
             rows.size() == 0
                 ? Future.succeededFuture(List.<UUID>of())
-                : discardAborted(tx, sequencer, bucket, rows)
+                : discardAborted(tx, sequencer, rows)
                     .compose(_ -> sequencer.append(tx))
                     .map(_ -> SqlRows.uuids(rows)));
   }
@@ -379,33 +406,15 @@ public final class MultipartUploadRepository {
   /// Aborts all open uploads of a bucket that is being deleted.
   public static Future<Void> abortAll(
       SqlConnection tx, ChangeSequencer sequencer, int bucketId, String bucket) {
-    return Database.run(
-            tx,
-            "UPDATE upload SET state = 'aborted' WHERE bucket_id = $1 AND state = 'open'"
-                + " RETURNING upload_id, key, bucket_id",
-            bucketId)
-        .compose(rows -> discardAborted(tx, sequencer, bucket, rows));
-  }
-
-  /// Aborts the uploads to a tree, which are staged under its name in an internal bucket.
-  public static Future<?> abortStaged(SqlConnection tx, String tree) {
-    var sequencer = new ChangeSequencer();
-    return Database.run(
-            tx,
-            "UPDATE upload SET state = 'aborted' WHERE state = 'open' AND starts_with(key, $2)"
-                + " AND bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)"
-                + " RETURNING upload_id, key, bucket_id",
-            TreeWriteContract.STAGING_BUCKET,
-            tree + "/")
-        .compose(rows ->
-            rows.size() == 0
-                ? Future.succeededFuture()
-                : discardAborted(tx, sequencer, TreeWriteContract.STAGING_BUCKET, rows)
-                    .compose(_ -> sequencer.append(tx)));
+    var sql =
+        "UPDATE upload SET state = 'aborted' WHERE bucket_id = $1 AND state = 'open'"
+            + " RETURNING upload_id, key, bucket_id, $2::text AS name";
+    return Database.run(tx, sql, bucketId, bucket)
+        .compose(rows -> discardAborted(tx, sequencer, rows));
   }
 
   private static Future<Void> discardAborted(
-      SqlConnection tx, ChangeSequencer sequencer, String bucket, RowSet<Row> rows) {
+      SqlConnection tx, ChangeSequencer sequencer, RowSet<Row> rows) {
     var ids = new ArrayList<UUID>();
     for (var row : rows) {
       var id = row.getUUID("upload_id");
@@ -413,7 +422,7 @@ public final class MultipartUploadRepository {
       sequencer.subtractUsage(row.getInteger("bucket_id"), BucketUsage.UPLOAD);
       sequencer.addChange(
           ChangeKind.UPLOAD_ABORTED,
-          new UploadAborted(bucket, row.getString("key"), SqlIds.hex(id)));
+          new UploadAborted(row.getString("name"), row.getString("key"), SqlIds.hex(id)));
     }
     return deleteParts(
             tx, sequencer, "upload_id = ANY($1::uuid[])", (Object) ids.toArray(UUID[]::new))

@@ -22,19 +22,17 @@ final class IdleUploadExpirer {
 
   private static final String LONGEST_IDLE =
       """
-      SELECT b.name, u.upload_id,
+      SELECT u.upload_id,
              greatest(u.created, (SELECT max(created) FROM part WHERE upload_id = u.upload_id))
                AS last_active,
              now() - $3::bigint * interval '1 millisecond' AS cutoff
-        FROM upload u JOIN bucket b USING (bucket_id)
-       WHERE u.state = 'open' AND u.attributes ->> $1::text IS NOT NULL
+        FROM upload u WHERE u.state = 'open' AND u.attributes ->> $1::text IS NOT NULL
        ORDER BY last_active LIMIT $2
       """;
 
-  private record OpenUpload(String bucket, UUID id, Instant lastActive, Instant cutoff) {
+  private record OpenUpload(UUID id, Instant lastActive, Instant cutoff) {
     static OpenUpload of(Row row) {
       return new OpenUpload(
-          row.getString("name"),
           row.getUUID("upload_id"),
           row.getOffsetDateTime("last_active").toInstant(),
           row.getOffsetDateTime("cutoff").toInstant());
@@ -68,9 +66,7 @@ final class IdleUploadExpirer {
                     .map(lags -> open.stream().filter(upload -> upload.isIdle(lags)).toList())));
   }
 
-  private Future<Void> abort(OpenUpload upload) {
-    return db.inTransaction(
-            tx -> MultipartUploadRepository.abortIfOpen(tx, upload.bucket(), List.of(upload.id())))
-        .mapEmpty();
+  private Future<?> abort(OpenUpload upload) {
+    return db.inTransaction(tx -> MultipartUploadRepository.abortIfOpen(tx, List.of(upload.id())));
   }
 }

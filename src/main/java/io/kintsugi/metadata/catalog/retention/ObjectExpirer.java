@@ -153,16 +153,16 @@ public final class ObjectExpirer {
       List<ExpiredItem> expired) {
     var deleted =
         request.phase() == SweepPhase.UPLOADS
-            ? abortUploads(tx, request.bucket(), expired)
+            ? abortUploads(tx, expired)
             : deleteVersions(tx, bucket, request, rules, expired);
     return deleted.compose(items ->
         LeaseRepository.requireEpoch(tx, RetentionContract.LEASE, request.epoch()).map(items));
   }
 
   private static Future<List<ExpiredItem>> abortUploads(
-      SqlConnection tx, String bucket, List<ExpiredItem> expired) {
+      SqlConnection tx, List<ExpiredItem> expired) {
     var ids = expired.stream().map(item -> SqlIds.uuid(item.id())).toList();
-    return MultipartUploadRepository.abortIfOpen(tx, bucket, ids)
+    return MultipartUploadRepository.abortIfOpen(tx, ids)
         .map(aborted ->
             expired.stream().filter(item -> aborted.contains(SqlIds.uuid(item.id()))).toList());
   }

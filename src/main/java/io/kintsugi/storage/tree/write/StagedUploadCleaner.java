@@ -10,12 +10,10 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.task.TaskKind;
-import io.kintsugi.core.FailureReason;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.time.Duration;
-import java.util.List;
 
 /// Deletes the multipart uploads that were assembled but never written to their tree.
 public final class StagedUploadCleaner {
@@ -37,28 +35,30 @@ public final class StagedUploadCleaner {
   }
 
   private static Future<?> deleteExpired(RuntimeEnvironment env) {
-    var cutoff = env.clock().instant().minus(RETENTION);
     return env.bus()
-        .request(
-            CatalogContract.LIST_OBJECTS,
-            new ListObjects(STAGING_BUCKET, "", null, null, PAGE_SIZE))
-        .compose(page ->
-            Future.join(
-                page.objects().stream()
-                    .filter(object -> object.created().isBefore(cutoff))
-                    .map(object -> delete(env, object.key(), object.etag()))
-                    .toList()))
-        // The bucket is created by the first upload.
-        .recover(cause ->
-            KintsugiException.from(cause).is(FailureReason.BUCKET)
-                ? Future.succeededFuture()
-                : Future.failedFuture(cause));
+        .request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets())
+        .map(list ->
+            list.buckets().stream()
+                .filter(bucket -> bucket.name().startsWith(STAGING_BUCKET))
+                .toList())
+        .compose(buckets ->
+            SequentialFutures.forEach(buckets, bucket -> deleteExpired(env, bucket.name())));
   }
 
-  private static Future<?> delete(RuntimeEnvironment env, String key, String etag) {
-    var staged = new DeleteKey(key, null, new WritePrecondition(etag, null));
+  private static Future<?> deleteExpired(RuntimeEnvironment env, String bucket) {
+    var cutoff = env.clock().instant().minus(RETENTION);
     return env.bus()
-        .request(
-            CatalogContract.DELETE_OBJECTS, new DeleteObjects(STAGING_BUCKET, List.of(staged)));
+        .request(CatalogContract.LIST_OBJECTS, new ListObjects(bucket, "", null, null, PAGE_SIZE))
+        .map(page ->
+            page.objects().stream()
+                .filter(object -> object.created().isBefore(cutoff))
+                .map(object ->
+                    new DeleteKey(object.key(), null, new WritePrecondition(object.etag(), null)))
+                .toList())
+        .compose(keys ->
+            keys.isEmpty()
+                ? Future.succeededFuture()
+                : env.bus()
+                    .request(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, keys)));
   }
 }

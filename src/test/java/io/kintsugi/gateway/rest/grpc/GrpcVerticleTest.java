@@ -32,9 +32,13 @@ import io.kintsugi.gateway.rest.grpc.proto.AdminProto;
 import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.rest.openapi.OpenApiDocument;
 import io.kintsugi.gateway.web.HttpServerRegistry;
+import io.kintsugi.gateway.web.RequestTurns;
+import io.kintsugi.gateway.web.TenantScheduler;
+import io.kintsugi.gateway.web.TenantScheduler.Lane;
 import io.kintsugi.gateway.web.auth.ApiSettings;
 import io.kintsugi.gateway.web.connection.ListenerShare;
 import io.kintsugi.gateway.web.connection.RawHttpClient;
+import io.kintsugi.testing.TestBusClient;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -46,6 +50,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
@@ -162,6 +167,34 @@ class GrpcVerticleTest {
           .as(method.getName())
           .isNotEmpty();
     }
+  }
+
+  @Test
+  void callWaitsForATurnOfItsUserAndIsDroppedWhenCancelled() {
+    tokens.put(
+        Digests.sha256Hex("bob"),
+        new Principal("bob", "id-of-bob", List.of(Permission.ADMIN), Map.of(), null));
+    var bob = Map.of("authorization", "Bearer bob");
+    client.call("ListScans", "{}", admin).result();
+    var loop = TestBusClient.deploy(vertx);
+    var busy = new ArrayList<RequestTurns>();
+    for (int i = 0; i < Lane.MANAGEMENT.turns(); i++) {
+      var turns = new RequestTurns(TenantScheduler.of(vertx), loop.env());
+      turns.assign("ann", Lane.MANAGEMENT);
+      loop.runOnContext(() -> turns.acquire().map(true));
+      busy.add(turns);
+    }
+
+    var cancelled = client.call("StopSystem", "{}", admin);
+    var waiting = client.call("ListScans", "{}", admin);
+    client.call("ListScans", "{}", bob).result();
+    cancelled.request().await().cancel();
+    client.call("ListScans", "{}", bob).result();
+
+    assertThat(waiting.outcome().isComplete()).isFalse();
+    busy.forEach(RequestTurns::close);
+    waiting.result();
+    assertThat(audit).isEmpty();
   }
 
   @Test

@@ -166,6 +166,32 @@ class BucketDocumentLoadTest {
   }
 
   @Test
+  void policyOfShortValuesOrWildcardsTakesItsRealShareOfTheBudget() {
+    for (var values :
+        List.of(List.of("a*".repeat(10_000)), IntStream.range(0, 4_000).boxed().toList())) {
+      var statement =
+          JsonObject.of(
+              "Effect",
+              "Deny",
+              "Principal",
+              "*",
+              "Action",
+              "s3:*",
+              "Resource",
+              "*",
+              "Condition",
+              JsonObject.of("StringLike", JsonObject.of("s3:prefix", values)));
+      var policy = JsonObject.of("Statement", statement).encode();
+      set("ann-0", POLICY, policy);
+      long before = cache.usedBytes();
+
+      load("ann-0");
+
+      assertThat(cache.usedBytes() - before).isGreaterThan(48L * policy.length());
+    }
+  }
+
+  @Test
   void slowRequestKeepsNoReplacedPolicyAndFailsClosed() {
     setLargestPolicy("ann-0", 0);
     var slow = load("ann-0");

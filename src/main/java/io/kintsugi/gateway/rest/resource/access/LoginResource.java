@@ -162,7 +162,8 @@ public final class LoginResource {
         .compose(signedIn ->
             audit
                 .recordEvent(signedIn.principal(), client, action, path, AuditRecorder.OK)
-                .map(_ -> sessions.opened(request, key, signedIn.principal(), signedIn.session())));
+                .compose(
+                    _ -> sessions.opened(request, key, signedIn.principal(), signedIn.session())));
   }
 
   /// A failure gets no audit entry of its own, because anybody can cause one.

@@ -9,6 +9,7 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
+import io.kintsugi.gateway.web.auth.AuditRecorder;
 import io.kintsugi.gateway.web.auth.SameOriginPolicy;
 import io.kintsugi.gateway.web.auth.SessionCredentials;
 import io.kintsugi.gateway.web.auth.SessionCredentials.SessionKey;
@@ -25,10 +26,12 @@ public final class SessionResource {
   private static final String PATH = "/api/v1/session";
 
   private final TokenAuthenticator authenticator;
+  private final AuditRecorder audit;
   private final String version;
 
-  public SessionResource(TokenAuthenticator authenticator, String version) {
+  public SessionResource(TokenAuthenticator authenticator, AuditRecorder audit, String version) {
     this.authenticator = authenticator;
+    this.audit = audit;
     this.version = version;
   }
 
@@ -48,14 +51,17 @@ public final class SessionResource {
     var key = SessionKey.generate();
     return authenticator
         .openSession(request.header("Authorization"), key.sessionId())
-        .map(session -> opened(request, key, requireNonNull(request.principal()), session));
+        .compose(session -> opened(request, key, requireNonNull(request.principal()), session));
   }
 
-  /// Returns the response that hands a new session to the browser.
-  RestResponse opened(
+  /// Returns the response that hands a new session to the browser. Sessions are limited like
+  /// changes, because ending one adds a journaled row and must never be refused.
+  Future<RestResponse> opened(
       RestRequest request, SessionKey key, Principal principal, BrowserSession session) {
     var data = toJson(principal).put("session_key", key.value()).put("link_key", key.linkKey());
-    return withCookie(request, data, key.sessionId(), session);
+    return audit
+        .count(principal, authenticator.proxies().clientOf(request.http()), "signIn", PATH)
+        .map(_ -> withCookie(request, data, key.sessionId(), session));
   }
 
   static RestResponse withCookie(

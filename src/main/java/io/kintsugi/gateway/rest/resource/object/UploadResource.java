@@ -3,6 +3,7 @@ package io.kintsugi.gateway.rest.resource.object;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
@@ -11,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadLocation;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.VersionAttributes;
@@ -19,7 +21,6 @@ import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.PutPart;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.contract.tree.TreeContract.GetTree;
-import io.kintsugi.contract.tree.TreeWriteContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -41,9 +42,6 @@ import java.util.stream.IntStream;
 /// REST endpoints for multipart uploads to buckets, or to trees.
 public final class UploadResource {
   private static final int PARTS_PER_PAGE = 1_000;
-
-  /// Where the catalog keeps an upload, which for a tree is in the staging bucket.
-  private record UploadLocation(String bucket, String key) {}
 
   private final RuntimeEnvironment env;
   private final TreeUploadStaging staging;
@@ -86,11 +84,10 @@ public final class UploadResource {
   private Future<UploadLocation> locate(RestRequest httpRequest) {
     var key = ObjectResource.requireKey(httpRequest);
     return findName(httpRequest)
-        .map(name ->
+        .compose(name ->
             forTrees
-                ? new UploadLocation(
-                    TreeWriteContract.STAGING_BUCKET, TreeUploadStaging.keyOf(name, key))
-                : new UploadLocation(name, key));
+                ? staging.locate(TreeUploadStaging.keyOf(name, key), httpRequest.pathParam("id"))
+                : Future.succeededFuture(new UploadLocation(name, key, null)));
   }
 
   private Future<RestResponse> list(RestRequest httpRequest) {
@@ -140,18 +137,18 @@ public final class UploadResource {
         new ObjectInfo(
             0, "", type.orElse(null), Map.of(), Map.of(), env.clock().instant(), attributes);
     return (forTrees
-            ? createInTree(name, key, info)
+            ? createInTree(requireNonNull(httpRequest.principal()), name, key, info)
             : NewObjectEncryption.createUpload(
                 env, name, key, info, httpRequest.newObjectEncryption()))
         .map(upload -> RestResponse.data(toJson(key, upload)));
   }
 
-  private Future<Upload> createInTree(String name, String key, ObjectInfo info) {
+  private Future<Upload> createInTree(Principal caller, String name, String key, ObjectInfo info) {
     return env.bus()
         .request(TreeContract.GET_TREE, new GetTree(name))
         .compose(tree ->
             tree.writes()
-                ? staging.create(TreeUploadStaging.keyOf(name, key), info)
+                ? staging.create(caller, TreeUploadStaging.keyOf(name, key), info)
                 : Future.failedFuture(
                     KintsugiException.of(FailureCode.FORBIDDEN, "Tree " + name + " is read-only")));
   }
@@ -220,7 +217,8 @@ public final class UploadResource {
     var condition = ContentRequests.condition(httpRequest);
     var parts = httpRequest.body(body -> numberParts(requireNonNull(body.texts("etags"))));
     long sizeBytes = httpRequest.body(body -> body.requiredLong("size"));
-    return locate(httpRequest)
+    var located = locate(httpRequest);
+    return located
         .map(location ->
             new CompleteUpload(
                 location.bucket(),
@@ -235,7 +233,7 @@ public final class UploadResource {
         .compose(committed ->
             forTrees
                 ? staging
-                    .publish(httpRequest.bucket(), key, committed, condition, httpRequest.caller())
+                    .publish(located.result(), committed, condition, httpRequest.caller())
                     .map(stored -> stored.entry().etag())
                 : Future.succeededFuture(committed.info().etag()))
         .map(etag -> RestResponse.data(JsonObject.of("key", key, "size", sizeBytes, "etag", etag)));
@@ -250,11 +248,12 @@ public final class UploadResource {
   private Future<RestResponse> abort(RestRequest httpRequest) {
     var id = httpRequest.pathParam("id");
     return locate(httpRequest)
-        .compose(location ->
-            env.bus()
-                .request(
-                    CatalogMultipartContract.ABORT_UPLOAD,
-                    new AbortUpload(location.bucket(), location.key(), id)))
+        .compose(at -> {
+          var abort = new AbortUpload(at.bucket(), at.key(), id);
+          return at.assembledEtag() == null
+              ? env.bus().request(CatalogMultipartContract.ABORT_UPLOAD, abort).mapEmpty()
+              : staging.deleteAssembled(at, at.assembledEtag()).mapEmpty();
+        })
         .map(_ -> RestResponse.data(JsonObject.of("id", id)));
   }
 }

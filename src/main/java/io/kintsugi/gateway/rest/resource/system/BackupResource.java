@@ -37,7 +37,7 @@ public final class BackupResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.post("/admin/backup", _ -> create()),
+        RestRoute.post("/admin/backup", this::create),
         RestRoute.post("/admin/backup/metrics", this::backUpMetrics),
         new RestRoute("POST", "/admin/restore", RestRoute.BodyType.BACKUP, this::restore),
         RestRoute.get("/admin/cluster-key", _ -> getKey()),
@@ -101,10 +101,13 @@ public final class BackupResource {
             .put("copy_confirmed", key.copyConfirmed()));
   }
 
-  private Future<RestResponse> create() {
+  private Future<RestResponse> create(RestRequest request) {
+    var cursor = request.query(query -> Optional.ofNullable(query.text("cursor")));
     return env.bus()
-        .request(BackupContract.CREATE_BACKUP, new CreateBackup())
-        .map(file -> RestResponse.data(toJson(file.summary()).put("content", file.content())));
+        .request(BackupContract.CREATE_BACKUP, new CreateBackup(cursor.orElse("")))
+        .map(part ->
+            toJson(part.summary()).put("content", part.content()).put("next_cursor", part.next()))
+        .map(RestResponse::data);
   }
 
   private Future<RestResponse> restore(RestRequest request) {

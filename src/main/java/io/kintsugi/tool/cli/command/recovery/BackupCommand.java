@@ -1,5 +1,6 @@
 package io.kintsugi.tool.cli.command.recovery;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
@@ -9,6 +10,7 @@ import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -45,13 +47,14 @@ public final class BackupCommand extends Subcommand implements Callable<Integer>
       PrivateFiles.write(
           file,
           writer -> {
+            writeFurtherPolicies(writer, data);
             writeUserMetrics(writer, data);
             writer.write(content);
           });
     } catch (IOException e) {
       throw CliException.fileError("FAILED", "write", file, e);
     }
-    data.put("file", file.toString()).remove("content");
+    data.put("file", file.toString()).remove(List.of("content", "next_cursor"));
     return root()
         .print(
             data,
@@ -66,6 +69,15 @@ public final class BackupCommand extends Subcommand implements Callable<Integer>
               }
               out().println("Saved " + file + ". Restoring it requires the cluster key.");
             });
+  }
+
+  private void writeFurtherPolicies(Writer writer, ObjectNode summary) throws IOException {
+    for (JsonNode part = summary; part.hasNonNull("next_cursor"); ) {
+      var cursor = AdminApiClient.escape(part.path("next_cursor").asText());
+      part = api().post("/admin/backup?cursor=" + cursor, null);
+      writer.write(part.path("content").asText());
+      summary.withArrayProperty("tables").add(part.at("/tables/0"));
+    }
   }
 
   /// Adds the number of samples to `summary`, or does nothing if analytics was already found down.

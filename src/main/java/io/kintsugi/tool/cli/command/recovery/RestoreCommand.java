@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -62,22 +63,32 @@ public final class RestoreCommand extends Subcommand implements Callable<Integer
   }
 
   /// Sends the parts of the file in turn, and returns the response to the last, which is the main
-  /// one, with the totals of the user metrics.
+  /// one, with the totals of the others.
   private JsonNode send(boolean verifyOnly) {
     try (var input = new BufferedInputStream(Files.newInputStream(file))) {
       long samples = 0;
       boolean skipped = false;
+      var policyParts = new ArrayList<JsonNode>();
       var part = readPart(input);
       while (true) {
         var result = (ObjectNode) api().postBytes("/admin/restore?dry_run=" + verifyOnly, part);
         part = readPart(input);
-        var firstTable = result.at("/tables/0");
-        if (part.length > 0) {
-          samples += firstTable.path("rows").asLong();
+        var table = result.at("/tables/0/table").asText();
+        boolean hasOnlyPolicies = table.equals("policies.policy");
+        if (part.length > 0 && hasOnlyPolicies) {
+          policyParts.add(result);
+        } else if (part.length > 0) {
+          samples += result.at("/tables/0/rows").asLong();
           skipped |= !result.path("skipped_schemas").isEmpty();
-        } else if (firstTable.path("table").asText().startsWith(BackupSummary.SAMPLES)) {
+        } else if (hasOnlyPolicies || table.startsWith(BackupSummary.SAMPLES)) {
           throw new CliException("USAGE", file + " is not a complete backup: its end is missing");
         } else {
+          for (var other : policyParts) {
+            result.withArrayProperty("tables").add(other.at("/tables/0"));
+            other
+                .path("changed_policies")
+                .forEach(result.withArrayProperty("changed_policies")::add);
+          }
           result
               .withArrayProperty("tables")
               .addObject()

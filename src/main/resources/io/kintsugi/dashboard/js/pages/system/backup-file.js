@@ -1,11 +1,11 @@
 // Creates and restores the same files as the command line: parts of two lines each, first those
-// with user metrics and last the main one.
+// with further policies and user metrics, and last the main one.
 import { url } from '../../api.js';
 import { retrying, send } from '../../uploads/transport.js';
 
 const MAX_PART_CHARS = 16 * 2 ** 20;
 const READ_BYTES = 2 ** 20;
-const SAMPLES = 'analytics.samples';
+const FURTHER_PART = /^(analytics\.samples|policies\.)/;
 const TIMEOUT_MILLIS = 600_000;
 
 /** A file can have more parts than the rate limit admits at once. Other failures are shown without delay. */
@@ -28,6 +28,11 @@ async function collectMetrics(parts) {
 export async function createBackup() {
   const main = await post(['POST', '/admin/backup']);
   const lacksMetrics = main.skipped_schemas.length > 0;
+  const policies = [];
+  for (let part = main; part.next_cursor; ) {
+    part = await post(['POST', url`/admin/backup?cursor=${part.next_cursor}`]);
+    policies.push(new Blob([part.content]));
+  }
   const parts = [];
   try {
     await collectMetrics(parts);
@@ -35,7 +40,7 @@ export async function createBackup() {
     if (parts.length || !lacksMetrics) throw error;
   }
   const name = `kintsugi-${main.created_at.slice(0, 19).replaceAll(':', '')}.backup`;
-  return { file: new File([...parts, main.content], name, { type: 'application/octet-stream' }), lacksMetrics };
+  return { file: new File([...policies, ...parts, main.content], name, { type: 'application/octet-stream' }), lacksMetrics };
 }
 
 async function* readParts(file) {
@@ -48,15 +53,17 @@ async function* readParts(file) {
   if (text.trim()) yield text.trimStart();
 }
 
-/** Returns the node's report on the main part, with whether the restore `lacksMetrics`. */
+/** Returns the node's report on the main part, with the policies of all parts and whether the restore `lacksMetrics`. */
 export async function restoreBackup(file, dryRun) {
   let report;
   let lacksMetrics = false;
+  const changed = [];
   for await (const part of readParts(file)) {
     report = await post(['POST', url`/admin/restore?dry_run=${dryRun}`], part);
     lacksMetrics ||= report.skipped_schemas.includes('analytics');
+    changed.push(...report.changed_policies);
   }
   if (!report) throw new Error(`${file.name} is empty.`);
-  if (report.tables[0]?.table.startsWith(SAMPLES)) throw new Error(`${file.name} is not a complete backup: its end is missing.`);
-  return { ...report, lacksMetrics };
+  if (FURTHER_PART.test(report.tables[0]?.table)) throw new Error(`${file.name} is not a complete backup: its end is missing.`);
+  return { ...report, changed_policies: changed, lacksMetrics };
 }
