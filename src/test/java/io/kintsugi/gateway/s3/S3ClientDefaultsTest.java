@@ -249,4 +249,16 @@ class S3ClientDefaultsTest {
     var response = send(request.replace(';', '\n'));
     assertThat(response.status()).as(response.body()).isEqualTo(status);
   }
+
+  @Test
+  void listingThatIsWrittenOffTheEventLoopIsComplete() throws IOException {
+    send("PUT /many");
+    for (int i = 0; i < 101; i++) {
+      send("PUT /many/k" + i + "\n\nx");
+    }
+
+    for (var query : List.of("", "?list-type=2", "?versions")) {
+      assertThat(send("GET /many" + query).body().split("<Key>", -1)).as(query).hasSize(102);
+    }
+  }
 }
