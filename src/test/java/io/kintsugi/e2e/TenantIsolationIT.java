@@ -121,12 +121,13 @@ class TenantIsolationIT {
   static List<Input> inputs() throws Exception {
     var fields = new HashMap<String, String>();
     IntStream.range(0, 490).forEach(i -> fields.put("x-" + i, "v".repeat(45)));
-    var stored =
+    var stored = new HashMap<String, String>();
+    IntStream.range(0, 480).forEach(i -> stored.put("x-amz-meta-" + i, "a"));
+    stored.putAll(
         Map.of(
-            "content-disposition", "a".repeat(16_000),
-            "x-amz-meta-a", "a".repeat(2_047),
+            "content-disposition", "a".repeat(2_000),
             "x-amz-tagging", repeat(10, i -> i + "k".repeat(127) + "=" + "v".repeat(256), "&"),
-            "x-amz-grant-read", repeat(99, i -> "id=" + "u".repeat(60) + i, ","));
+            "x-amz-grant-read", repeat(99, i -> "id=" + "u".repeat(60) + i, ",")));
     var key = "/attacker/" + "k".repeat(1_024);
     var keys = repeat(PAGE, i -> "<Object><Key>" + "m".repeat(1_020) + i + "</Key></Object>", "");
     var delete = "<Delete>" + keys + "</Delete>";
@@ -163,6 +164,11 @@ class TenantIsolationIT {
             signed("POST " + key + "?uploads", stored, ""),
             200,
             100),
+        s3(
+            "stored headers above their limit",
+            signed("PUT " + key, Map.of("cache-control", "a".repeat(8_193)), "x"),
+            400,
+            20),
         s3("listing of uploads", signed("GET /attacker?uploads"), 200, 100),
         s3("listing of common prefixes", signed("GET /attacker?delimiter=/"), 200, 100),
         s3("listing on all connections", signed("GET /attacker?list-type=2"), 200, ALL_CONNECTIONS),

@@ -60,8 +60,7 @@ public final class QuotaReservations implements Shareable {
       var advice =
           "That includes %s bytes of uploads in progress. Delete objects or old versions"
               .formatted(reserved.addedBytes());
-      throw quota.exceeded(
-          "bytes", maxBytes, usedBytes + reserved.addedBytes(), addedBytes, advice);
+      throw quota.exceeded("bytes", maxBytes, usedBytes + reserved.addedBytes(), advice);
     }
     if (sizeBytes > Math.max(0, Math.max(maxBytes, usedBytes) - reserved.sizeBytes())) {
       throw KintsugiException.of(

@@ -172,7 +172,7 @@ class BucketQuotaIT {
     var tooLarge = object("b", 41);
     var failure = catalog.expectFailure(COMMIT_OBJECT, tooLarge);
     assertThat(failure.code()).isEqualTo(FailureCode.QUOTA_EXCEEDED);
-    assertThat(failure.text()).contains(bucket, "60 of its quota of 100 bytes", "41 more");
+    assertThat(failure.text()).contains(bucket, "60 of its quota of 100 bytes", "does not fit");
     assertThat(
             catalog.sql(
                 "SELECT count(*) FROM refused_write WHERE write_id = '%s'"

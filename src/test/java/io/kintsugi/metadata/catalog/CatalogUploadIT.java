@@ -326,7 +326,7 @@ class CatalogUploadIT {
   }
 
   @Test
-  void listingOfUploadsOmitsLongValues() {
+  void listingOfUploadsOmitsLongValuesAndMetadata() {
     catalog.createBucket("long");
     var values = Map.of("short", "a", "long", "a".repeat(20_000));
     var info = CatalogFixture.info(0, "").withHeaders(values).withAttributes(values);
@@ -336,6 +336,8 @@ class CatalogUploadIT {
 
     assertThat(page.uploads().getFirst().info().headers()).containsOnlyKeys("short");
     assertThat(page.uploads().getFirst().info().attributes()).containsOnlyKeys("short");
+    assertThat(info.metadata()).isNotEmpty();
+    assertThat(page.uploads().getFirst().info().metadata()).isEmpty();
   }
 
   @Test
@@ -346,12 +348,15 @@ class CatalogUploadIT {
     var b2 = upload("abort", "b");
     catalog.call(COMMIT_PART, part(b1, 1, 10, MD5_A));
     var page = catalog.call(LIST_UPLOADS, new ListUploads("abort", "", null, null, 2));
-    assertThat(page.uploads()).hasSize(2).startsWith(a);
+    assertThat(page.uploads()).hasSize(2).extracting(Upload::uploadId).startsWith(a.uploadId());
     assertThat(page.truncated()).isTrue();
     var last = page.uploads().getLast();
     var rest =
         catalog.call(LIST_UPLOADS, new ListUploads("abort", "", last.key(), last.uploadId(), 10));
-    assertThat(rest.uploads()).hasSize(1).isSubsetOf(b1, b2);
+    assertThat(rest.uploads())
+        .hasSize(1)
+        .extracting(Upload::uploadId)
+        .isSubsetOf(b1.uploadId(), b2.uploadId());
     assertThat(catalog.call(FIND_UPLOAD, new FindUpload("abort", "b", b1.uploadId())))
         .isEqualTo(b1);
     assertThat(

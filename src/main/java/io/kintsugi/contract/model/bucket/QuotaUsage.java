@@ -27,12 +27,11 @@ public record QuotaUsage(String holder, BucketQuota quota, BucketUsage used) {
               ? "Delete objects or old versions"
               : "Abort incomplete multipart uploads (%s bytes), delete objects or old versions"
                   .formatted(used.partBytes());
-      return exceeded("bytes", maxBytes, used.bytes(), growth.bytes(), advice);
+      return exceeded("bytes", maxBytes, used.bytes(), advice);
     }
     var advice = "Delete versions or delete markers, abort incomplete multipart uploads";
     if (maxObjects != null && exceeds(maxObjects, used.countedObjects(), growth.countedObjects())) {
-      return exceeded(
-          "objects", maxObjects, used.countedObjects(), growth.countedObjects(), advice);
+      return exceeded("objects", maxObjects, used.countedObjects(), advice);
     }
     if (maxBytes == null) {
       return null;
@@ -42,7 +41,7 @@ public record QuotaUsage(String holder, BucketQuota quota, BucketUsage used) {
             Math.max(MIN_ENTRIES, maxBytes / BYTES_PER_ENTRY),
             Objects.requireNonNullElse(maxObjects, 0L));
     return exceeds(maxEntries, used.entries(), growth.entries())
-        ? exceeded("entries", maxEntries, used.entries(), growth.entries(), advice)
+        ? exceeded("entries", maxEntries, used.entries(), advice)
         : null;
   }
 
@@ -50,13 +49,13 @@ public record QuotaUsage(String holder, BucketQuota quota, BucketUsage used) {
     return growth > Math.max(0, limit - current);
   }
 
-  public KintsugiException exceeded(
-      String unit, long limit, long current, long growth, String advice) {
+  /// Does not name the growth, which would reveal the size of an object that is overwritten.
+  public KintsugiException exceeded(String unit, long limit, long current, String advice) {
     return new KintsugiException(
         FailureCode.QUOTA_EXCEEDED,
-        ("Cannot write: %s uses %s of its quota of %s %s, and the write needs %s more. %s, or ask an"
+        ("Cannot write: %s uses %s of its quota of %s %s, and the write does not fit. %s, or ask an"
                 + " administrator to raise the quota.")
-            .formatted(holder, current, limit, unit, growth, advice),
+            .formatted(holder, current, limit, unit, advice),
         Map.of("quota", unit, "limit", String.valueOf(limit), "used", String.valueOf(current)));
   }
 }

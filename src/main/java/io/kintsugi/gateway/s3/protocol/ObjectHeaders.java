@@ -22,6 +22,10 @@ public final class ObjectHeaders {
   private static final String METADATA_PREFIX = "x-amz-meta-";
   private static final int MAX_METADATA_BYTES = 2048;
   private static final int MAX_REDIRECT_BYTES = 2048;
+
+  /// What S3 allows for all headers of a PUT. Stored headers count towards no quota.
+  private static final int MAX_STORED_HEADER_BYTES = 8192;
+
   private static final String DEFAULT_STORAGE_CLASS = "STANDARD";
   private static final String DEFAULT_TYPE = "binary/octet-stream";
   private static final List<String> STORED_HEADERS =
@@ -119,13 +123,22 @@ public final class ObjectHeaders {
 
   /// Returns the metadata that a request specifies for a new object.
   public static ObjectInfo parseInfo(S3RequestHead head, long sizeBytes, Instant now) {
-    return new ObjectInfo(
-        sizeBytes,
-        "",
-        head.header("content-type"),
-        parseStoredHeaders(head),
-        parseMetadata(head),
-        now);
+    var type = head.header("content-type");
+    var headers = parseStoredHeaders(head);
+    requireAtMost(
+        MAX_STORED_HEADER_BYTES,
+        (type + String.join("", headers.values())).getBytes(StandardCharsets.UTF_8).length);
+    return new ObjectInfo(sizeBytes, "", type, headers, parseMetadata(head), now);
+  }
+
+  private static void requireAtMost(int maxBytes, long bytes) {
+    if (bytes > maxBytes) {
+      throw S3GatewayException.of(
+          S3ErrorCode.METADATA_TOO_LARGE,
+          S3ErrorCode.METADATA_TOO_LARGE.defaultMessage(),
+          "MaxSizeAllowed",
+          Integer.toString(maxBytes));
+    }
   }
 
   private static Map<String, String> parseStoredHeaders(S3RequestHead head) {
@@ -166,13 +179,7 @@ public final class ObjectHeaders {
         bytes += name.length() + header.getValue().getBytes(StandardCharsets.UTF_8).length;
       }
     }
-    if (bytes > MAX_METADATA_BYTES) {
-      throw S3GatewayException.of(
-          S3ErrorCode.METADATA_TOO_LARGE,
-          S3ErrorCode.METADATA_TOO_LARGE.defaultMessage(),
-          "MaxSizeAllowed",
-          Integer.toString(MAX_METADATA_BYTES));
-    }
+    requireAtMost(MAX_METADATA_BYTES, bytes);
     return metadata;
   }
 

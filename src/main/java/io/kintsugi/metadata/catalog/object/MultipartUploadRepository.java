@@ -64,7 +64,7 @@ public final class MultipartUploadRepository {
 
   /// Omits long values, such as an ACL, which no listing shows. With them a page could have 60 MB.
   private static final String LIST =
-      "SELECT u.upload_id, u.key, u.metadata, u.created, b.name, CASE WHEN"
+      "SELECT u.upload_id, u.key, '{}'::jsonb AS metadata, u.created, b.name, CASE WHEN"
           + " octet_length(u.content_type) < 300 THEN u.content_type END AS content_type, "
           + shortValuesOf("headers")
           + ", "
