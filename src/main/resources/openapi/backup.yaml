@@ -104,6 +104,7 @@ paths:
     post:
       operationId: confirmClusterKeyCopy
       summary: Confirm that a copy of the cluster key exists
+      description: During a rotation, `key_id` must be that of the new key, which then replaces the old one.
       tags: [backup]
       x-permission: admin
       requestBody:
@@ -117,6 +118,30 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/ClusterKeyState"}}
 
+  /admin/cluster-key/rotate:
+    post:
+      operationId: rotateClusterKey
+      summary: Create a new cluster key
+      description: >-
+        The key is written to a file on every node and never returned. The old key stays valid until
+        a copy of the new one is confirmed. Repeating the call returns the same pending key.
+      tags: [backup]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/ClusterKeyState"}}
+
+  /admin/cluster-key/retire:
+    post:
+      operationId: retireKeyGenerations
+      summary: Rewrite the data of the old key generations, and then remove them
+      description: >-
+        Runs in the background. Sessions, share links and temporary keys from before the last rotation
+        end at once, and backups from before it cannot be restored afterwards.
+      tags: [backup]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/ClusterKeyState"}}
+
 components:
   schemas:
     ClusterKeyState:
@@ -126,7 +151,27 @@ components:
         node: {type: string}
         file: {type: string}
         copy_confirmed: {type: boolean}
-      required: [key_id, node, file, copy_confirmed]
+        pending:
+          type: [object, "null"]
+          description: The new key, while a rotation waits for the confirmation of a copy
+          properties:
+            key_id: {type: string}
+            file: {type: string}
+          additionalProperties: false
+        old_generations: {type: integer, description: Key generations that still protect older data}
+        outdated_origins:
+          type: array
+          description: Origins that are not known to have the current keys
+          items: {type: string}
+        retirement:
+          type: [object, "null"]
+          description: Progress, while the old generations are being retired
+          properties:
+            remaining_segments: {type: integer}
+            total_segments: {type: integer}
+            waiting_for: {type: string}
+          additionalProperties: false
+      required: [key_id, node, file, copy_confirmed, pending, old_generations, outdated_origins, retirement]
       additionalProperties: false
 
     BackupTables:

@@ -314,5 +314,9 @@ components:
           type: array
           items: {type: string}
           description: Data that the operator of an origin could read or forge, and what to do
-      required: [objects, bytes, at, buckets, shared_devices, warnings]
+        unencrypted_origins:
+          type: array
+          items: {type: string}
+          description: The shard origins that show names, metadata and unencrypted objects
+      required: [objects, bytes, at, buckets, shared_devices, warnings, unencrypted_origins]
       additionalProperties: false

@@ -243,6 +243,7 @@ components:
         consecutive_failures: {type: integer}
         last_check: {type: string, format: date-time}
         reason: {type: [string, "null"]}
+        encrypted: {type: boolean, description: Whether its content is unreadable without the cluster key}
         safe_mode_reason:
           type: [string, "null"]
           description: >-
@@ -251,7 +252,8 @@ components:
           type: array
           items:
             type: string
-            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled]
+            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
+                   keys-outdated]
           description: Conditions that restrict the origin's use, independent of its health
         traffic: {anyOf: [{$ref: "#/components/schemas/OriginTraffic"}, {type: "null"}]}
       required:
@@ -373,6 +375,7 @@ components:
         consecutive_failures: {type: integer}
         last_check: {type: string, format: date-time}
         reason: {type: [string, "null"]}
+        encrypted: {type: boolean, description: Whether its content is unreadable without the cluster key}
         safe_mode_reason:
           type: [string, "null"]
           description: >-
@@ -381,7 +384,8 @@ components:
           type: array
           items:
             type: string
-            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled]
+            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
+                   keys-outdated]
           description: Conditions that restrict the origin's use, independent of its health
         origin_type: {type: string, enum: [local, nfs, smb, s3, sftp]}
         settings: {type: object, additionalProperties: {type: string}}
@@ -409,7 +413,10 @@ components:
         drain: {anyOf: [{$ref: "#/components/schemas/Drain"}, {type: "null"}]}
         warning:
           type: [string, "null"]
-          description: Only when the origin is added; set if it is remote and stores shards
+          description: Only when the origin is added; what may be wrong with its location
+        note:
+          type: string
+          description: Only when the origin is added; what will be stored on it, and who can read that
       required:
         [id, kind, path, domain, priority, health, marker, incarnation, writable, total_bytes,
          free_bytes, free_inodes, latency_p50_ms, latency_p99_ms, consecutive_failures, last_check,
@@ -439,6 +446,11 @@ components:
         known_hosts: {type: string}
         key_file: {type: string}
         mount_point: {type: string}
+        encrypt_at_rest:
+          type: [string, boolean]
+          description: >-
+            Whether everything on a shard origin is encrypted. By default, all but local disks are.
+            It cannot be changed later
         watch:
           type: [string, boolean]
           description: >-
@@ -529,6 +541,11 @@ components:
         known_hosts: {type: string}
         key_file: {type: string}
         mount_point: {type: string}
+        encrypt_at_rest:
+          type: [string, boolean]
+          description: >-
+            Whether everything on a shard origin is encrypted. By default, all but local disks are.
+            It cannot be changed later
         watch:
           type: [string, boolean]
           description: >-
@@ -670,7 +687,8 @@ components:
           type: array
           items:
             type: string
-            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled]
+            enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
+                   keys-outdated]
           description: Conditions that restrict the origin's use, independent of its health
         reason: {type: [string, "null"]}
         consecutive_failures: {type: integer}

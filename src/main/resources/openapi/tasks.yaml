@@ -31,7 +31,8 @@ components:
           type: string
           enum:
             [scan, heal, restripe, drain, rebalance, catalog-rebuild, node, gc, compaction,
-             retention, import, journal-maintenance, journal-writer-check, backfill, tree-mirror,
+             retention, import, journal-maintenance, journal-writer-check, key-rotation, backfill,
+             tree-mirror,
              tree-verification, tree-heal, tree-write-replay, tree-upload-cleanup, alert-evaluation,
              alert-purge, outage-check, move-planning, tree-corruption-sync, origin-relocation,
              origin-recording, credential-refresh, credential-purge, database-check, clock-check,

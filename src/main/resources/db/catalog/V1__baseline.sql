@@ -33,7 +33,6 @@ CREATE TABLE node (
   -- The cluster address, or NULL for a single node.
   address             text,
   version             text NOT NULL,
-  key_id              integer NOT NULL,
   ca_fingerprint      text,
   started             timestamptz NOT NULL,
   last_seen           timestamptz NOT NULL,
@@ -55,13 +54,18 @@ CREATE TABLE journaled_node (
   location       text NOT NULL,
   address        text NOT NULL,
   version        text NOT NULL,
-  key_id         integer NOT NULL,
   ca_fingerprint text,
   started        timestamptz NOT NULL,
   -- The reports of its local shard origins, with the zone but without their state.
   disks          jsonb NOT NULL,
   -- Keeps an older dump of the database from bringing the node back.
   removed        boolean NOT NULL DEFAULT false
+);
+
+-- The key generations, wrapped by the cluster key. Not journaled: the origins' markers have a copy.
+CREATE TABLE key_ring (
+  one    boolean PRIMARY KEY DEFAULT true CHECK (one),
+  sealed text NOT NULL
 );
 
 -- Lets clients trust a node after its data directory is lost. Encrypted with the cluster key.
@@ -382,7 +386,9 @@ CREATE TABLE origin (
   path        text NOT NULL,
   state       text NOT NULL CHECK (state IN ('new', 'ready', 'removed')),
   incarnation text NOT NULL,
-  created     timestamptz NOT NULL DEFAULT now()
+  created     timestamptz NOT NULL DEFAULT now(),
+  -- Stays true when its storage is replaced, whatever its definition says.
+  encrypted   boolean NOT NULL DEFAULT false
 );
 
 -- Origins that were added or changed at run time, without their credentials.

@@ -112,6 +112,7 @@ class ArchitectureTest {
           "OffHeapPool.BLOCKS",
           "OffHeapPool.CLEANER",
           "OffHeapPool.HUGE_PAGES",
+          "ProcessKeyRings.BY_KEY_FILE",
           "ReedSolomonCodec.CODECS",
           "TraceContext.LOCAL",
           "VerifyBufferPool.SHARED",
@@ -560,8 +561,9 @@ class ArchitectureTest {
             .map(field -> field.getOwner().getSimpleName() + "." + field.getName())
             // Each periodic job serves this call under its own address.
             .filter(method -> !method.equals("JobContract.GET_JOB"))
-            // The node itself replaces its database.
+            // The node itself replaces its database and keeps its keys.
             .filter(method -> !method.equals("DatabaseContract.REPLACE"))
+            .filter(method -> !method.matches("KeyRingContract.(SYNC_KEYS|GET_CLUSTER_KEY)"))
             .toList();
     assertThat(handlers).isNotEmpty().containsOnlyKeys(methods);
     handlers.forEach((method, features) -> assertThat(features).as(method).hasSize(1));

@@ -55,23 +55,11 @@ final class ClusterKeyCheck {
     }
   }
 
-  /// Checks a cluster key from the environment against the data directory's key. A key given by
-  /// value is stored there, because the verticles read it from a file.
+  /// Stores a key that the environment gives by value, unless the data directory has one.
   void installSupplied() {
     var supplied = config.secrets().clusterKey();
-    if (supplied == null) {
-      return;
-    }
-    var stored = config.dataDir().resolve("cluster.key");
-    if (Files.exists(stored, LinkOption.NOFOLLOW_LINKS)) {
-      if (!SecretFile.read(stored).strip().equalsIgnoreCase(supplied.revealHex())) {
-        throw new StartupException(
-            "KINTSUGI_CLUSTER_KEY differs from "
-                + stored
-                + ". Keep only the key that the origins were written with.");
-      }
-    } else if (config.secrets().clusterKeyFile() == null) {
-      SecretFile.write(stored, supplied.revealHex() + "\n");
+    if (supplied != null && !Files.exists(config.clusterKeyFile(), LinkOption.NOFOLLOW_LINKS)) {
+      SecretFile.write(config.clusterKeyFile(), supplied.revealHex() + "\n");
     }
   }
 
@@ -137,9 +125,12 @@ final class ClusterKeyCheck {
     }
   }
 
-  private void removeKey() {
+  /// Removes the key if this start has stored it.
+  void removeKey() {
     try {
-      Files.deleteIfExists(config.clusterKeyFile());
+      if (keyIsNew) {
+        Files.deleteIfExists(config.clusterKeyFile());
+      }
     } catch (IOException e) {
       throw new StartupException("Cannot remove " + config.clusterKeyFile() + ": " + e, e);
     }

@@ -71,6 +71,7 @@ public final class KintsugiNode {
   private final ListenerCertificate certificate;
   private volatile NodeConfig config;
   private volatile @Nullable DatabaseSupervisor supervisor;
+  private volatile @Nullable KeyRingKeeper keyRing;
 
   /// Starts Vert.x and joins the cluster, if there is one.
   private KintsugiNode(
@@ -97,7 +98,7 @@ public final class KintsugiNode {
         new VerticleSettingsFactory(process, database, storeGuard, replacer, journaled, offline);
     reporter = new DeploymentReporter(vertx);
     deployer = new VerticleDeployer(vertx, factory, reporter);
-    tlsIdentity = new TlsIdentityKeeper(config, bus());
+    tlsIdentity = new TlsIdentityKeeper(config, bus(), () -> keyRing().keys());
     Consumer<TlsCertificate> keepIdentity = tlsIdentity::onPresented;
     certificate = new ListenerCertificate(vertx, keepIdentity.andThen(reporter::recordCertificate));
   }
@@ -211,6 +212,7 @@ public final class KintsugiNode {
       // The catalog needs no key and is deployed first, so it can show whether one existed.
       if (!entry.name().equals("catalog")) {
         key.generateIfMissing(deployer.isRunning("catalog") ? bus() : null);
+        keyRing();
       }
       deployer.deploy(entry, config, cancelled);
       runStepAfter(entry.name(), key);
@@ -226,7 +228,14 @@ public final class KintsugiNode {
   private void runStepAfter(String name, ClusterKeyCheck key) {
     if (name.equals("catalog")) {
       key.generateIfMissing(deployer.isRunning(name) ? bus() : null);
+      try {
+        keyRing().open(factory.storeGuard()::findKeyRings);
+      } catch (ClusterKeyException e) {
+        key.removeKey();
+        throw e;
+      }
       membership.register(vertx, KintsugiNode::exit);
+      keyRing().start(vertx.getOrCreateContext());
     } else if (name.equals("origin") && deployer.isRunning(name)) {
       key.checkOrigins(bus());
     } else if (name.equals("journal") && !factory.offline()) {
@@ -238,6 +247,16 @@ public final class KintsugiNode {
               env, config.node(), config.setup(), reporter::recordSetupProblem);
       StartupPrerequisites.runUnlessCancelled(() -> applier.start().await(), cancelled);
     }
+  }
+
+  /// The cluster key must exist by the first call.
+  private KeyRingKeeper keyRing() {
+    var keeper = keyRing;
+    if (keeper == null) {
+      keeper = new KeyRingKeeper(config, bus());
+      keyRing = keeper;
+    }
+    return keeper;
   }
 
   private void announceReady() {
@@ -284,6 +303,7 @@ public final class KintsugiNode {
         }
         if (entry.name().equals("catalog")) {
           membership.register(vertx, KintsugiNode::exit);
+          keyRing().syncSoon();
         }
       }
       reporter.reportReady();
@@ -377,6 +397,9 @@ public final class KintsugiNode {
 
   private void stopBackgroundWork() {
     tlsIdentity.stop();
+    if (keyRing != null) {
+      keyRing.stop();
+    }
     var running = supervisor;
     if (running != null) {
       running.stop();

@@ -13,7 +13,6 @@ import io.kintsugi.contract.catalog.CatalogTlsContract;
 import io.kintsugi.contract.catalog.CatalogTlsContract.GetTlsIdentity;
 import io.kintsugi.contract.catalog.CatalogTlsContract.SaveTlsIdentity;
 import io.kintsugi.core.bus.MessageBus;
-import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.SecretCipher;
 import java.nio.file.Files;
@@ -22,6 +21,7 @@ import java.time.Duration;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,6 +40,7 @@ final class TlsIdentityKeeper {
 
   private final NodeConfig config;
   private final MessageBus bus;
+  private final Supplier<KeyRing> keys;
   private final Path storeFile;
 
   /// The presented certificate, while it is a generated one that may not be journaled.
@@ -48,7 +49,8 @@ final class TlsIdentityKeeper {
   private volatile boolean stopped;
   private boolean failureLogged;
 
-  TlsIdentityKeeper(NodeConfig config, MessageBus bus) {
+  TlsIdentityKeeper(NodeConfig config, MessageBus bus, Supplier<KeyRing> keys) {
+    this.keys = keys;
     this.config = config;
     this.bus = bus;
     storeFile = config.dataDir().resolve("tls-store");
@@ -119,7 +121,7 @@ final class TlsIdentityKeeper {
     }
     var pem = current.revealPem();
     if (!pem.equals(stored)) {
-      var wrapped = SecretCipher.wrap(readKeys(), PURPOSE, pem.getBytes(US_ASCII));
+      var wrapped = SecretCipher.wrap(keys.get(), PURPOSE, pem.getBytes(US_ASCII));
       bus.request(CatalogTlsContract.SAVE_TLS_IDENTITY, new SaveTlsIdentity(wrapped)).await();
       markCompared(cluster);
     }
@@ -149,10 +151,6 @@ final class TlsIdentityKeeper {
         bus.request(CatalogTlsContract.GET_TLS_IDENTITY, new GetTlsIdentity()).await().wrapped();
     return wrapped == null
         ? null
-        : new String(SecretCipher.unwrap(readKeys(), PURPOSE, wrapped), US_ASCII);
-  }
-
-  private KeyRing readKeys() {
-    return KeyRing.of(ClusterKey.parse(SecretFile.read(config.clusterKeyFile()).strip()));
+        : new String(SecretCipher.unwrap(keys.get(), PURPOSE, wrapped), US_ASCII);
   }
 }

@@ -87,7 +87,12 @@ record VerticleSettingsFactory(
                 GcVerticle.class, config -> new GcVerticle.Settings(config.compactBelowPercent())),
             new Wiring<>(
                 BackupVerticle.class,
-                config -> new BackupVerticle.Settings(database.address(), config.clusterKeyFile())),
+                config ->
+                    new BackupVerticle.Settings(
+                        database.address(),
+                        config.clusterKeyFile(),
+                        config.newClusterKeyFile(),
+                        config.rotatedClusterKeyFile())),
             new Wiring<>(
                 ObjectVerticle.class,
                 config -> new ObjectVerticle.Settings(config.clusterKeyFile(), spool(config))),

@@ -129,7 +129,7 @@ class ClusterJoinIT {
     var flags = cluster.flags("key");
     var keyFile = cluster.data("key").resolve("cluster.key");
     SecretFile.write(keyFile, "5a".repeat(32));
-    assertRefused("key", "cluster key differs from that of node n1", flags);
+    assertRefused("key", "cluster key does not verify this store", flags);
     Files.delete(keyFile);
     assertRefused("key", "has no cluster key", flags);
   }

@@ -254,7 +254,7 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     }
   }
 
-  /// Points that need a disk fault, a recovery or a tree.
+  /// Points that need a disk fault, a recovery, a key rotation or a tree.
   static EnumSet<CrashPoint> coveredByOtherTests() {
     return EnumSet.of(
         CrashPoint.PACK_FAILED,
@@ -266,6 +266,9 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
         CrashPoint.REPAIR_CREATED,
         CrashPoint.REPAIR_REBUILT,
         CrashPoint.ROWS_QUEUED,
+        CrashPoint.KEYS_SWAPPED,
+        CrashPoint.KEYS_STORED,
+        CrashPoint.KEYS_SPARE_WRITTEN,
         CrashPoint.TREE_SEALED,
         CrashPoint.TREE_WRITE_RECORDED,
         CrashPoint.TREE_PUBLISHED,

@@ -276,6 +276,22 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
   }
 
   @Test
+  void clusterKeyIsReplacedOnceACopyOfTheNewOneIsChecked() throws IOException {
+    open("system?tab=backup");
+    browser.click("Rotate");
+    browser.click("Rotate");
+    browser.awaitText("dialog", "Save the new cluster key");
+    browser.assertAccessible();
+    var pending = admin("GET", "/admin/cluster-key", null).getJsonObject("pending");
+    var copy = Files.copy(Path.of(pending.getString("file")), temp.resolve("copy.key"));
+    browser.type("dialog [name=copy]", copy.toString());
+    browser.click("I have a copy");
+    browser.awaitText("#cluster-key", "Retire old keys");
+    assertThat(admin("GET", "/admin/cluster-key", null).getString("key_id"))
+        .isEqualTo(pending.getString("key_id"));
+  }
+
+  @Test
   @Tag("long")
   void rebuildOfTheCatalogCanBeTestedAndRun() {
     admin("PUT", BUCKET + "/content?key=kept", "kept");

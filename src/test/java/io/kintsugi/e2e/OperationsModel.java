@@ -42,6 +42,7 @@ final class OperationsModel implements AutoCloseable {
     REPLACE_DISK,
     CHANGE_LAYOUT,
     DAMAGE_SHARDS,
+    ROTATE_KEY,
     RESTART,
     DAMAGE_DATABASE,
     LOSE_DATABASE,
@@ -50,6 +51,7 @@ final class OperationsModel implements AutoCloseable {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(75);
   private static final String ORIGINS = "/api/v1/origins";
+  private static final String CLUSTER_KEY = "/admin/cluster-key";
   private static final int INITIAL_ORIGINS = 6;
 
   /// Empty, packed, on both sides of the pack limit, and erasure coded.
@@ -151,6 +153,7 @@ final class OperationsModel implements AutoCloseable {
       case REPLACE_DISK -> replaceDisk();
       case CHANGE_LAYOUT -> changeLayout(pick(buckets), active.size());
       case DAMAGE_SHARDS -> damageShards();
+      case ROTATE_KEY -> rotateKey();
       case RESTART -> {
         stop();
         start();
@@ -222,8 +225,25 @@ final class OperationsModel implements AutoCloseable {
     var id = "added-" + ++addedOrigins;
     logDetail("add " + id);
     rest.post(
-        ORIGINS, "{\"id\":\"%s\",\"kind\":\"local\",\"path\":\"%s\"}".formatted(id, root(id)));
+        ORIGINS,
+        "{\"id\":\"%s\",\"kind\":\"local\",\"path\":\"%s\",\"encrypt_at_rest\":%s}"
+            .formatted(id, root(id), isEncrypted(id)));
     active.add(id);
+  }
+
+  private static boolean isEncrypted(String id) {
+    return id.matches(".*[02468]");
+  }
+
+  /// The rewrite, if one is requested, overlaps with the following operations.
+  private void rotateKey() throws Exception {
+    var newKeyId = rest.post(CLUSTER_KEY + "/rotate", "").at("/pending/key_id").asText();
+    writeObjects();
+    rest.post(CLUSTER_KEY + "/confirm", "{\"key_id\":\"%s\"}".formatted(newKeyId));
+    if (random.nextBoolean()) {
+      logDetail("retire the old generations");
+      rest.post(CLUSTER_KEY + "/retire", "");
+    }
   }
 
   private void drainAnyOrigin() throws Exception {
@@ -440,7 +460,9 @@ final class OperationsModel implements AutoCloseable {
     Files.write(
         configFile,
         currentOrigins().stream()
-            .map(id -> "[[origins]]%nid = \"%s\"%npath = \"%s\"".formatted(id, root(id)))
+            .map(id ->
+                "[[origins]]%nid = \"%s\"%npath = \"%s\"%nencrypt_at_rest = %s"
+                    .formatted(id, root(id), isEncrypted(id)))
             .toList());
   }
 
@@ -494,9 +516,7 @@ final class OperationsModel implements AutoCloseable {
     log("extract without " + disks.remove(random.nextInt(disks.size())));
     var target = directory.resolve("extracted");
     var command = new ArrayList<>(List.of("extract", "--versions", "--to", target.toString()));
-    if (random.nextBoolean()) {
-      command.addAll(List.of("--key-file", node.data().resolve("cluster.key").toString()));
-    }
+    command.addAll(List.of("--key-file", node.data().resolve("cluster.key").toString()));
     disks.forEach(id -> command.add(root(id).toString()));
     var result = CliResult.run(Map.of(), command.toArray(String[]::new));
     assertThat(result.code()).as("%s", result).isZero();

@@ -3,6 +3,7 @@ package io.kintsugi.e2e;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.core.format.PackName;
+import io.kintsugi.core.format.SealedKeyRing;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.WriteId;
 import java.io.IOException;
@@ -104,6 +105,7 @@ final class OriginFileAudit {
     if (name.equals(OriginMarker.FILE_NAME)
         || name.equals(JournalFileName.MEMBERSHIP_PATH)
         || name.equals(JournalFileName.SPARE_MEMBERSHIP_PATH)
+        || name.equals(SealedKeyRing.SPARE_PATH)
         || name.equals("journal/move")
         || name.equals("journal/ballast")) {
       return true;

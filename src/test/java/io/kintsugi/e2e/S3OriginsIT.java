@@ -19,7 +19,6 @@ import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.core.sync.RequestBody;
-import software.amazon.awssdk.services.s3.model.ServerSideEncryptionRule;
 
 /// Tests a node with six local and two S3 origins (B1).
 @ExtendWith(NodeLogs.class)
@@ -178,39 +177,33 @@ class S3OriginsIT {
     var created =
         node.rest().post("/api/v1/origins", s3Definition("cloud-3", ExternalS3Server.BUCKET));
     assertThat(created.path("marker").asText()).as(created.toString()).isEqualTo("ours");
-    assertThat(created.path("warning").asText())
-        .contains("cloud-3 is remote", "put-bucket-encryption");
-    assertWarnsUntilBucketsAreEncrypted(node);
+    assertThat(created.path("note").asText())
+        .contains("Existing data will move", "It is encrypted");
+    assertWarnsOnlyAboutUnencryptedOrigin();
     var missingBucket = s3Definition("cloud-4", "nowhere");
     assertThat(node.rest().expectError("POST", "/api/v1/origins", missingBucket, 503))
         .contains("cloud-4");
   }
 
-  private static void assertWarnsUntilBucketsAreEncrypted(RunningNode node) throws Exception {
-    node.rest().put("/api/v1/buckets/a-plain", "{}");
-    await()
-        .untilAsserted(() ->
-            assertThat(node.rest().get("/api/v1/durability").at("/warnings/0").asText())
-                .contains("cloud-3", "put-bucket-encryption --bucket a-plain"));
-    var rule =
-        ServerSideEncryptionRule.builder()
-            .applyServerSideEncryptionByDefault(byDefault -> byDefault.sseAlgorithm("AES256"))
-            .build();
-    try (var store = new NodeS3Client(node.s3Url())) {
-      var s3 = store.client();
-      for (var bucket : s3.listBuckets().buckets()) {
-        s3.putBucketEncryption(put ->
-            put.bucket(bucket.name())
-                .serverSideEncryptionConfiguration(config -> config.rules(rule)));
-      }
-      await()
-          .untilAsserted(
-              () -> assertThat(node.rest().get("/api/v1/durability").path("warnings")).isEmpty());
-      s3.deleteBucket(delete -> delete.bucket("a-plain"));
-      s3.listBuckets()
-          .buckets()
-          .forEach(bucket -> s3.deleteBucketEncryption(delete -> delete.bucket(bucket.name())));
-    }
+  private void assertWarnsOnlyAboutUnencryptedOrigin() throws Exception {
+    assertThat(node.rest().get("/api/v1/durability").path("warnings")).isEmpty();
+    var plain =
+        s3Definition("cloud-plain", ExternalS3Server.BUCKET)
+            .replaceFirst("\\{", "{\"encrypt_at_rest\": false, \"write_enabled\": false,");
+    assertThat(node.rest().post("/api/v1/origins", plain).path("note").asText())
+        .contains("not encrypted");
+    var durability = node.rest().get("/api/v1/durability");
+    assertThat(durability.at("/warnings/0").asText())
+        .contains("cloud-plain")
+        .doesNotContain("cloud-3");
+    assertThat(durability.path("unencrypted_origins").toString())
+        .contains("disk-1", "cloud-plain")
+        .doesNotContain("cloud-3");
+    assertThat(
+            node.rest()
+                .expectError(
+                    "PATCH", "/api/v1/origins/cloud-plain", "{\"encrypt_at_rest\": true}", 400))
+        .contains("drain this one");
   }
 
   private static String s3Definition(String id, String bucket) {

@@ -82,12 +82,12 @@ class SchemaCompatibilityIT {
           CREATE INDEX ON node (version)                        |
           ALTER TABLE node ADD x int CHECK (x > 0)              |
           ALTER TABLE node ADD x int NOT NULL DEFAULT 0         |
-          ALTER TABLE node ALTER key_id SET DEFAULT 0           |
+          ALTER TABLE node ALTER running SET DEFAULT true       |
           ALTER TABLE node ADD x int NOT NULL                   | column node.x is new and required
-          ALTER TABLE node DROP key_id                          | column node.key_id was removed
-          ALTER TABLE node ALTER key_id TYPE bigint             | column node.key_id changed
+          ALTER TABLE node DROP running                         | column node.running was removed
+          ALTER TABLE node ALTER running TYPE text              | column node.running changed
           ALTER TABLE node ALTER address SET NOT NULL           | column node.address changed
-          ALTER TABLE node ALTER key_id DROP NOT NULL           | column node.key_id changed
+          ALTER TABLE node ALTER running DROP NOT NULL          | column node.running changed
           CREATE UNIQUE INDEX u ON node (address)               | rule u on node (address) is new
           ALTER TABLE node DROP CONSTRAINT node_pkey            | rule node_pkey on node (name) was removed
           DROP FUNCTION attach_journaled_tables                 | function attach_journaled_tables() was removed

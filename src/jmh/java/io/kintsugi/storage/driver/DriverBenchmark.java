@@ -4,6 +4,8 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.driver.local.LocalDriver;
 import io.kintsugi.storage.driver.s3.S3Driver;
 import io.kintsugi.storage.driver.sftp.SftpDriver;
@@ -14,6 +16,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -24,12 +27,14 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /// Compares each driver's upload and download time for one large file with that of the protocol's
-/// standard client.
+/// standard client, and the time with encryption with that without.
 ///
 /// Runs alternate against the same loopback server without flushing, and medians are reported. SMB
 /// is compared with the same signing algorithm; smbclient's GMAC and unsigned times are printed for
 /// reference.
 public final class DriverBenchmark {
+  private static final String PLAIN = "ours";
+  private static final String ENCRYPTED = "0123456789abcdef-1";
   private static final int ROUNDS = 3;
   private static final int CHUNK_BYTES = 1 << 20;
 
@@ -163,8 +168,16 @@ public final class DriverBenchmark {
 
   private void comparePutAndGet(StorageDriver driver, Transfer put, Transfer get, String client)
       throws Exception {
-    compare(new Comparison("put against " + client, () -> put(driver), put));
-    compare(new Comparison("get against " + client, () -> get(driver), get));
+    compare(new Comparison("put against " + client, () -> put(driver, PLAIN), put));
+    compare(new Comparison("get against " + client, () -> get(driver, PLAIN), get));
+    var encrypting =
+        new EncryptingDriver(driver, KeyRing.of(ClusterKey.generate(new SecureRandom())));
+    compare(
+        new Comparison(
+            "encrypted put", () -> put(encrypting, ENCRYPTED), () -> put(driver, PLAIN)));
+    compare(
+        new Comparison(
+            "encrypted get", () -> get(encrypting, ENCRYPTED), () -> get(driver, PLAIN)));
   }
 
   private static void compare(Comparison comparison) throws Exception {
@@ -199,11 +212,11 @@ public final class DriverBenchmark {
   }
 
   /// Reads the local file, as the client does.
-  private void put(StorageDriver driver) throws Exception {
-    driver.remove("ours");
+  private void put(StorageDriver driver, String name) throws Exception {
+    driver.remove(name);
     var chunk = ByteBuffer.allocateDirect(CHUNK_BYTES);
     try (var in = Files.newByteChannel(local);
-        var file = driver.createNew("ours", sizeBytes)) {
+        var file = driver.createNew(name, sizeBytes)) {
       while (in.read(chunk.clear()) > 0) {
         file.write(chunk.flip());
       }
@@ -215,10 +228,10 @@ public final class DriverBenchmark {
   }
 
   /// Writes a local file, as the client does.
-  private void get(StorageDriver driver) throws Exception {
+  private void get(StorageDriver driver, String name) throws Exception {
     var target = local.resolveSibling("got");
     var chunk = ByteBuffer.allocateDirect(CHUNK_BYTES);
-    try (var file = driver.openRead("ours");
+    try (var file = driver.openRead(name);
         var out = FileChannel.open(target, CREATE, TRUNCATE_EXISTING, WRITE)) {
       file.adviseSequentialRead(0, sizeBytes);
       for (long pos = 0; pos < sizeBytes; pos += chunk.limit()) {

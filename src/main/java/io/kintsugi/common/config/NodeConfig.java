@@ -184,6 +184,16 @@ public record NodeConfig(
     return Objects.requireNonNullElse(secrets.clusterKeyFile(), dataDir.resolve("cluster.key"));
   }
 
+  /// Returns where the key is kept from a rotation until a supplied key file has it.
+  public Path rotatedClusterKeyFile() {
+    return dataDir.resolve("cluster.key.rotated");
+  }
+
+  /// Returns where a rotation puts the next cluster key.
+  public Path newClusterKeyFile() {
+    return dataDir.resolve("cluster.key.new");
+  }
+
   /// Returns the files with secrets or settings, which no origin may contain.
   public List<Path> protectedFiles() {
     var files = new ArrayList<>(originAccess.sourceFiles());

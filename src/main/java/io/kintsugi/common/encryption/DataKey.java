@@ -12,10 +12,11 @@ import io.kintsugi.contract.model.object.EncryptionRequest;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.util.Base64;
-import java.util.HexFormat;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -42,16 +43,13 @@ public final class DataKey {
 
   /// Generates the key of a new object or upload.
   public static DataKey generate(
-      ClusterKey clusterKey, EncryptionRequest request, String bucket, String key) {
+      KeyRing keys, EncryptionRequest request, String bucket, String key) {
     var secret = Random.randBytes(KEY_BYTES);
     var customerKey = request.customerKey();
     var context = wrappingContext(bucket, key);
     try {
       return customerKey == null
-          ? new DataKey(
-              secret,
-              EncryptionMode.SSE_S3,
-              prefix(clusterKey) + wrap(clusterKey.objectWrappingKey(), context, secret))
+          ? new DataKey(secret, EncryptionMode.SSE_S3, wrap(keys.current(), context, secret))
           : new DataKey(
               secret,
               EncryptionMode.SSE_C,
@@ -67,7 +65,7 @@ public final class DataKey {
   ///
   /// @param headers the stored headers of the object or upload
   public static @Nullable DataKey open(
-      ClusterKey clusterKey,
+      KeyRing keys,
       @Nullable CustomerKey customerKey,
       String bucket,
       String key,
@@ -78,7 +76,7 @@ public final class DataKey {
       return opened;
     }
     try {
-      var secret = unwrap(clusterKey.objectWrappingKey(), wrappingContext(bucket, key), wrapped);
+      var secret = unwrap(keys, wrappingContext(bucket, key), wrapped);
       return new DataKey(secret, EncryptionMode.SSE_S3, wrapped);
     } catch (GeneralSecurityException e) {
       throw KintsugiException.of(
@@ -86,6 +84,26 @@ public final class DataKey {
               "Cannot unwrap the data key of %s/%s: it was not wrapped with this cluster key"
                   .formatted(bucket, key))
           .withCause(e);
+    }
+  }
+
+  /// Returns the headers with their SSE-S3 key wrapped by the current generation. They are
+  /// unchanged if they have no such key, or one that cannot be unwrapped.
+  public static Map<String, String> rewrap(
+      KeyRing keys, String bucket, String key, Map<String, String> headers) {
+    var wrapped = headers.get(EncryptionMetadata.KEY_HEADER);
+    var current = keys.current();
+    if (wrapped == null || wrapped.startsWith(prefix(current))) {
+      return headers;
+    }
+    try {
+      var context = wrappingContext(bucket, key);
+      var result = new HashMap<>(headers);
+      result.put(
+          EncryptionMetadata.KEY_HEADER, wrap(current, context, unwrap(keys, context, wrapped)));
+      return result;
+    } catch (GeneralSecurityException _) {
+      return headers;
     }
   }
 
@@ -146,6 +164,11 @@ public final class DataKey {
     return decrypter;
   }
 
+  private static String wrap(ClusterKey generation, byte[] context, byte[] secret)
+      throws GeneralSecurityException {
+    return prefix(generation) + wrap(generation.objectWrappingKey(), context, secret);
+  }
+
   private static String wrap(byte[] wrappingKey, byte[] context, byte[] secret)
       throws GeneralSecurityException {
     StreamSegmentEncrypter encrypter = newAead(wrappingKey).newStreamSegmentEncrypter(context);
@@ -153,6 +176,16 @@ public final class DataKey {
     ciphertext.put(encrypter.getHeader());
     encrypter.encryptSegment(ByteBuffer.wrap(secret), true, ciphertext);
     return Base64.getEncoder().encodeToString(ciphertext.array());
+  }
+
+  private static byte[] unwrap(KeyRing keys, byte[] context, String wrapped)
+      throws GeneralSecurityException {
+    for (var generation : keys.generations().keys()) {
+      if (wrapped.startsWith(prefix(generation))) {
+        return unwrap(generation.objectWrappingKey(), context, wrapped);
+      }
+    }
+    throw new GeneralSecurityException("Unknown key generation");
   }
 
   private static byte[] unwrap(byte[] wrappingKey, byte[] context, String wrapped)
@@ -173,7 +206,7 @@ public final class DataKey {
   }
 
   private static String prefix(ClusterKey clusterKey) {
-    return EncryptionMetadata.SSE_S3_PREFIX + HexFormat.of().toHexDigits(clusterKey.keyId()) + ".";
+    return EncryptionMetadata.SSE_S3_PREFIX + ClusterKey.formatId(clusterKey.keyId()) + ".";
   }
 
   private static byte[] decode(CustomerKey customerKey) {

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public final class EncryptionMetadata {
   /// The wrapped data key; see [DataKey].
-  static final String KEY_HEADER = "x-kintsugi-data-key";
+  public static final String KEY_HEADER = "x-kintsugi-data-key";
 
   /// The part numbers and sizes of a completed upload; see [CipherLayout].
   private static final String PARTS_HEADER = "x-kintsugi-cipher-parts";

@@ -22,7 +22,8 @@ public final class SealedRecords {
   /// Returns nothing unless this cluster sealed the text for this purpose.
   public <T extends Record> Optional<T> open(String purpose, String sealed, Class<T> type) {
     try {
-      var json = SecretCipher.unwrap(keys, purpose, sealed.replace('-', '+').replace('_', '/'));
+      var json =
+          SecretCipher.unwrapPresented(keys, purpose, sealed.replace('-', '+').replace('_', '/'));
       return Optional.of(JsonCodec.decode(json, type));
     } catch (IllegalArgumentException _) {
       return Optional.empty();

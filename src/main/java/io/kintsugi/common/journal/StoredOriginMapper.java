@@ -25,7 +25,8 @@ public final class StoredOriginMapper {
         row.path(),
         row.state().label(),
         row.incarnation(),
-        row.created());
+        row.created(),
+        row.encrypted());
   }
 
   public static StoredDefinitionRow toStored(DefinitionRow row) {

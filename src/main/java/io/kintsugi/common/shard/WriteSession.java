@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -18,12 +19,15 @@ public final class WriteSession {
   private final String sessionId;
   private final long sessionBits;
   private final long leaseMillis;
+  private final IntSupplier generation;
   private final TreeSet<Long> reservedCounters = new TreeSet<>();
   private long nextCounter = 1;
   private long leaseExpiryNanos;
   private boolean invalid;
 
-  WriteSession(Session session, long requestedNanos) {
+  /// @param generation the key generation that new ids carry
+  WriteSession(Session session, long requestedNanos, IntSupplier generation) {
+    this.generation = generation;
     sessionId = session.sessionId();
     sessionBits = HexFormat.fromHexDigitsToLong(sessionId);
     leaseMillis = session.leaseMillis();
@@ -83,11 +87,17 @@ public final class WriteSession {
   }
 
   public WriteId nextWriteId() {
+    skipToGeneration();
     return new WriteId(sessionBits, nextCounter++);
+  }
+
+  private void skipToGeneration() {
+    nextCounter = Math.max(nextCounter, WriteId.firstCounter(generation.getAsInt()));
   }
 
   /// Returns the lowest counter for which a commit may still be requested.
   long lowWaterMark() {
+    skipToGeneration();
     return reservedCounters.isEmpty() ? nextCounter : reservedCounters.first();
   }
 

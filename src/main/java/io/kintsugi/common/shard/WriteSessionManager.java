@@ -17,6 +17,7 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,6 +35,7 @@ public final class WriteSessionManager {
   private final IdlePacer pacer;
   private final ShardDiscarder discarder;
   private final String holder;
+  private final IntSupplier generation;
   private final Consumer<WriteSession> onLost;
   private final Registration fenceSubscription;
   private @Nullable WriteSession current;
@@ -46,6 +48,16 @@ public final class WriteSessionManager {
 
   /// @param onLost called, possibly more than once, when a session expires or is invalidated
   public WriteSessionManager(RuntimeEnvironment env, String holder, Consumer<WriteSession> onLost) {
+    this(env, holder, () -> 0, onLost);
+  }
+
+  /// @param generation the key generation of the segments or packs that get their ids from here
+  public WriteSessionManager(
+      RuntimeEnvironment env,
+      String holder,
+      IntSupplier generation,
+      Consumer<WriteSession> onLost) {
+    this.generation = generation;
     this.env = env;
     this.onLost = onLost;
     pacer = new IdlePacer(env);
@@ -93,7 +105,7 @@ public final class WriteSessionManager {
             new OpenSession(holder, env.processId()),
             OPEN_TIMEOUT_MILLIS)
         .map(response -> {
-          var session = new WriteSession(response, requestedNanos);
+          var session = new WriteSession(response, requestedNanos, generation);
           LOG.info(
               "Write session opened session={} leaseMillis={}",
               session.sessionId(),

@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
-import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -42,11 +42,10 @@ public abstract class FeatureVerticle<S extends Record> extends VerticleBase {
     return VertxEnvironment.of(vertx, process());
   }
 
-  protected final Future<ClusterKey> readClusterKey(Path file) {
+  protected final Future<KeyRing> loadKeys(Path keyFile) {
     return vertx
-        .fileSystem()
-        .readFile(file.toString())
-        .map(content -> ClusterKey.parse(content.toString().strip()));
+        .executeBlocking(() -> ProcessKeyRings.get(keyFile), false)
+        .map(keys -> requireNonNull(keys));
   }
 
   /// Sets what applies the settings that the verticle does not look up each time it needs them.

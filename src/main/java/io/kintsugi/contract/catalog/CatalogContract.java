@@ -629,7 +629,6 @@ public final class CatalogContract {
   /// @param survivesNodeLosses how many more nodes may fail; null on a single node or without
   ///   objects
   /// @param survivesZoneLosses likewise for zones; null unless the nodes are in several
-  /// @param encryptsByDefault whether the bucket has a default encryption
   /// @param awaitingUpload the objects with deferred shards, which count as redundancy only once
   ///   uploaded
   public record BucketDurability(
@@ -643,7 +642,6 @@ public final class CatalogContract {
       List<String> unreachableOrigins,
       @Nullable Integer survivesNodeLosses,
       @Nullable Integer survivesZoneLosses,
-      boolean encryptsByDefault,
       AwaitingUpload awaitingUpload) {
 
     public BucketDurability(
@@ -666,7 +664,6 @@ public final class CatalogContract {
           unreachableOrigins,
           null,
           null,
-          false,
           AwaitingUpload.NONE);
     }
 

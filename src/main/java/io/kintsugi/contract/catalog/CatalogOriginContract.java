@@ -45,6 +45,7 @@ public final class CatalogOriginContract {
   /// @param state new (marker not yet written), ready or removed
   /// @param incarnation 16 hex digits that change when the storage is replaced
   /// @param safeModeReason why writes and deletes are suspended, or null; set only in listings
+  /// @param encrypted once true, it also holds for the storage that replaces this one
   public record OriginRow(
       String originId,
       OriginKind kind,
@@ -52,7 +53,8 @@ public final class CatalogOriginContract {
       OriginLifecycle state,
       String incarnation,
       Instant created,
-      @Nullable String safeModeReason) {
+      @Nullable String safeModeReason,
+      boolean encrypted) {
     public OriginRow(
         String originId,
         OriginKind kind,
@@ -60,7 +62,7 @@ public final class CatalogOriginContract {
         OriginLifecycle state,
         String incarnation,
         Instant created) {
-      this(originId, kind, path, state, incarnation, created, null);
+      this(originId, kind, path, state, incarnation, created, null, false);
     }
   }
 
@@ -74,7 +76,18 @@ public final class CatalogOriginContract {
       String path,
       OriginLifecycle state,
       String incarnation,
-      @Nullable String expectedIncarnation) {}
+      @Nullable String expectedIncarnation,
+      boolean encrypted) {
+    public SaveOriginRow(
+        String originId,
+        OriginKind kind,
+        String path,
+        OriginLifecycle state,
+        String incarnation,
+        @Nullable String expectedIncarnation) {
+      this(originId, kind, path, state, incarnation, expectedIncarnation, false);
+    }
+  }
 
   private CatalogOriginContract() {}
 }

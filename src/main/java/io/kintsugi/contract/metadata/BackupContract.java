@@ -7,7 +7,7 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Bus API for backing up and restoring settings, alerts and metrics, and for the reminder to copy
+/// Bus API for backing up and restoring settings, alerts and metrics, and for copying and rotating
 /// the cluster key.
 public final class BackupContract {
   /// The maximum size of one part of a backup file.
@@ -34,7 +34,25 @@ public final class BackupContract {
       new RpcMethod<>(
           "backup.call.get-cluster-key-state.v1", GetClusterKeyState.class, ClusterKeyState.class);
 
-  /// Idempotent. Fails with CONFLICT if the copy is of another key.
+  /// Creates the next cluster key, unless one waits for its confirmation already.
+  public static final RpcMethod<RotateClusterKey, ClusterKeyState> ROTATE_CLUSTER_KEY =
+      new RpcMethod<>(
+          "backup.call.rotate-cluster-key.v1",
+          RotateClusterKey.class,
+          ClusterKeyState.class,
+          TIMEOUT_MILLIS);
+
+  /// Starts to rewrite what the earlier key generations protect. Idempotent.
+  public static final RpcMethod<RetireKeys, ClusterKeyState> RETIRE_KEYS =
+      new RpcMethod<>(
+          "backup.call.retire-keys.v1", RetireKeys.class, ClusterKeyState.class, TIMEOUT_MILLIS);
+
+  public static final RpcMethod<GetRetirement, Retirement> GET_RETIREMENT =
+      new RpcMethod<>("backup.call.get-retirement.v1", GetRetirement.class, Retirement.class, 2_000)
+          .singleton();
+
+  /// Ends a rotation if the copy is of its new key. Idempotent. Fails with CONFLICT if the copy is
+  /// of another key.
   public static final RpcMethod<ConfirmKeyCopy, ClusterKeyState> CONFIRM_KEY_COPY =
       new RpcMethod<>(
           "backup.call.confirm-key-copy.v1",
@@ -75,7 +93,37 @@ public final class BackupContract {
   ///
   /// @param keyId eight hexadecimal digits
   /// @param file where `node` keeps the key
-  public record ClusterKeyState(String keyId, String node, String file, boolean copyConfirmed) {}
+  /// @param pending the next key, while a rotation waits for its confirmation
+  /// @param oldGenerations the key generations that no longer protect new data
+  /// @param outdatedOrigins those that a former cluster key may still open
+  /// @param retirement null unless the old generations are being retired
+  public record ClusterKeyState(
+      String keyId,
+      String node,
+      String file,
+      boolean copyConfirmed,
+      @Nullable PendingKey pending,
+      int oldGenerations,
+      List<String> outdatedOrigins,
+      @Nullable Retirement retirement) {
+    public ClusterKeyState {
+      outdatedOrigins = List.copyOf(outdatedOrigins);
+    }
+  }
+
+  public record PendingKey(String keyId, String file) {}
+
+  public record RotateClusterKey() {}
+
+  public record RetireKeys() {}
+
+  public record GetRetirement() {}
+
+  /// The progress of the rewrite, as of its last pass.
+  ///
+  /// @param totalSegments the most that were found since the task started on this node
+  /// @param waitingFor what is left to do, in words
+  public record Retirement(long remainingSegments, long totalSegments, String waitingFor) {}
 
   /// Records that a copy of the cluster key exists.
   ///

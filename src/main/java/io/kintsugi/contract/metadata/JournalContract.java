@@ -31,6 +31,12 @@ public final class JournalContract {
       new RpcMethod<>("journal.call.repair.v1", RepairJournal.class, EmptyResponse.class, 25_000)
           .singleton();
 
+  /// Replaces all journal files of earlier key generations by snapshots. Fails unless every origin
+  /// is then rid of them. Idempotent; the work continues after a TIMEOUT.
+  public static final RpcMethod<PurgeJournal, EmptyResponse> PURGE =
+      new RpcMethod<>("journal.call.purge.v1", PurgeJournal.class, EmptyResponse.class, 600_000)
+          .singleton();
+
   /// Like [#SYNC], and then updates the membership files on the reachable origins.
   public static final RpcMethod<PublishMembership, EmptyResponse> PUBLISH_MEMBERSHIP =
       new RpcMethod<>(
@@ -89,6 +95,9 @@ public final class JournalContract {
   public record StoreFounded(String clusterId, boolean created) {}
 
   public record RepairJournal() {}
+
+  /// Names the oldest key generation whose files are kept.
+  public record PurgeJournal(int generation) {}
 
   public record PublishMembership() {}
 

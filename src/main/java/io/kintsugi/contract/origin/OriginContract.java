@@ -195,7 +195,8 @@ public final class OriginContract {
       @Nullable String device,
       @Nullable String node,
       @Nullable String zone,
-      @Nullable Boolean remoteOverride) {
+      @Nullable Boolean remoteOverride,
+      boolean encrypted) {
     public static final String HUNG = "hung";
     public static final String FULL = "full";
     public static final String READ_ONLY = "read-only";
@@ -211,6 +212,9 @@ public final class OriginContract {
 
     /// Writes make no progress. The origin gets new shards only if a write has no other choice.
     public static final String STALLED = "stalled";
+
+    /// The marker has an earlier version of the key ring.
+    public static final String KEYS_OUTDATED = "keys-outdated";
 
     public OriginState {
       flags = List.copyOf(flags);
@@ -263,7 +267,8 @@ public final class OriginContract {
           null,
           null,
           null,
-          null);
+          null,
+          false);
     }
 
     public OriginState withHost(@Nullable String newNode, @Nullable String newZone) {
@@ -290,7 +295,8 @@ public final class OriginContract {
           device,
           newNode,
           newZone,
-          remoteOverride);
+          remoteOverride,
+          encrypted);
     }
 
     /// Returns whether the origin is slow or metered, so that traffic to it is to be avoided.
@@ -328,6 +334,10 @@ public final class OriginContract {
     /// Capacity is unknown before the first probe, and some backends never report it.
     public boolean reportsCapacity() {
       return totalBytes > 0 && totalBytes < Long.MAX_VALUE;
+    }
+
+    public boolean hasCurrentKeys() {
+      return online() && !flags.contains(KEYS_OUTDATED);
     }
 
     /// Returns whether the origin is owned and known to respond.

@@ -58,6 +58,13 @@ public record OriginDefinition(
     return remoteOverride == null ? kind.isRemoteByDefault() : remoteOverride;
   }
 
+  /// Returns whether everything on the origin is to be encrypted. By default, all shard origins but
+  /// local disks are.
+  public boolean encryptsAtRest() {
+    var setting = settings.get(OriginKind.ENCRYPT_AT_REST);
+    return !holdsFiles() && (setting == null ? kind.isShared() : setting.equals("true"));
+  }
+
   /// Returns whether each request is assumed to cost money.
   public boolean billsRequests() {
     return kind == OriginKind.S3 && remote();

@@ -27,6 +27,9 @@ public enum OriginKind implements LabeledEnum {
   /// for backends without notifications.
   public static final String WATCH = "watch";
 
+  /// Whether a shard origin is encrypted: `true` or `false`. It cannot be changed later.
+  public static final String ENCRYPT_AT_REST = "encrypt_at_rest";
+
   /// The credential that takes the place of the file in `key_file`.
   public static final String PRIVATE_KEY = "private_key";
 
@@ -95,6 +98,7 @@ public enum OriginKind implements LabeledEnum {
     var all = new LinkedHashSet<>(requiredSettings());
     all.addAll(optionalSettings());
     all.add(WATCH);
+    all.add(ENCRYPT_AT_REST);
     for (var credential : credentialNames()) {
       all.add(credential + "_file");
       all.add(credential + "_env");

@@ -51,6 +51,7 @@ public enum ChangeKind {
   WRITE_INTENT_COMPLETED(IntentCompleted.class),
   BUCKET_DOCUMENT_SET(BucketDocumentSet.class),
   VERSION_ATTRIBUTES_SET(AttributesSet.class),
+  DATA_KEYS_REWRAPPED(ObjectChanges.DataKeysRewrapped.class),
   ROW_CHANGED(RowChanged.class),
 
   /// A kind written by a newer version, which this version cannot replay.

@@ -119,5 +119,17 @@ public final class ObjectChanges {
   /// if the session is closed.
   public record SessionAdvanced(String sessionId, long lowWatermark, boolean closed) {}
 
+  /// SSE-S3 keys that a newer key generation has wrapped.
+  public record DataKeysRewrapped(List<RewrappedKey> keys) {
+    public DataKeysRewrapped {
+      keys = List.copyOf(keys);
+    }
+  }
+
+  /// The new value of the stored header with the data key.
+  ///
+  /// @param id of a version or an upload
+  public record RewrappedKey(String id, String bucket, String key, String dataKey) {}
+
   private ObjectChanges() {}
 }

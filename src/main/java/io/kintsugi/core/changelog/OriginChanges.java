@@ -14,7 +14,8 @@ public final class OriginChanges {
       String path,
       String state,
       String incarnation,
-      Instant created) {}
+      Instant created,
+      boolean encrypted) {}
 
   /// A version of an origin's definition, as membership files contain it.
   ///

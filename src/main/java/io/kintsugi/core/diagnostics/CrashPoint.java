@@ -153,6 +153,12 @@ public enum CrashPoint {
   PACK_QUARANTINED,
   /// A pack is deleted from quarantine; the directory is not flushed.
   PACK_REMOVED,
+  /// The catalog has the next version of the key ring; no node has stored it.
+  KEYS_SWAPPED,
+  /// A node has stored the next version of the key ring, but not replaced its cluster key.
+  KEYS_STORED,
+  /// An origin has the next version of the key ring in its spare file, but not in its marker.
+  KEYS_SPARE_WRITTEN,
   /// A tree file is flushed on all target origins but not visible.
   TREE_SEALED,
   /// A tree write intent is recorded; no replica has its final name.

@@ -15,8 +15,8 @@ import javax.crypto.Mac;
 import javax.crypto.spec.HKDFParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 
-/// The cluster's 256-bit master secret. It is never used directly: a separate key is derived for
-/// each [Purpose] with HKDF-SHA-256.
+/// A 256-bit secret: the operator's cluster key, or one of the [KeyGenerations] that it wraps. It
+/// is never used directly: a separate key is derived for each [Purpose] with HKDF-SHA-256.
 public final class ClusterKey {
   public static final int BYTES = 32;
   public static final int MAC_BYTES = 32;
@@ -36,7 +36,10 @@ public final class ClusterKey {
     MARKER("kintsugi/marker/1"),
     JOURNAL("kintsugi/journal/1"),
     WRAP("kintsugi/wrap/1"),
-    OBJECT("kintsugi/object/1");
+    OBJECT("kintsugi/object/1"),
+    FILE("kintsugi/file/1"),
+    NONCE("kintsugi/nonce/1"),
+    RING("kintsugi/ring/1");
 
     private final String info;
 
@@ -71,6 +74,11 @@ public final class ClusterKey {
     return keyId;
   }
 
+  /// Formats an id as eight hexadecimal digits.
+  public static String formatId(int keyId) {
+    return HexFormat.of().toHexDigits(keyId);
+  }
+
   /// Returns the secret as stored in the key file and the recovery phrase.
   public String revealHex() {
     return HexFormat.of().formatHex(secret);
@@ -97,14 +105,13 @@ public final class ClusterKey {
     }
   }
 
-  /// Returns the AES key used by [SecretCipher].
-  SecretKeySpec wrappingKey() {
-    return new SecretKeySpec(derive(secret, Purpose.WRAP.info), "AES");
+  SecretKeySpec aesKey(Purpose purpose) {
+    return new SecretKeySpec(Objects.requireNonNull(derivedKeys.get(purpose)).getEncoded(), "AES");
   }
 
   /// Returns the key that wraps the data keys of SSE-S3 objects.
   public byte[] objectWrappingKey() {
-    return Objects.requireNonNull(derivedKeys.get(Purpose.OBJECT)).getEncoded();
+    return aesKey(Purpose.OBJECT).getEncoded();
   }
 
   /// Checks a MAC in constant time.

@@ -19,10 +19,18 @@ public record JournalFileName(long instanceId, long number, boolean snapshot) {
   /// Stands in for the membership file while that is being replaced.
   public static final String SPARE_MEMBERSHIP_PATH = MEMBERSHIP_PATH + ".spare";
 
+  /// Occupies space that the journal can use when a disk is full.
+  public static final String BALLAST_PATH = DIRECTORY + "/ballast";
+
   private static final String SNAPSHOT_SUFFIX = ".snapshot";
   private static final int HEX_CHARS = 16;
   private static final Pattern NAME =
       Pattern.compile("([0-9a-f]{16})-([0-7][0-9a-f]{15})(\\.snapshot)?");
+
+  /// Returns the key generation of the file. No record in it has an older one.
+  public int generation() {
+    return WriteId.generationOf(number);
+  }
 
   public String fileName() {
     var hex = HexFormat.of();

@@ -13,9 +13,10 @@ import org.jspecify.annotations.Nullable;
 
 /// One record of a journal file: a batch of catalog changes or a part of a snapshot.
 ///
-/// A record consists of a 64-byte header, the body and a 36-byte trailer (CRC32C and MAC). Records
-/// are contiguous; zeros may follow the last one. Changes and snapshot rows are stored as a zlib
-/// stream (RFC 1950) if that is shorter.
+/// A record consists of a 64-byte header, the body and a 36-byte trailer (CRC32C and MAC). Zeros
+/// before the trailer make it end at a block of the [FileCipher]. Records are contiguous; zeros may
+/// follow the last one. Changes and snapshot rows are stored as a zlib stream (RFC 1950) if that is
+/// shorter.
 ///
 /// @param instanceId the process instance that wrote it, as in the file name
 /// @param firstSeq sequence number of the first change; for a snapshot, the sequence number it was
@@ -93,17 +94,22 @@ public record JournalRecord(
     // A snapshot's trailer must have a constant size.
     var compressed = kind == Kind.CHANGES || kind == Kind.SNAPSHOT_PIECE ? compress(text) : null;
     var stored = compressed == null ? text : compressed;
-    var bytes = new byte[HEADER_BYTES + stored.length + TRAILER_BYTES];
+    var bytes = new byte[recordBytes(stored.length)];
     var out = ByteBuffer.wrap(bytes).putLong(MAGIC);
     out.put((byte) FormatMismatch.CURRENT).position(KIND_OFFSET);
     out.put((byte) kind.code).put((byte) (compressed == null ? 0 : 1)).position(INSTANCE_ID_OFFSET);
     out.putLong(instanceId).putLong(firstSeq).putLong(lastSeq);
     out.putInt(entries).putInt(stored.length).putInt(key.keyId());
     out.putInt(compressed == null ? 0 : text.length);
-    out.position(HEADER_BYTES).put(stored);
+    out.position(HEADER_BYTES).put(stored).position(bytes.length - TRAILER_BYTES);
     out.putInt(checksum(bytes, 0, out.position()));
     out.put(key.mac(Purpose.JOURNAL, bytes, 0, out.position()));
     return bytes;
+  }
+
+  /// Returns the size of a record with a stored body of this size.
+  public static int recordBytes(int bodyBytes) {
+    return (int) FileCipher.alignUp(HEADER_BYTES + bodyBytes + TRAILER_BYTES);
   }
 
   /// Returns null unless the result is shorter than the text.
@@ -157,11 +163,11 @@ public record JournalRecord(
     if (bodyBytes < 0 || bodyBytes > MAX_BODY_BYTES) {
       return new Decoded.Corrupt("invalid body length " + bodyBytes);
     }
-    int bytes = HEADER_BYTES + bodyBytes + TRAILER_BYTES;
+    int bytes = recordBytes(bodyBytes);
     if (available < bytes) {
       return new Decoded.Torn(bytes - available);
     }
-    int checksumOffset = HEADER_BYTES + bodyBytes;
+    int checksumOffset = bytes - TRAILER_BYTES;
     if (isBlank(source, offset + checksumOffset, offset + bytes)) {
       return new Decoded.Unfinished();
     }
@@ -179,6 +185,11 @@ public record JournalRecord(
         && ByteBuffer.wrap(file).getLong() == MAGIC
         && file[FORMAT_OFFSET] == 0
         && file[FORMAT_OFFSET + 1] != 0;
+  }
+
+  /// Returns the id of the key that signed the record at the start of the buffer.
+  public static int keyIdOf(ByteBuffer record) {
+    return record.getInt(record.position() + KEY_ID_OFFSET);
   }
 
   /// Returns whether the range is all zeros, as preallocated space is.
@@ -229,7 +240,7 @@ public record JournalRecord(
   }
 
   private static Decoded parse(byte[] source, int offset, int bytes, ByteBuffer header) {
-    int length = bytes - HEADER_BYTES - TRAILER_BYTES;
+    int length = header.getInt(BODY_LENGTH_OFFSET);
     var body =
         header.get(COMPRESSED_OFFSET) == 0
             ? new String(source, offset + HEADER_BYTES, length, StandardCharsets.UTF_8)

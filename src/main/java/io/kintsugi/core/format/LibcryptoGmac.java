@@ -97,7 +97,7 @@ final class LibcryptoGmac extends Gmac {
     return hash;
   }
 
-  private static void free(MemorySegment context) {
+  static void free(MemorySegment context) {
     try {
       Evp.FREE.invokeExact(context);
     } catch (Throwable e) {
@@ -105,18 +105,18 @@ final class LibcryptoGmac extends Gmac {
     }
   }
 
-  private static void check(int result) {
+  static void check(int result) {
     if (result != 1) {
       throw new IllegalStateException("The library returned an error");
     }
   }
 
-  private static IllegalStateException failure(Throwable cause) {
+  static IllegalStateException failure(Throwable cause) {
     return new IllegalStateException("Failed to call libcrypto", cause);
   }
 
   /// The downcall handles. This class fails to initialize if the library is missing.
-  private static final class Evp {
+  static final class Evp {
     static final MethodHandle INIT_LIBRARY =
         find("OPENSSL_init_crypto", FunctionDescriptor.of(JAVA_INT, JAVA_LONG, ADDRESS));
     static final MethodHandle NEW = find("EVP_CIPHER_CTX_new", FunctionDescriptor.of(ADDRESS));
@@ -131,6 +131,12 @@ final class LibcryptoGmac extends Gmac {
         findCritical("EVP_EncryptFinal_ex", ADDRESS, ADDRESS, ADDRESS);
     static final MethodHandle CONTROL =
         findCritical("EVP_CIPHER_CTX_ctrl", ADDRESS, JAVA_INT, JAVA_INT, ADDRESS);
+
+    static final MethodHandle AES_256_XTS = find("EVP_aes_256_xts", FunctionDescriptor.of(ADDRESS));
+    static final MethodHandle CIPHER_INIT =
+        findCritical("EVP_CipherInit_ex", ADDRESS, ADDRESS, ADDRESS, ADDRESS, ADDRESS, JAVA_INT);
+    static final MethodHandle CIPHER_UPDATE =
+        findCritical("EVP_CipherUpdate", ADDRESS, ADDRESS, ADDRESS, ADDRESS, JAVA_INT);
 
     private static MethodHandle findCritical(String name, MemoryLayout... parameters) {
       return find(name, FunctionDescriptor.of(JAVA_INT, parameters), Linker.Option.critical(true));

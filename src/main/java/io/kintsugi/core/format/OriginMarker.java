@@ -14,10 +14,21 @@ import org.jspecify.annotations.Nullable;
 ///
 /// The incarnation is 8 random bytes in hexadecimal. A new one is generated whenever an origin is
 /// initialized empty.
-public record OriginMarker(String clusterId, String originId, String incarnation, Instant created) {
+///
+/// @param encrypted whether the origin's other files are encrypted; fixed for an incarnation
+/// @param keyRing includes the generation that signs the marker. The marker is replaced when the
+///   ring changes
+public record OriginMarker(
+    String clusterId,
+    String originId,
+    String incarnation,
+    Instant created,
+    boolean encrypted,
+    @Nullable SealedKeyRing keyRing) {
   public static final String FILE_NAME = "kintsugi-origin.json";
-  public static final int MAX_BYTES = 4096;
+  public static final int MAX_BYTES = 8192;
 
+  private static final String CIPHER = "aes-256-xts";
   private static final int INCARNATION_CHARS = 16;
   private static final int MAX_ID_BYTES = 255;
 
@@ -48,6 +59,10 @@ public record OriginMarker(String clusterId, String originId, String incarnation
         FormatStrings.isLowerHex(incarnation, INCARNATION_CHARS),
         "Incarnation must be 16 hexadecimal digits");
     created = created.truncatedTo(ChronoUnit.MILLIS);
+  }
+
+  public OriginMarker(String clusterId, String originId, String incarnation, Instant created) {
+    this(clusterId, originId, incarnation, created, false, null);
   }
 
   public byte[] encode(ClusterKey key) {
@@ -103,7 +118,9 @@ public record OriginMarker(String clusterId, String originId, String incarnation
             json.readString("cluster_id"),
             json.readString("origin_id"),
             json.readString("incarnation"),
-            SegmentManifest.parseInstant(json.readString("created")));
+            SegmentManifest.parseInstant(json.readString("created")),
+            json.readString("encryption").equals(CIPHER),
+            parseKeyRing(json.readString("keys")));
     int keyId = HexFormat.fromHexDigits(json.readString("key_id"));
     String mac = json.readString("mac");
     json.finish();
@@ -117,7 +134,7 @@ public record OriginMarker(String clusterId, String originId, String incarnation
     if (keys == null || !marker.clusterId.equals(localClusterId)) {
       return new Decoded.Foreign(marker);
     }
-    var key = keys.find(keyId);
+    var key = marker.findKey(keyId, keys);
     if (key == null) {
       return new Decoded.WrongKey(marker);
     }
@@ -127,6 +144,21 @@ public record OriginMarker(String clusterId, String originId, String incarnation
         : new Decoded.Unreadable("MAC mismatch: the marker is damaged or forged");
   }
 
+  private static @Nullable SealedKeyRing parseKeyRing(String text) {
+    return text.isEmpty() ? null : SealedKeyRing.parse(text);
+  }
+
+  /// The marker's own ring is not used if it is outdated, because it may have a retired generation.
+  private @Nullable ClusterKey findKey(int keyId, KeyRing keys) {
+    var held = keys.sealed();
+    var key = keys.find(keyId);
+    if (key != null || keyRing == null || (held != null && held.isNewerThan(keyRing))) {
+      return key;
+    }
+    var generations = keys.open(keyRing);
+    return generations == null ? null : generations.find(keyId);
+  }
+
   private CanonicalJsonWriter toJsonWriter(int keyId) {
     return new CanonicalJsonWriter()
         .putLong("format", FormatMismatch.CURRENT)
@@ -134,6 +166,8 @@ public record OriginMarker(String clusterId, String originId, String incarnation
         .putString("origin_id", originId)
         .putString("incarnation", incarnation)
         .putString("created", SegmentManifest.formatInstant(created))
+        .putString("encryption", encrypted ? CIPHER : "none")
+        .putString("keys", keyRing == null ? "" : keyRing.toString())
         .putString("key_id", HexFormat.of().toHexDigits(keyId));
   }
 

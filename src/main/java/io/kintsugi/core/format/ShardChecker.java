@@ -236,13 +236,13 @@ public final class ShardChecker {
       return;
     }
 
+    var key = keys.findGeneration(header.writeId().generation());
     var status = ShardBlock.verifyChecksum(source, header, nextBlock);
     if (status != ShardBlock.BlockStatus.GOOD) {
       addDefect(new ShardDefect(ShardDefect.ofBlock(status), range.offset(), nextBlock));
       blocksIntact = false;
     } else if (firstForgedBlock == ShardDefect.NO_BLOCK
-        && keys.keys().stream()
-            .noneMatch(key -> ShardBlock.hasTags(source, header, nextBlock, key))) {
+        && (key == null || !ShardBlock.hasTags(source, header, nextBlock, key))) {
       firstForgedBlock = nextBlock;
       blocksIntact = false;
     }

@@ -11,6 +11,24 @@ public record WriteId(long session, long counter) implements Comparable<WriteId>
 
   private static final HexFormat HEX = HexFormat.of();
 
+  /// The bits of a counter from here on name a key generation. So do those of the number of a pack
+  /// or journal file.
+  private static final int GENERATION_SHIFT = 44;
+
+  /// Returns the lowest counter of a key generation.
+  public static long firstCounter(int generation) {
+    return (long) generation << GENERATION_SHIFT;
+  }
+
+  public static int generationOf(long counter) {
+    return (int) (counter >>> GENERATION_SHIFT);
+  }
+
+  /// Returns the key generation that protects the segment.
+  public int generation() {
+    return generationOf(counter);
+  }
+
   public static WriteId parse(String text) {
     if (!isValid(text)) {
       throw new IllegalArgumentException("Write id must be 32 lower-case hexadecimal digits");

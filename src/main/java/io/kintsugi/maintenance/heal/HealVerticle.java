@@ -3,7 +3,6 @@ package io.kintsugi.maintenance.heal;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.maintenance.HealContract;
-import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.maintenance.heal.repair.ShardInspector;
 import io.vertx.core.Future;
@@ -21,14 +20,13 @@ public final class HealVerticle extends FeatureVerticle<HealVerticle.Settings> {
 
   @Override
   public Future<?> start() {
-    return readClusterKey(settings().keyFile()).compose(this::start);
+    return loadKeys(settings().keyFile()).compose(this::start);
   }
 
-  private Future<Void> start(ClusterKey key) {
+  private Future<Void> start(KeyRing keys) {
     var env = createEnvironment();
 
-    var newScheduler =
-        new HealScheduler(env, KeyRing.of(key), () -> planner != null && planner.isActive());
+    var newScheduler = new HealScheduler(env, keys, () -> planner != null && planner.isActive());
     scheduler = newScheduler;
     env.bus().handle(HealContract.INSPECT_SEGMENT, new ShardInspector(env.bus())::inspect);
     var requests = new HealRequestHandler(env, newScheduler);

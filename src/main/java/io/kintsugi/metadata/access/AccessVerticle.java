@@ -66,8 +66,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
 
   @Override
   public Future<?> start() {
-    return readClusterKey(settings().keyFile())
-        .map(KeyRing::of)
+    return loadKeys(settings().keyFile())
         .compose(keys ->
             FeatureDatabase.open(vertx, settings().database(), "access", POOL_SIZE)
                 .compose(db -> registerHandlers(db, keys)));

@@ -57,7 +57,8 @@ final class BrowserSessionCodec {
     try {
       var json =
           new String(
-              SecretCipher.unwrap(keys, PURPOSE + session.sessionId(), session.secret()), UTF_8);
+              SecretCipher.unwrapPresented(keys, PURPOSE + session.sessionId(), session.secret()),
+              UTF_8);
       content = JsonCodec.decode(json, Content.class);
     } catch (IllegalArgumentException e) {
       throw KintsugiException.of(FailureCode.AUTH_ERROR, "The session is not valid. Sign in again.")

@@ -3,8 +3,10 @@ package io.kintsugi.metadata.backup;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.journal.JournaledWriter;
+import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.common.verticle.ProcessKeyRings;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
 import io.kintsugi.contract.analytics.AnalyticsContract;
@@ -18,12 +20,10 @@ import io.kintsugi.contract.metadata.BackupContract.TableRows;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.vertx.core.Future;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -41,11 +41,16 @@ import org.slf4j.LoggerFactory;
 /// and is handled separately, through [HistoryBackup].
 public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Settings> {
   /// The database to back up, and the file of the cluster key, which encrypts backups.
-  public record Settings(PgConnectionConfig database, Path keyFile) {}
+  ///
+  /// @param newKeyFile where the node puts the next cluster key
+  /// @param rotatedKeyFile holds the cluster key instead of `keyFile`, if it exists
+  public record Settings(
+      PgConnectionConfig database, Path keyFile, Path newKeyFile, Path rotatedKeyFile) {}
 
   private static final Logger LOG = LoggerFactory.getLogger(BackupVerticle.class);
 
   private boolean busy;
+  private @Nullable SingletonRunner runner;
 
   @Override
   public Future<?> start() {
@@ -58,11 +63,27 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
         BackupContract.BACK_UP_METRICS, from -> runExclusive(() -> backUpMetrics(env, from)));
     return blocking(this::keys)
         .compose(keys -> {
-          var keyCopies = new KeyCopyRegister(env, settings().keyFile().toString(), keys.current());
-          bus.handle(BackupContract.GET_CLUSTER_KEY_STATE, _ -> keyCopies.get());
-          bus.handle(BackupContract.CONFIRM_KEY_COPY, keyCopies::confirm);
-          return bus.registered();
-        });
+          var rotation = new KeyRotation(env, keys, settings(), vertx.fileSystem());
+          bus.handle(BackupContract.GET_CLUSTER_KEY_STATE, _ -> rotation.describe());
+          bus.handle(BackupContract.CONFIRM_KEY_COPY, rotation::confirm);
+          bus.handle(BackupContract.ROTATE_CLUSTER_KEY, _ -> rotation.rotate());
+          bus.handle(BackupContract.RETIRE_KEYS, _ -> rotation.retire());
+          runner =
+              new SingletonRunner(
+                  env,
+                  KeyRetirement.LEASE,
+                  term -> {
+                    new KeyRetirement(term, keys, rotation).start();
+                    return Future.succeededFuture();
+                  });
+          return runner.start();
+        })
+        .compose(_ -> bus.registered());
+  }
+
+  @Override
+  public Future<?> stop() {
+    return runner == null ? Future.succeededFuture() : runner.stop();
   }
 
   /// Skips empty pages, so that a store without user metrics needs a single call.
@@ -190,6 +211,6 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
   }
 
   private KeyRing keys() throws IOException {
-    return KeyRing.of(ClusterKey.parse(Files.readString(settings().keyFile()).strip()));
+    return ProcessKeyRings.get(settings().keyFile());
   }
 }

@@ -33,6 +33,7 @@ import io.kintsugi.metadata.catalog.heal.CatalogHealHandlers;
 import io.kintsugi.metadata.catalog.notification.CatalogNotificationHandlers;
 import io.kintsugi.metadata.catalog.notification.EventCollector;
 import io.kintsugi.metadata.catalog.object.CatalogObjectHandlers;
+import io.kintsugi.metadata.catalog.object.KeyRepository;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
 import io.kintsugi.metadata.catalog.origin.CatalogOriginHandlers;
 import io.kintsugi.metadata.catalog.origin.OriginRepository;
@@ -289,6 +290,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     CatalogTreeHandlers.register(dispatcher, databases);
     CatalogRetentionHandlers.register(dispatcher, databases);
     ImportTaskRepository.register(dispatcher, db);
+    KeyRepository.register(dispatcher, db);
     CatalogHealHandlers.register(dispatcher, databases, counters);
     CatalogScanHandlers.register(dispatcher, databases);
     CatalogGcHandlers.register(

@@ -152,7 +152,7 @@ final class JournalCoordinator {
     this.env = env;
     this.keys = keys;
     divergenceDetector = new JournalDivergenceDetector(env, keys);
-    replicator = new JournalReplicator(env, keys.current());
+    replicator = new JournalReplicator(env, keys);
     maintenance =
         new JournalMaintenance(
             env, keys, replicator, localWitness, snapshotBytes, maintenanceInterval);
@@ -693,6 +693,10 @@ final class JournalCoordinator {
 
   Future<EmptyResponse> repair(RepairJournal request) {
     return maintenance.repair().map(new EmptyResponse());
+  }
+
+  Future<EmptyResponse> purge(JournalContract.PurgeJournal request) {
+    return maintenance.purgeBefore(request.generation()).map(new EmptyResponse());
   }
 
   Future<EmptyResponse> publishMembership(PublishMembership request) {

@@ -66,8 +66,7 @@ public final class JournalVerticle extends FeatureVerticle<JournalVerticle.Setti
     var witness = new LocalWitness(vertx, settings().witnessFile());
     return witness
         .load()
-        .compose(_ -> readClusterKey(settings().keyFile()))
-        .map(KeyRing::of)
+        .compose(_ -> loadKeys(settings().keyFile()))
         .compose(keys -> {
           var started =
               new SingletonRunner(
@@ -116,6 +115,7 @@ public final class JournalVerticle extends FeatureVerticle<JournalVerticle.Setti
     var bus = env.bus();
     bus.handle(JournalContract.SYNC, coordinator::sync);
     bus.handle(JournalContract.REPAIR, coordinator::repair);
+    bus.handle(JournalContract.PURGE, coordinator::purge);
     bus.handle(JournalContract.PUBLISH_MEMBERSHIP, coordinator::publishMembership);
     bus.handle(JournalContract.GET_JOURNAL, coordinator::view);
     bus.handle(JournalContract.START_REBUILD, coordinator::rebuild);

@@ -28,6 +28,8 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.changelog.OriginChanges.StoredDefinitionRow;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.metadata.journal.write.JournalPlacementPolicy;
 import io.vertx.core.Future;
@@ -65,7 +67,8 @@ public final class PoolMembershipStore {
 
   private final Map<String, Instant> refusingUntil = new HashMap<>();
 
-  private record KnownCopy(PoolMembership membership, String incarnation, Instant expires) {}
+  private record KnownCopy(
+      PoolMembership membership, String incarnation, int keyId, Instant expires) {}
 
   private record QueuedWrite(
       PoolMembership membership, long minSeq, Promise<EmptyResponse> written) {}
@@ -214,9 +217,11 @@ public final class PoolMembershipStore {
 
   private Future<EmptyResponse> write(PoolMembership membership, long minSeq, OriginState origin) {
     var originId = origin.id();
+    var key = keys.current();
     var known = knownCopies.get(originId);
     if (known != null
         && known.incarnation().equals(origin.incarnation())
+        && known.keyId() == key.keyId()
         && env.monotonicNow().isBefore(known.expires())
         && membership.matches(known.membership(), minSeq)) {
       return Future.succeededFuture(new EmptyResponse());
@@ -231,24 +236,30 @@ public final class PoolMembershipStore {
             return Future.succeededFuture(new EmptyResponse());
           }
           var stored = PoolMembership.decode(files, keys);
-          if (stored != null && membership.matches(stored, minSeq)) {
-            remember(origin, incarnation, stored);
+          var file = files.membership();
+          if (stored != null
+              && file != null
+              && JournalRecord.keyIdOf(file.view()) == key.keyId()
+              && membership.matches(stored, minSeq)) {
+            remember(origin, incarnation, stored, key);
             return Future.succeededFuture(new EmptyResponse());
           }
-          var bytes = InlineBytes.of(membership.encode(clusterId, keys.current()));
+          var bytes = InlineBytes.of(membership.encode(clusterId, key));
           return env.bus()
               .request(
                   OriginJournalContract.WRITE_MEMBERSHIP.at(originId),
                   new WriteMembership(incarnation, bytes))
-              .onSuccess(_ -> remember(origin, incarnation, membership));
+              .onSuccess(_ -> remember(origin, incarnation, membership, key));
         });
   }
 
-  private void remember(OriginState origin, String incarnation, PoolMembership stored) {
+  private void remember(
+      OriginState origin, String incarnation, PoolMembership stored, ClusterKey key) {
     if (origin.billsRequests()) {
       knownCopies.put(
           origin.id(),
-          new KnownCopy(stored, incarnation, env.monotonicNow().plus(BILLED_RECHECK_INTERVAL)));
+          new KnownCopy(
+              stored, incarnation, key.keyId(), env.monotonicNow().plus(BILLED_RECHECK_INTERVAL)));
     }
   }
 }

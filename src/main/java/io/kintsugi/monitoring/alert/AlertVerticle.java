@@ -6,8 +6,8 @@ import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.common.verticle.ProcessKeyRings;
 import io.kintsugi.contract.alert.AlertRule;
-import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.monitoring.alert.delivery.NotificationSender;
 import io.kintsugi.monitoring.alert.event.EventDispatcher;
@@ -15,7 +15,6 @@ import io.kintsugi.monitoring.alert.event.TargetRequestHandler;
 import io.kintsugi.monitoring.alert.rule.BuiltInRules;
 import io.kintsugi.monitoring.alert.store.AlertStore;
 import io.vertx.core.Future;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -61,7 +60,7 @@ public final class AlertVerticle extends FeatureVerticle<AlertVerticle.Settings>
   public Future<?> start() {
     return vertx
         .executeBlocking(() -> {
-          var keys = KeyRing.of(ClusterKey.parse(Files.readString(settings().keyFile()).strip()));
+          var keys = ProcessKeyRings.get(settings().keyFile());
           var cache = new OutageSettingsFile(vertx, settings().cacheFile(), keys);
           return new StartupFiles(keys, BuiltInRules.load(), cache, cache.read());
         })

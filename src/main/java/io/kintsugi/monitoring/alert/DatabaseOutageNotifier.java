@@ -289,7 +289,7 @@ final class DatabaseOutageNotifier {
   }
 
   private void remember(OutageSettings loaded) {
-    if (!loaded.equals(settings) || lastWrite.failed()) {
+    if (!loaded.equals(settings) || lastWrite.failed() || file.hasOlderKey()) {
       settings = loaded;
       writeFile();
     }

@@ -64,6 +64,7 @@ final class OutageSettingsFile {
   private final Vertx vertx;
   private final Path file;
   private final KeyRing keys;
+  private int writtenGeneration;
 
   OutageSettingsFile(Vertx vertx, Path file, KeyRing keys) {
     this.vertx = vertx;
@@ -98,8 +99,14 @@ final class OutageSettingsFile {
     }
   }
 
+  /// Returns whether the file may be encrypted with an earlier key generation.
+  boolean hasOlderKey() {
+    return writtenGeneration != keys.generations().active();
+  }
+
   /// Replaces the file, or deletes it if there are no channels.
   Future<?> write(OutageSettings settings, List<ReportedOutage> outages) {
+    writtenGeneration = keys.generations().active();
 
     var cached =
         new CachedSettings(

@@ -45,15 +45,6 @@ final class JoinPolicy {
             .formatted(rememberedStore, wayOut, storeFile);
   }
 
-  /// Returns why `node` can never join `other`, even while that is stopped, or null.
-  static @Nullable String findPermanentConflict(NodeIdentity node, NodeIdentity other) {
-    // A single node's key is checked against the markers of its origins.
-    return node.isClustered() && !node.name().equals(other.name()) && node.keyId() != other.keyId()
-        ? "its cluster key differs from that of node %s. Give all nodes the same key."
-            .formatted(other.name())
-        : null;
-  }
-
   /// Returns why `node` cannot start while `other` is running, or null.
   static @Nullable String findConflict(NodeIdentity node, NodeIdentity other) {
     // The starting node holds the lock on that data directory, so the other process has ended.

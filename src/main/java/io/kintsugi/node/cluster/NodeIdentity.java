@@ -8,7 +8,6 @@ import org.jspecify.annotations.Nullable;
 /// @param location the host name and data directory
 /// @param address the cluster address, or null for a single node
 /// @param level the [io.kintsugi.common.sql.CompatibilityLevel] of its build
-/// @param keyId the public id of the cluster key
 /// @param certificates null for a single node
 record NodeIdentity(
     String name,
@@ -16,7 +15,6 @@ record NodeIdentity(
     @Nullable String address,
     String version,
     int level,
-    int keyId,
     ClusterCertificates.@Nullable Summary certificates) {
   boolean isClustered() {
     return address != null;

@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import io.kintsugi.common.config.ClusterCertificates;
 import io.kintsugi.common.config.ClusterConfig;
 import io.kintsugi.common.config.NodeConfig;
-import io.kintsugi.common.config.SecretFile;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.StartupWait;
 import io.kintsugi.common.sql.CompatibilityLevel;
@@ -17,7 +16,6 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.ClusterRouter;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
-import io.kintsugi.core.format.ClusterKey;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxBuilder;
@@ -93,20 +91,7 @@ public final class NodeMembership {
         cluster == null ? null : cluster.endpoint(),
         version,
         CompatibilityLevel.CURRENT,
-        readKeyId(),
         certificates == null ? null : certificates.summarize());
-  }
-
-  /// Returns 0 for a single node without a usable key; its verticles report that in more detail.
-  private int readKeyId() {
-    try {
-      return ClusterKey.parse(SecretFile.read(config.clusterKeyFile()).strip()).keyId();
-    } catch (RuntimeException e) {
-      if (config.cluster() != null) {
-        throw refusal("cannot read the cluster key: " + e.getMessage());
-      }
-      return 0;
-    }
   }
 
   /// Prefers the kernel's name, because the JDK resolves it and may wait for DNS.
@@ -162,10 +147,6 @@ public final class NodeMembership {
       NodeIdentity node, List<NodeRegister.Entry> entries, Map<String, OffsetDateTime> firstSeen) {
     boolean admissible = true;
     for (var entry : entries) {
-      var permanent = JoinPolicy.findPermanentConflict(node, entry.node());
-      if (permanent != null) {
-        throw refusal(permanent);
-      }
       var conflict = entry.live() ? JoinPolicy.findConflict(node, entry.node()) : null;
       if (conflict != null) {
         var before = firstSeen.putIfAbsent(entry.node().name(), entry.lastSeen());

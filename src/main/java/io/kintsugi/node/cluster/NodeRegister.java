@@ -19,7 +19,7 @@ final class NodeRegister implements AutoCloseable {
   /// The schema may be that of any earlier release.
   private static final String LIST =
       """
-      SELECT name, location, address, version, key_id, last_seen, level, certificate_expires,
+      SELECT name, location, address, version, last_seen, level, certificate_expires,
              running AND abs(extract(epoch FROM clock_timestamp() - last_seen)) < expiry_seconds AS live,
              coalesce(issuers, ARRAY[ca_fingerprint]) AS issuers,
              coalesce(trusted_authorities, ARRAY[ca_fingerprint]) AS trusted
@@ -34,8 +34,8 @@ final class NodeRegister implements AutoCloseable {
   /// a restart need not wait for them to expire.
   private static final String REGISTER =
       """
-      WITH new (name, location, address, version, key_id, level, issuers, trusted, expires) AS (
-        VALUES (?, ?, ?::text, ?, ?::integer, ?::integer, ?::text[], ?::text[], ?::timestamptz)
+      WITH new (name, location, address, version, level, issuers, trusted, expires) AS (
+        VALUES (?, ?, ?::text, ?, ?::integer, ?::text[], ?::text[], ?::timestamptz)
       ), renamed AS (
         DELETE FROM node n USING new
          WHERE n.name <> new.name
@@ -48,14 +48,14 @@ final class NodeRegister implements AutoCloseable {
         UPDATE lease SET lease_until = '-infinity', holder = ''
          WHERE split_part(holder, '/', 1) IN (SELECT name FROM new UNION SELECT name FROM renamed)
       )
-      INSERT INTO node AS n (name, location, address, version, key_id, level, issuers,
+      INSERT INTO node AS n (name, location, address, version, level, issuers,
                              trusted_authorities, certificate_expires, ca_fingerprint, generation,
                              started, last_seen, running)
       SELECT *, issuers[1], 1, clock_timestamp(), clock_timestamp(), true FROM new
       ON CONFLICT (name) DO UPDATE
-         SET (location, address, version, key_id, level, issuers, trusted_authorities,
+         SET (location, address, version, level, issuers, trusted_authorities,
               certificate_expires, ca_fingerprint, generation, started, last_seen, running)
-           = (excluded.location, excluded.address, excluded.version, excluded.key_id, excluded.level,
+           = (excluded.location, excluded.address, excluded.version, excluded.level,
               excluded.issuers, excluded.trusted_authorities, excluded.certificate_expires,
               excluded.ca_fingerprint, n.generation + 1, excluded.started, excluded.last_seen, true)
       RETURNING generation
@@ -135,7 +135,6 @@ final class NodeRegister implements AutoCloseable {
                 rows.getString("address"),
                 rows.getString("version"),
                 rows.getInt("level"),
-                rows.getInt("key_id"),
                 rows.getString("address") == null ? null : readCertificates(rows));
         var lastSeen = rows.getObject("last_seen", OffsetDateTime.class);
         entries.add(new Entry(node, lastSeen, rows.getBoolean("live")));
@@ -172,12 +171,11 @@ final class NodeRegister implements AutoCloseable {
         statement.setString(2, node.location());
         statement.setString(3, node.address());
         statement.setString(4, node.version());
-        statement.setInt(5, node.keyId());
-        statement.setInt(6, node.level());
+        statement.setInt(5, node.level());
         var tls = node.certificates();
-        statement.setObject(7, tls == null ? null : tls.issuers().toArray(String[]::new));
-        statement.setObject(8, tls == null ? null : tls.trusted().toArray(String[]::new));
-        statement.setString(9, tls == null ? null : tls.expiresAt().toString());
+        statement.setObject(6, tls == null ? null : tls.issuers().toArray(String[]::new));
+        statement.setObject(7, tls == null ? null : tls.trusted().toArray(String[]::new));
+        statement.setString(8, tls == null ? null : tls.expiresAt().toString());
         try (var rows = statement.executeQuery()) {
           rows.next();
           long generation = rows.getLong(1);

@@ -18,12 +18,14 @@ import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.core.format.OriginMarker.Decoded;
+import io.kintsugi.core.format.SealedKeyRing;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -127,6 +129,17 @@ public final class StoreGuard {
         rememberedStore,
         storeFile.toString(),
         config.cluster() != null);
+  }
+
+  /// Returns the key rings in the markers of the local disks, unverified. Blocks.
+  public Collection<SealedKeyRing> findKeyRings() {
+    return probeDisks(
+            config,
+            disk ->
+                readMarker(disk)
+                    .map(decoded ->
+                        decoded instanceof Decoded.Foreign(var marker) ? marker.keyRing() : null))
+        .values();
   }
 
   private static Optional<String> readStoreId(Path disk) {

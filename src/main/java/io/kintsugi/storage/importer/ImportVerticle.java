@@ -3,7 +3,6 @@ package io.kintsugi.storage.importer;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.importer.ImportContract;
-import io.kintsugi.core.format.KeyRing;
 import io.vertx.core.Future;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -29,9 +28,9 @@ public final class ImportVerticle extends FeatureVerticle<ImportVerticle.Setting
     var env = createEnvironment();
     var timeout = Duration.ofMillis(settings().sourceTimeoutMillis());
     var retryDelay = Duration.ofMillis(settings().retryMillis());
-    return readClusterKey(settings().keyFile())
-        .compose(key -> {
-          var connector = new SourceConnector(context, env.clock(), KeyRing.of(key), timeout);
+    return loadKeys(settings().keyFile())
+        .compose(keys -> {
+          var connector = new SourceConnector(context, env.clock(), keys, timeout);
           runner =
               new SingletonRunner(
                   env,

@@ -25,7 +25,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.object.encryption.DecryptingContentSource;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
 import io.kintsugi.storage.object.read.ReadPurpose;
@@ -48,7 +48,7 @@ final class CopyObjectHandler {
   private static final long SEGMENT_LISTS_BYTES = 2 << 20;
 
   private final RuntimeEnvironment env;
-  private final ClusterKey clusterKey;
+  private final KeyRing keys;
   private final ObjectReaderFactory readers;
   private final WriteJobFactory jobFactory;
   private final WritePipeline writePipeline;
@@ -59,14 +59,14 @@ final class CopyObjectHandler {
 
   CopyObjectHandler(
       RuntimeEnvironment env,
-      ClusterKey clusterKey,
+      KeyRing keys,
       ObjectReaderFactory readers,
       WriteJobFactory jobFactory,
       WritePipeline writePipeline,
       ObjectCommitter committer) {
 
     this.env = env;
-    this.clusterKey = clusterKey;
+    this.keys = keys;
     this.readers = readers;
     this.jobFactory = jobFactory;
     this.writePipeline = writePipeline;
@@ -145,8 +145,7 @@ final class CopyObjectHandler {
   }
 
   private @Nullable DataKey openKey(ObjectEntry entry, @Nullable CustomerKey customerKey) {
-    return DataKey.open(
-        clusterKey, customerKey, entry.bucket(), entry.key(), entry.info().headers());
+    return DataKey.open(keys, customerKey, entry.bucket(), entry.key(), entry.info().headers());
   }
 
   /// Clients copy an object onto itself to change its metadata or to restore a version, which must

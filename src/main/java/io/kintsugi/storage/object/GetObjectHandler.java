@@ -19,7 +19,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.object.encryption.DecryptingContentSource;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
 import io.kintsugi.storage.object.read.ReadPurpose;
@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 /// body.
 final class GetObjectHandler {
   private final RuntimeEnvironment env;
-  private final ClusterKey clusterKey;
+  private final KeyRing keys;
   private final ObjectReaderFactory readers;
   private final TransferMemoryLimiter memoryLimiter;
   private final OfflineCacheClient cache;
@@ -48,13 +48,13 @@ final class GetObjectHandler {
 
   GetObjectHandler(
       RuntimeEnvironment env,
-      ClusterKey clusterKey,
+      KeyRing keys,
       ObjectReaderFactory readers,
       TransferMemoryLimiter memoryLimiter,
       long segmentListBytes,
       ForegroundLoadReporter load) {
     this.env = env;
-    this.clusterKey = clusterKey;
+    this.keys = keys;
     this.readers = readers;
     this.load = load;
     this.memoryLimiter = memoryLimiter;
@@ -88,7 +88,7 @@ final class GetObjectHandler {
   private Future<ObjectOpened> getObject(GetObject request, ObjectEntry entry) {
     var dataKey =
         DataKey.open(
-            clusterKey, request.customerKey(), entry.bucket(), entry.key(), entry.info().headers());
+            keys, request.customerKey(), entry.bucket(), entry.key(), entry.info().headers());
     var range = request.range().resolve(entry.info().sizeBytes());
     var download =
         new Download(

@@ -12,7 +12,7 @@ import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
-import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.object.read.HedgedReadController;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
 import io.kintsugi.storage.object.support.BucketConfigCache;
@@ -64,24 +64,25 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
   @Override
   public Future<?> start() {
     var env = createEnvironment();
-    return readClusterKey(settings().keyFile()).compose(key -> registerHandlers(env, key));
+    return loadKeys(settings().keyFile()).compose(keys -> registerHandlers(env, keys));
   }
 
-  private Future<Void> registerHandlers(RuntimeEnvironment env, ClusterKey key) {
+  private Future<Void> registerHandlers(RuntimeEnvironment env, KeyRing keys) {
     var dataPathConfig = settings().dataPath();
-    var sessionManager = new WriteSessionManager(env, "object");
+    var sessionManager =
+        new WriteSessionManager(env, "object", () -> keys.generations().active(), _ -> {});
     sessions = sessionManager;
     var packPlacements = new PackPlacementCache(env);
     var origins = new OriginStateCache(env);
     var hedging =
         new HedgedReadController(env, origins, dataPathConfig.slowReadMillis() * 1_000_000);
     hedging.start();
-    var readers = new ObjectReaderFactory(env, origins, hedging, key);
+    var readers = new ObjectReaderFactory(env, origins, hedging, keys);
     var writers =
         new SegmentWriterContext(
             env,
             dataPathConfig,
-            key,
+            keys,
             packPlacements,
             new PackWriteBatcher(env, packPlacements),
             new SlowShardMonitor(env),
@@ -92,26 +93,26 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
     var limiter =
         new TransferMemoryLimiter(
             env, budgetBytes() - segmentListBytes, ProcessMeters.registry(vertx));
-    var jobFactory = new WriteJobFactory(env, key);
+    var jobFactory = new WriteJobFactory(env, keys);
     var writePipeline =
         new WritePipeline(writers, sessionManager, buckets, limiter, QuotaReservations.of(vertx));
     var committer = new ObjectCommitter(env, dataPathConfig, sessionManager);
     var load = new ForegroundLoadReporter(env);
     load.start();
-    var getHandler = new GetObjectHandler(env, key, readers, limiter, segmentListBytes, load);
+    var getHandler = new GetObjectHandler(env, keys, readers, limiter, segmentListBytes, load);
     var staging =
         UploadReceiver.Staging.of(
             vertx, settings().spoolDirectory(), settings().stagedSegmentBytes());
     var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer, staging);
     var copyHandler =
-        new CopyObjectHandler(env, key, readers, jobFactory, writePipeline, committer);
+        new CopyObjectHandler(env, keys, readers, jobFactory, writePipeline, committer);
     var bus = env.bus();
     bus.handle(ObjectContract.PUT_OBJECT.sameLoopFirst(), load.instrument(putHandler::putObject));
     bus.handle(ObjectContract.PUT_PART.sameLoopFirst(), load.instrument(putHandler::putPart));
     bus.handle(ObjectContract.GET_OBJECT.sameLoopFirst(), load.instrument(getHandler::getObject));
     bus.handle(ObjectContract.COPY_OBJECT, load.instrument(copyHandler::copyObject));
     bus.handle(ObjectContract.COPY_PART, load.instrument(copyHandler::copyPart));
-    bus.handle(ObjectContract.CREATE_DATA_KEY, request -> createDataKey(key, request));
+    bus.handle(ObjectContract.CREATE_DATA_KEY, request -> createDataKey(keys, request));
     bus.handle(
         ObjectContract.RESTRIPE_SEGMENT,
         new RestripeHandler(writers, readers, sessionManager, limiter)::restripe);
@@ -121,8 +122,8 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
   }
 
   private static Future<ObjectContract.WrappedDataKey> createDataKey(
-      ClusterKey key, ObjectContract.CreateDataKey request) {
-    var dataKey = DataKey.generate(key, request.encryption(), request.bucket(), request.key());
+      KeyRing keys, ObjectContract.CreateDataKey request) {
+    var dataKey = DataKey.generate(keys, request.encryption(), request.bucket(), request.key());
     return Future.succeededFuture(new ObjectContract.WrappedDataKey(dataKey.wrapped()));
   }
 

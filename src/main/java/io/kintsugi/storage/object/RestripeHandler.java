@@ -1,5 +1,6 @@
 package io.kintsugi.storage.object;
 
+import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.common.placement.PlacementHash;
 import io.kintsugi.common.placement.PoolTopology;
@@ -34,6 +35,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.format.ErasureGeometry;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.PartialManifest;
 import io.kintsugi.core.format.SegmentManifest;
 import io.kintsugi.core.format.StoragePaths;
@@ -57,11 +59,12 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Rewrites a segment in its bucket's layout, spread over the nodes, or with more replicas in a
-/// Replicated bucket.
+/// Rewrites a segment in its bucket's layout, spread over the nodes, with more replicas in a
+/// Replicated bucket, or under a new key generation.
 ///
 /// The new segment has the same data and manifest, but a new layout and write id. It is read back
 /// before the catalog swaps it in. The old segment remains until the GC grace period after the swap
@@ -92,7 +95,7 @@ final class RestripeHandler {
     this.readers = readers;
     this.sessions = sessions;
     this.memoryLimiter = memoryLimiter;
-    manifests = new ManifestReader(context.env(), context.clusterKey());
+    manifests = new ManifestReader(context.env(), context.keys());
   }
 
   Future<RestripeResult> restripe(RestripeSegment request) {
@@ -122,6 +125,10 @@ final class RestripeHandler {
   private boolean isUnneeded(RestripeSegment request, Bucket bucket, ErasureLayout targetLayout) {
     var segment = request.segment();
     var layout = segment.layout();
+    if (WriteId.parse(segment.writeId()).generation()
+        < context.keys().generations().trustedFrom()) {
+      return false;
+    }
     if (bucket.strategy() != PlacementStrategy.REPLICATED) {
       return layout.equals(targetLayout) && !isConcentrated(segment);
     }
@@ -211,8 +218,10 @@ final class RestripeHandler {
       SegmentManifest manifest,
       WriteLayoutDecision.Write write,
       List<OriginRef> origins) {
-    PartialManifest draft(WriteId writeId) {
+    PartialManifest draft(WriteId writeId, KeyRing keys) {
       var old = manifest.draft();
+      var attributes = old.attributes();
+      var headers = DataKey.rewrap(keys, old.bucket(), old.key(), attributes.headers());
       return new PartialManifest(
           writeId,
           old.bucket(),
@@ -221,7 +230,8 @@ final class RestripeHandler {
           old.upload(),
           old.segment(),
           old.created(),
-          old.attributes(),
+          new PartialManifest.Attributes(
+              attributes.contentType(), new TreeMap<>(headers), attributes.metadata()),
           new ErasureGeometry(write.layout().k(), write.layout().m()));
     }
   }
@@ -281,7 +291,7 @@ final class RestripeHandler {
 
   private Future<SegmentSink> openWriter(
       RestripePlan plan, WriteSession.Reservation reservation, EtagHasher etagHasher) {
-    var draft = plan.draft(reservation.writeId());
+    var draft = plan.draft(reservation.writeId(), context.keys());
     int quorum = plan.write().quorum();
     if (draft.geometry().k() == 1
         && draft.segment().sizeBytes() <= context.config().maxPackedBytes()) {

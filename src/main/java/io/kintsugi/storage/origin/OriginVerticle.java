@@ -30,7 +30,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
-import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.local.LocalDriver;
@@ -51,8 +50,7 @@ import io.kintsugi.storage.origin.registry.RegistryRequestHandler;
 import io.kintsugi.storage.origin.shard.CachedStripeReader;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
-import io.vertx.core.buffer.Buffer;
-import java.nio.charset.StandardCharsets;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -251,28 +249,17 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
   }
 
   private Future<KeyRing> loadKeyRing(Path file) {
-    return vertx
-        .fileSystem()
-        .readFile(file.toString())
+    return loadKeys(file)
         .recover(cause ->
             Future.failedFuture(
                 KintsugiException.of(
                         FailureCode.INVALID_REQUEST,
-                        "Cannot read the cluster key: " + cause.getMessage(),
+                        (cause instanceof IOException
+                                ? "Cannot read the cluster key: "
+                                : "Invalid cluster key: ")
+                            + cause.getMessage(),
                         FailureReason.KEY_FILE)
-                    .withCause(cause)))
-        .map(OriginVerticle::parseKeyRing);
-  }
-
-  private static KeyRing parseKeyRing(Buffer content) {
-    try {
-      return KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip()));
-    } catch (IllegalArgumentException e) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "Invalid cluster key: " + e.getMessage(),
-          FailureReason.KEY_FILE);
-    }
+                    .withCause(cause)));
   }
 
   private void publishStateChanges(RuntimeEnvironment env) {

@@ -12,6 +12,8 @@ import static io.kintsugi.contract.origin.OriginContract.VERIFY_SHARD;
 import static io.kintsugi.contract.origin.OriginContract.WRITE_RECORDS;
 import static io.kintsugi.contract.origin.OriginContract.WRITE_SHARD;
 
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.metadata.KeyRingContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -135,6 +137,14 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
     var bus = env.bus();
     var id = liveConfig().id();
     var writes = new FencedWrites(bus, confirmOwnership);
+    Runnable updateKeys =
+        () -> {
+          if (origin.keyState().isOutdated()) {
+            origin.check();
+          }
+        };
+    bus.subscribe(KeyRingContract.RING_ADOPTED, _ -> updateKeys.run());
+    bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> updateKeys.run());
     writes.handle(
         WRITE_SHARD.at(id),
         request ->

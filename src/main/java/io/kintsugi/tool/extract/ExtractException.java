@@ -14,6 +14,7 @@ public final class ExtractException extends RuntimeException {
   public enum Code {
     NO_ORIGIN,
     WRONG_KEY,
+    KEY_MISSING,
     MIXED_STORES,
     OLDER_FORMAT,
     NEWER_FORMAT,

@@ -60,7 +60,7 @@ public final class Extractor {
   public ExtractSummary copyTo(Path directory) {
     try (var target = TargetDirectory.open(directory, origins.origins())) {
       try (var copier =
-          new VersionCopier(target, decoder, origins.key() != null, tally, listener)) {
+          new VersionCopier(target, decoder, origins.keys() != null, tally, listener)) {
         for (var incomplete : load()) {
           copier.recordFailure(incomplete);
         }

@@ -109,7 +109,8 @@ final class FooterImporter {
       var origin = origins.origins().get(number);
       listener.onProgress("Finding shards", (double) number / count, "");
       undescribedOnOrigin = 0;
-      new ShardScanner(origin, listener, (writeId, copy) -> onShard(number, writeId, copy)).scan();
+      new ShardScanner(origins, origin, listener, (writeId, copy) -> onShard(number, writeId, copy))
+          .scan();
     }
     listener.onProgress("Finding shards", 1, "");
     if (!undescribed.isEmpty() && !index.isJournalComplete()) {

@@ -1,5 +1,6 @@
 package io.kintsugi.tool.extract;
 
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.format.WriteId;
@@ -66,6 +67,13 @@ record IndexedVersion(
         marker,
         isNullVersion,
         true);
+  }
+
+  IndexedVersion withDataKey(String wrapped) {
+    var info = info();
+    var headers = new TreeMap<>(info.headers());
+    headers.put(EncryptionMetadata.KEY_HEADER, wrapped);
+    return of(id, partIds, order, info.withHeaders(headers), marker, nullVersion);
   }
 
   String publicId() {

@@ -166,6 +166,8 @@ final class JournalApplier {
         index.advanceSession(body.sessionId(), body.lowWatermark(), body.closed());
       }
       case SEGMENT_RESTRIPED -> restripe(decode(change, ShardChanges.SegmentRestriped.class));
+      case DATA_KEYS_REWRAPPED ->
+          decode(change, ObjectChanges.DataKeysRewrapped.class).keys().forEach(this::rewrap);
       // The shards are found by scanning, and trees keep their files on their own origins.
       case SHARDS_MOVED,
           SHARDS_TRIMMED,
@@ -221,6 +223,16 @@ final class JournalApplier {
     if (index.writes.containsKey(oldWriteId)) {
       index.addReplacement(
           oldWriteId, toWrite(WriteId.parse(body.segment().writeId()), body.segment()));
+    }
+  }
+
+  private void rewrap(ObjectChanges.RewrappedKey body) {
+    var bucket = index.buckets.get(body.bucket());
+    var history = bucket == null ? null : bucket.keys.get(body.key());
+    if (history != null) {
+      var id = WriteId.parse(body.id());
+      history.versions.replaceAll(
+          version -> version.id().equals(id) ? version.withDataKey(body.dataKey()) : version);
     }
   }
 

@@ -87,10 +87,10 @@ final class JournalLoader {
     var indexer =
         new JournalFileIndexer(
             origins::decodeRecord, origin.root().toString(), origins.clusterId(), name);
-    try (var channel = SourceDisk.open(file)) {
+    try (var source = origins.openFile(file)) {
       int length = JournalFileIndexer.CHUNK_BYTES;
       while (length > 0) {
-        var chunk = SourceDisk.read(channel, indexer.offset(), length);
+        var chunk = source.read(indexer.offset(), length);
         length = indexer.index(chunk, chunk.length < length);
       }
     } catch (IOException | RuntimeException e) {
@@ -170,8 +170,8 @@ final class JournalLoader {
             .resolve(JournalFileName.DIRECTORY)
             .resolve(location.file());
     var problem = "it has changed";
-    try {
-      var bytes = SourceDisk.read(file, location.offset(), location.bytes());
+    try (var source = origins.openFile(file)) {
+      var bytes = source.read(location.offset(), location.bytes());
       if (origins.decodeRecord(bytes, 0, bytes.length)
               instanceof JournalRecord.Decoded.Ok(var record, _)
           && record.firstSeq() == location.firstSeq()) {

@@ -2,12 +2,14 @@ package io.kintsugi.tool.extract;
 
 import io.kintsugi.core.changelog.JournalBodyFormat;
 import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.FileCipher;
 import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.core.format.PackName;
+import io.kintsugi.core.format.SealedKeyRing;
 import io.kintsugi.core.format.SegmentManifest;
 import io.kintsugi.core.format.ShardFooter;
 import io.kintsugi.core.format.StoragePaths;
@@ -15,6 +17,7 @@ import io.kintsugi.core.format.WriteId;
 import io.kintsugi.metadata.journal.PoolMembership;
 import io.kintsugi.metadata.journal.recovery.JournalFileIndexer;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -32,6 +35,7 @@ final class OriginSet {
   private final List<SourceDisk> origins = new ArrayList<>();
   private final Map<String, List<Path>> rootsByCluster = new TreeMap<>();
   private final Set<String> incarnationsRead = new HashSet<>();
+  private final Set<Path> encryptedRoots = new HashSet<>();
   private final @Nullable KeyRing keys;
   private final ExtractListener listener;
   private @Nullable PoolMembership membership;
@@ -47,6 +51,11 @@ final class OriginSet {
   static OriginSet open(
       List<Path> directories, @Nullable ClusterKey key, ExtractListener listener) {
     var set = new OriginSet(key, listener);
+    // One origin's ring may be needed for the marker of another that has missed a rotation.
+    var rings = directories.stream().flatMap(OriginSet::readKeyRings).toList();
+    if (set.keys != null) {
+      rings.forEach(ring -> set.keys.offer(ring, false));
+    }
     directories.forEach(set::add);
     if (set.origins.isEmpty()) {
       throw new ExtractException(
@@ -62,12 +71,75 @@ final class OriginSet {
               + set.rootsByCluster
               + ". Name the disks of one store only.");
     }
+    var replaced =
+        key == null
+            ? null
+            : rings.stream()
+                .filter(ring -> ring.formerKeyIds().contains(key.keyId()))
+                .findFirst()
+                .orElse(null);
+    if (key != null && replaced != null) {
+      throw new ExtractException(
+          ExtractException.Code.WRONG_KEY,
+          "Cannot extract: the cluster key " + replaced.describeMismatch(key.keyId()));
+    }
     if (set.keyRefused && !set.keyMatched) {
       throw new ExtractException(
           ExtractException.Code.WRONG_KEY,
           "Cannot extract: the cluster key is not the key of these disks. Supply the right key, or none to extract the unencrypted objects without authentication.");
     }
+    set.skipUndecryptable();
     return set;
+  }
+
+  private static Stream<SealedKeyRing> readKeyRings(Path root) {
+    var rings = new ArrayList<SealedKeyRing>();
+    try {
+      var bytes =
+          SourceDisk.readSmall(root.resolve(OriginMarker.FILE_NAME), OriginMarker.MAX_BYTES + 1);
+      if (OriginMarker.decodeUnauthenticated(bytes)
+              instanceof OriginMarker.Decoded.Foreign(var marker)
+          && marker.keyRing() != null) {
+        rings.add(marker.keyRing());
+      }
+    } catch (IOException _) {
+      // Reported when the origin is added.
+    }
+    try {
+      var bytes =
+          SourceDisk.readSmall(root.resolve(SealedKeyRing.SPARE_PATH), OriginMarker.MAX_BYTES);
+      rings.add(SealedKeyRing.parse(new String(bytes, StandardCharsets.US_ASCII)));
+    } catch (IOException | IllegalArgumentException _) {
+      // It is only a spare.
+    }
+    return rings.stream();
+  }
+
+  private void skipUndecryptable() {
+    if (encryptedRoots.isEmpty() || (keys != null && FileCipher.isAvailable())) {
+      return;
+    }
+    var problem =
+        "encrypted. "
+            + (keys == null ? "Supply the cluster key with --key-file." : "Install OpenSSL 3.");
+    origins.removeIf(origin -> encryptedRoots.contains(origin.root()));
+    if (origins.isEmpty()) {
+      throw new ExtractException(
+          ExtractException.Code.KEY_MISSING, "Cannot extract: the origins are " + problem);
+    }
+    encryptedRoots.forEach(root -> listener.onWarning("Skipped " + root + ": it is " + problem));
+  }
+
+  /// Opens a shard, pack or journal file of any of the origins.
+  SourceFile openFile(Path file) throws IOException {
+    if (keys == null || encryptedRoots.stream().noneMatch(file::startsWith)) {
+      return new SourceFile(SourceDisk.open(file), null);
+    }
+    var cipher = FileCipher.forFile(keys, file.toString());
+    if (cipher == null) {
+      throw new IOException("it is no file of a store");
+    }
+    return new SourceFile(SourceDisk.open(file), cipher);
   }
 
   private void add(Path directory) {
@@ -101,7 +173,7 @@ final class OriginSet {
     var problem = "it is damaged";
     try {
       var bytes =
-          SourceDisk.read(root.resolve(OriginMarker.FILE_NAME), 0, OriginMarker.MAX_BYTES + 1);
+          SourceDisk.readSmall(root.resolve(OriginMarker.FILE_NAME), OriginMarker.MAX_BYTES + 1);
       var decoded = OriginMarker.decodeUnauthenticated(bytes);
       if (decoded instanceof OriginMarker.Decoded.OtherFormat(var mismatch)) {
         throw refuse(root, mismatch);
@@ -112,6 +184,9 @@ final class OriginSet {
         keyRefused |= verified instanceof OriginMarker.Decoded.WrongKey;
         if (!(verified instanceof OriginMarker.Decoded.Unreadable)) {
           addToCluster(marker.clusterId(), root);
+          if (marker.encrypted()) {
+            encryptedRoots.add(root);
+          }
           return marker;
         }
       }
@@ -141,7 +216,14 @@ final class OriginSet {
 
   private boolean readMembership(Path root, String name, boolean identifiesStore) {
     try {
-      var bytes = SourceDisk.read(root.resolve(name), 0, JournalFileIndexer.CHUNK_BYTES);
+      var bytes = SourceDisk.readSmall(root.resolve(name), JournalFileIndexer.CHUNK_BYTES);
+      if (identifiesStore && FileCipher.isEncryptedMembership(bytes)) {
+        encryptedRoots.add(root);
+      }
+      if (keys != null && encryptedRoots.contains(root)) {
+        bytes = FileCipher.decryptMembership(keys, bytes);
+        keyRefused |= bytes.length == 0;
+      }
       var decoded = decodeRecord(bytes, 0, bytes.length);
       keyRefused |= decoded instanceof JournalRecord.Decoded.Unknown;
       if (!(decoded instanceof JournalRecord.Decoded.Ok(var record, _))
@@ -178,8 +260,8 @@ final class OriginSet {
     return rootsByCluster.keySet().stream().findFirst().orElse("");
   }
 
-  @Nullable ClusterKey key() {
-    return keys == null ? null : keys.current();
+  @Nullable KeyRing keys() {
+    return keys;
   }
 
   /// Returns the newest membership file.
@@ -203,18 +285,17 @@ final class OriginSet {
 
   /// Returns the manifest in a shard's footer, or null unless it is valid and belongs to the write.
   @Nullable SegmentManifest readManifest(WriteId writeId, ShardCopy copy) {
-    try (var channel = SourceDisk.open(copy.file(writeId))) {
-      long end = copy.endOffset(channel.size());
+    try (var file = openFile(copy.file(writeId))) {
+      long end = copy.endOffset(file.size());
       int length =
           end < ShardFooter.TRAILER_BYTES
               ? -1
               : ShardFooter.lengthFromTrailer(
-                  SourceDisk.read(
-                      channel, end - ShardFooter.TRAILER_BYTES, ShardFooter.TRAILER_BYTES));
+                  file.read(end - ShardFooter.TRAILER_BYTES, ShardFooter.TRAILER_BYTES));
       if (length < 0 || length > end) {
         return null;
       }
-      var footer = SourceDisk.read(channel, end - length, length);
+      var footer = file.read(end - length, length);
       var decoded =
           keys == null
               ? ShardFooter.decodeUnauthenticated(footer)

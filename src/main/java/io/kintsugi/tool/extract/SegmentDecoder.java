@@ -8,7 +8,6 @@ import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.format.StripeLayout;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -29,7 +28,7 @@ final class SegmentDecoder implements AutoCloseable {
   private final ShardHeader header;
   private final StripeLayout layout;
   private final List<ShardCopy> copies;
-  private final Map<ShardCopy, FileChannel> channels = new HashMap<>();
+  private final Map<ShardCopy, SourceFile> channels = new HashMap<>();
   private final byte[][] blocks;
 
   /// Receives decoded bytes.
@@ -51,7 +50,7 @@ final class SegmentDecoder implements AutoCloseable {
     if (layout.stripes() == 0) {
       return;
     }
-    var manifest = origins.key() == null ? findManifest() : null;
+    var manifest = origins.keys() == null ? findManifest() : null;
     var digests = new HashMap<Integer, ShardDigest>();
     if (manifest != null) {
       if (hashFirst) {
@@ -145,16 +144,20 @@ final class SegmentDecoder implements AutoCloseable {
     try {
       var channel = channels.get(copy);
       if (channel == null) {
-        channel = SourceDisk.open(copy.file(write.writeId()));
+        channel = origins.openFile(copy.file(write.writeId()));
         channels.put(copy, channel);
       }
-      if (!SourceDisk.fill(channel, copy.toFileOffset(layout.blockOffset(stripe)), block)) {
+      if (!channel.fill(copy.toFileOffset(layout.blockOffset(stripe)), block)) {
         return false;
       }
     } catch (IOException _) {
       return false;
     }
-    var key = origins.key();
+    var keys = origins.keys();
+    var key = keys == null ? null : keys.findGeneration(write.writeId().generation());
+    if (keys != null && key == null) {
+      return false;
+    }
     var expected = header.withIndex(copy.index());
     var status =
         key == null

@@ -8,7 +8,6 @@ import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.format.WriteId;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.function.BiConsumer;
 
@@ -21,11 +20,17 @@ final class ShardScanner {
   private static final int WINDOW_BYTES = 16 * 1024;
   private static final int PROBE_BYTES = ShardHeader.BYTES + StripeLayout.BLOCK_HEADER_BYTES;
 
+  private final OriginSet origins;
   private final SourceDisk origin;
   private final ExtractListener listener;
   private final BiConsumer<WriteId, ShardCopy> action;
 
-  ShardScanner(SourceDisk origin, ExtractListener listener, BiConsumer<WriteId, ShardCopy> action) {
+  ShardScanner(
+      OriginSet origins,
+      SourceDisk origin,
+      ExtractListener listener,
+      BiConsumer<WriteId, ShardCopy> action) {
+    this.origins = origins;
     this.origin = origin;
     this.listener = listener;
     this.action = action;
@@ -57,8 +62,8 @@ final class ShardScanner {
                 new ShardCopy.InFile(
                     directory, shard.index(), attempt.session(), attempt.counter()));
           } else if (PackName.parseFileName(name).isPresent()) {
-            try (var channel = SourceDisk.open(file)) {
-              scanPack(file, channel);
+            try (var source = origins.openFile(file)) {
+              scanPack(file, source);
             } catch (IOException e) {
               listener.onWarning("Cannot read " + file + ": " + ExtractException.describe(e) + ".");
             }
@@ -67,14 +72,14 @@ final class ShardScanner {
   }
 
   /// Follows the record headers. After a damaged one, tries every aligned position.
-  private void scanPack(Path pack, FileChannel channel) throws IOException {
-    int end = (int) Math.min(channel.size(), MAX_PACK_BYTES);
+  private void scanPack(Path pack, SourceFile source) throws IOException {
+    int end = (int) Math.min(source.size(), MAX_PACK_BYTES);
     var window = new byte[0];
     int windowOffset = 0;
     int offset = 0;
     while (offset + ShardHeader.BYTES <= end) {
       if (offset + PROBE_BYTES > windowOffset + window.length) {
-        window = SourceDisk.read(channel, offset, WINDOW_BYTES);
+        window = source.read(offset, WINDOW_BYTES);
         windowOffset = offset;
       }
       int position = offset - windowOffset;

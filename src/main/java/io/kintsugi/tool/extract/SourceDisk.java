@@ -1,7 +1,6 @@
 package io.kintsugi.tool.extract;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.Files;
@@ -9,7 +8,6 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.util.Arrays;
 import java.util.function.Consumer;
 
 /// Read-only access to the directory of a local origin. It opens only regular files and follows no
@@ -39,27 +37,10 @@ record SourceDisk(Path root) {
     return FileChannel.open(file, StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS);
   }
 
-  /// Returns fewer than `length` bytes if the file ends before.
-  static byte[] read(Path file, long offset, int length) throws IOException {
-    try (var channel = open(file)) {
-      return read(channel, offset, length);
+  /// Returns the first stored bytes of a small file.
+  static byte[] readSmall(Path file, int maxBytes) throws IOException {
+    try (var source = new SourceFile(open(file), null)) {
+      return source.read(0, maxBytes);
     }
-  }
-
-  static byte[] read(FileChannel channel, long offset, int length) throws IOException {
-    var buffer = ByteBuffer.allocate(Math.clamp(channel.size() - offset, 0, length));
-    return fill(channel, offset, buffer)
-        ? buffer.array()
-        : Arrays.copyOf(buffer.array(), buffer.position());
-  }
-
-  /// Fills a buffer whose position is 0. Returns false if the file ends before.
-  static boolean fill(FileChannel channel, long offset, ByteBuffer buffer) throws IOException {
-    while (buffer.hasRemaining()) {
-      if (channel.read(buffer, offset + buffer.position()) < 0) {
-        return false;
-      }
-    }
-    return true;
   }
 }

@@ -275,7 +275,7 @@ final class VersionCopier implements AutoCloseable {
     @Override
     public void write(byte[] bytes, int offset, int length) {
       try {
-        var stored = SourceDisk.read(channel, position, length);
+        var stored = new SourceFile(channel, null).read(position, length);
         same &= Arrays.equals(stored, 0, stored.length, bytes, offset, offset + length);
         position += length;
         progress.accept(position);

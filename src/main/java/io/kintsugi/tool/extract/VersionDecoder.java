@@ -89,7 +89,7 @@ final class VersionDecoder {
   private @Nullable DataKey openKey(String bucket, String key, Map<String, String> headers)
       throws NotRestoredException {
     var mode = EncryptionMetadata.mode(headers);
-    var clusterKey = origins.key();
+    var keys = origins.keys();
     if (mode == null) {
       return null;
     }
@@ -105,13 +105,13 @@ final class VersionDecoder {
           ExtractListener.Reason.KEY_MISSING,
           "it is encrypted with SSE-C; supply its key with --customer-key-file");
     }
-    if (clusterKey == null) {
+    if (keys == null) {
       throw new NotRestoredException(
           ExtractListener.Reason.KEY_MISSING,
           "it is encrypted with SSE-S3; supply the cluster key with --key-file");
     }
     try {
-      return DataKey.open(clusterKey, null, bucket, key, headers);
+      return DataKey.open(keys, null, bucket, key, headers);
     } catch (KintsugiException e) {
       throw new NotRestoredException(
           ExtractListener.Reason.KEY_MISSING, "it is encrypted with another cluster key", e);

@@ -3,6 +3,7 @@ package io.kintsugi.tool.recover;
 import io.kintsugi.common.filesystem.HousekeepingNames;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.core.format.FileCipher;
 import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.KeyRing;
@@ -35,8 +36,12 @@ final class DiskReader {
     try {
       var bytes = readSmall(root, OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1);
       return switch (OriginMarker.decodeAnyCluster(bytes, keys)) {
-        case OriginMarker.Decoded.Authentic(var marker) ->
-            new Content.Verified(marker, readMembership(root, marker, keys));
+        case OriginMarker.Decoded.Authentic(var marker) -> {
+          if (marker.keyRing() != null) {
+            keys.offer(marker.keyRing(), false);
+          }
+          yield new Content.Verified(marker, readMembership(root, marker, keys));
+        }
         case OriginMarker.Decoded.WrongKey(var marker) -> new Content.OtherKey(marker);
         case OriginMarker.Decoded.Foreign(var marker) -> new Content.OtherKey(marker);
         case OriginMarker.Decoded.OtherFormat(var mismatch) -> unusable(mismatch);
@@ -88,7 +93,8 @@ final class DiskReader {
               marker.originId(),
               marker.incarnation(),
               List.of(),
-              InlineBytes.of(bytes)),
+              InlineBytes.of(
+                  marker.encrypted() ? FileCipher.decryptMembership(keys, bytes) : bytes)),
           keys);
     } catch (IOException _) {
       return null;

@@ -12,6 +12,7 @@ import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.node.cluster.StoreGuard;
 import io.kintsugi.tool.recover.DiskSurvey.Content;
 import io.kintsugi.tool.recover.DiskSurvey.Disk;
 import java.nio.file.Files;
@@ -50,7 +51,18 @@ record RecoveryInput(
     }
     requireNoRunningNode(config.dataDir());
     var arguments = options.diskArguments(env);
-    var survey = readDisks(config, arguments, KeyRing.of(loadKey(config)));
+    var key = loadKey(config);
+    var keys = KeyRing.of(key);
+    // One disk's ring may be needed for the marker of another that has missed a rotation.
+    for (var ring : new StoreGuard(config).findKeyRings()) {
+      if (ring.formerKeyIds().contains(key.keyId())) {
+        throw refusal(
+            "the cluster key from %s %s"
+                .formatted(keySource(parsed, config), ring.describeMismatch(key.keyId())));
+      }
+      keys.offer(ring, false);
+    }
+    var survey = readDisks(config, arguments, keys);
     survey
         .findProblem(keySource(parsed, config))
         .ifPresent(problem -> {
@@ -109,7 +121,7 @@ record RecoveryInput(
       throw refusal(
           "the cluster key is missing. Give a copy of the file cluster.key from the old data"
               + " directory with --key-file. Without it, 'kintsugi extract' can still copy the"
-              + " unencrypted objects.");
+              + " unencrypted objects from unencrypted origins.");
     }
     try {
       return ClusterKey.parse(SecretFile.read(file).strip());

@@ -8,7 +8,6 @@ const bucketSettings = (name) => url`#/buckets?bucket=${name}&settings=general`;
 /** Pairs of a command and a function from its match to the name and address of its control. */
 const CONTROLS = [
   [/^buckets (?:set|show) ([^\s'`]+)/, ([, name]) => [`the settings of ${name}`, bucketSettings(name)]],
-  [/^aws s3api put-bucket-encryption/, () => ["the bucket's encryption settings", '#/buckets']],
   [/^(buckets|trees)/, () => ['Buckets', '#/buckets']],
   [/^origins replace/, () => ['Replace']],
   [/^origins mark-lost/, () => ['Mark as lost']],

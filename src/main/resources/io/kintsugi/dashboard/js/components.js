@@ -100,7 +100,7 @@ export function Table({ rows, columns, rowKey, empty }) {
 }
 
 export const Facts = ({ items }) => html`
-  <dl class="facts">${items.map(([term, value]) => html`<dt>${term}</dt><dd>${value ?? format.MISSING}</dd>`)}</dl>`;
+  <dl class="facts">${items.filter(Boolean).map(([term, value]) => html`<dt>${term}</dt><dd>${value ?? format.MISSING}</dd>`)}</dl>`;
 
 const toasts = createStore([]);
 

@@ -23,20 +23,23 @@ async function keyIdOf(file) {
   return new DataView(await crypto.subtle.deriveBits(derivation, key, 32)).getUint32(0).toString(16).padStart(8, '0');
 }
 
-export function ClusterKeyDialog({ clusterKey: { file, node } }) {
-  const confirm = async ({ copy }) => request('POST', '/admin/cluster-key/confirm', copy ? { key_id: await keyIdOf(copy) } : {});
+/** During a rotation, the copy is of the new key, and its confirmation ends the old one. */
+export function ClusterKeyDialog({ clusterKey: { file, node, pending } }) {
+  const confirm = async ({ copy }) => request('POST', '/admin/cluster-key/confirm', { key_id: copy ? await keyIdOf(copy) : pending?.key_id });
   return html`
-    <${FormDialog} title="Save the cluster key" submitLabel="I have a copy" done="The copy of the cluster key is confirmed" onSubmit=${confirm}>
+    <${FormDialog} title=${pending ? 'Save the new cluster key' : 'Save the cluster key'} submitLabel="I have a copy" done="The copy of the cluster key is confirmed" onSubmit=${confirm}>
       <p class="full">
         If this machine is lost, the disks and this key restore everything. Without the key, nobody can.
         The dashboard cannot read it, so that a stolen password does not give it away.
       </p>
       <div class="full">
         <p class="mb-1">Copy this file from ${node} to a password manager or another place away from the disks:</p>
-        <${Copyable} block text=${file} />
+        <${Copyable} block text=${pending?.file ?? file} />
       </div>
       ${crypto.subtle && html`
-        <${Field} name="copy" type="file" label="Check your copy (optional)" help="The file is read in this browser and is not sent anywhere." />`}
+        <${Field} name="copy" type="file" label=${pending ? 'Your copy' : 'Check your copy (optional)'} required=${!!pending}
+          help="The file is read in this browser and is not sent anywhere." />`}
+      ${pending && html`<p class="full alert alert-warning">Once you confirm, only the new key opens the store.</p>`}
     <//>`;
 }
 

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kintsugi.contract.model.object.CustomerKey;
 import io.kintsugi.contract.model.object.EncryptionRequest;
 import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.util.Base64;
@@ -17,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class DataKeyTest {
-  private static final ClusterKey CLUSTER_KEY = ClusterKey.parse("5a".repeat(32));
+  private static final KeyRing CLUSTER_KEY = KeyRing.of(ClusterKey.parse("5a".repeat(32)));
   private static final byte[] PLAINTEXT = "plaintext".getBytes(UTF_8);
 
   private final DataKey key = generate();
@@ -65,7 +66,7 @@ class DataKeyTest {
   @Test
   void wrappedKeyIsBoundToClusterKeyAndObjectName() {
     var headers = EncryptionMetadata.withKey(Map.of(), key.wrapped());
-    var otherCluster = ClusterKey.parse("6b".repeat(32));
+    var otherCluster = KeyRing.of(ClusterKey.parse("6b".repeat(32)));
 
     assertThat(DataKey.open(CLUSTER_KEY, null, "bucket", "key", headers)).isNotNull();
     assertThatThrownBy(() -> DataKey.open(otherCluster, null, "bucket", "key", headers))

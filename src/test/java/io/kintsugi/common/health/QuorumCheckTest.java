@@ -98,7 +98,6 @@ class QuorumCheckTest {
             List.of(),
             null,
             null,
-            false,
             AwaitingUpload.NONE);
     var report = new DurabilityReport(List.of(bucket), 1, 1, Instant.EPOCH);
     env.bus()

@@ -24,7 +24,7 @@ final class OriginMarkerTest {
         .startsWith(
             "{\"format\":2,\"cluster_id\":\"cluster-1\",\"origin_id\":\"disk \\\"Süd\\\"\","
                 + "\"incarnation\":\"0123456789abcdef\","
-                + "\"created\":\"2026-03-01T12:34:56.789Z\",\"key_id\":\"");
+                + "\"created\":\"2026-03-01T12:34:56.789Z\",\"encryption\":\"none\",\"keys\":\"\",\"key_id\":\"");
   }
 
   @Test

@@ -71,7 +71,9 @@ class BackupVerticleIT {
         INSERT INTO origin_secret VALUES ('lost', 'old'), ('rotated', 'old'), ('removed', 'old');
         """);
     writeNewKey();
-    var settings = new BackupVerticle.Settings(database, data.resolve("key"));
+    var settings =
+        new BackupVerticle.Settings(
+            database, data.resolve("key"), data.resolve("key.new"), data.resolve("key.rotated"));
     vertx.deployVerticle(new BackupVerticle().configure(TestVerticles.PROCESS, settings)).await();
   }
 

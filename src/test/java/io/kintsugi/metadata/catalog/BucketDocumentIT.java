@@ -110,8 +110,8 @@ class BucketDocumentIT {
   @Test
   void clusterReusesANameOnlyAfterCachedDocumentsHaveExpired() {
     catalog.sql(
-        "INSERT INTO node (name, generation, location, version, key_id, started, last_seen, running)"
-            + " SELECT n, 1, n, '', 1, now(), now(), true FROM unnest('{a,b}'::text[]) n");
+        "INSERT INTO node (name, generation, location, version, started, last_seen, running)"
+            + " SELECT n, 1, n, '', now(), now(), true FROM unnest('{a,b}'::text[]) n");
     catalog.createBucket("reused");
     setPolicy("reused");
     catalog.call(CatalogContract.DELETE_BUCKET, new DeleteBucket("reused"));

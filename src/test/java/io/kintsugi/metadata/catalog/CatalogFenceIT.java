@@ -56,6 +56,7 @@ class CatalogFenceIT {
           "LIST_DEFINITIONS",
           "LIST_RECORDED_ORIGINS",
           "GET_TLS_IDENTITY",
+          "SWAP_KEY_RING",
           "LIST_DRAINS",
           "LIST_ORIGIN_OWNERS",
           "CLAIM_ORIGINS",

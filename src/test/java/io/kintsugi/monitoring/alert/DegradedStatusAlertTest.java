@@ -121,7 +121,9 @@ class DegradedStatusAlertTest {
     stub(ScanContract.LIST_SCANS, new ScanList(List.of(), null));
     stub(AlertContract.LIST_CHANNELS, new ChannelList(List.of()));
     stub(AccessContract.LIST_CREDENTIALS, new CredentialList(List.of()));
-    stub(BackupContract.GET_CLUSTER_KEY_STATE, new ClusterKeyState("k", "n", "f", true));
+    stub(
+        BackupContract.GET_CLUSTER_KEY_STATE,
+        new ClusterKeyState("k", "n", "f", true, null, 0, List.of(), null));
     // A slow first response would make the metrics verticle back off.
     var _ = survey();
     var config = new JsonObject().put("pollMillis", 20).put("sampleMillis", 50);
@@ -239,7 +241,7 @@ class DegradedStatusAlertTest {
         "HealingStopped");
     assertRaises(
         BackupContract.GET_CLUSTER_KEY_STATE,
-        new ClusterKeyState("k", "n", "f", false),
+        new ClusterKeyState("k", "n", "f", false, null, 0, List.of(), null),
         "ClusterKeyNotCopied");
     var settings =
         new ChannelSettings(

@@ -14,8 +14,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /// Tests which nodes may share a database (F3).
 class JoinPolicyTest {
   private static final NodeIdentity RUNNING =
-      new NodeIdentity(
-          "a", "host-a:/data", "10.0.0.1:5701", "1.2.3", 5, 7, certificates("ca", "ca"));
+      new NodeIdentity("a", "host-a:/data", "10.0.0.1:5701", "1.2.3", 5, certificates("ca", "ca"));
 
   private static Summary certificates(String issuers, String trusted) {
     return new Summary(
@@ -42,8 +41,7 @@ class JoinPolicyTest {
       String version,
       int level,
       @Nullable String expected) {
-    var node =
-        new NodeIdentity(name, location, address, version, level, 7, certificates("ca", "ca"));
+    var node = new NodeIdentity(name, location, address, version, level, certificates("ca", "ca"));
     assertConflict(node, RUNNING, expected);
   }
 
@@ -64,10 +62,9 @@ class JoinPolicyTest {
       String otherTrusted,
       @Nullable String expected) {
     assertConflict(
+        new NodeIdentity("b", "b:/data", "10.0.0.2:5701", "1", 1, certificates(issuers, trusted)),
         new NodeIdentity(
-            "b", "b:/data", "10.0.0.2:5701", "1", 1, 7, certificates(issuers, trusted)),
-        new NodeIdentity(
-            "a", "a:/data", "10.0.0.1:5701", "1", 1, 7, certificates(otherIssuers, otherTrusted)),
+            "a", "a:/data", "10.0.0.1:5701", "1", 1, certificates(otherIssuers, otherTrusted)),
         expected);
   }
 
@@ -79,18 +76,6 @@ class JoinPolicyTest {
     } else {
       assertThat(conflict).contains(expected);
     }
-  }
-
-  @Test
-  void anotherKeyIsRefusedUnlessItCorrectsTheNodesOwn() {
-    assertThat(JoinPolicy.findPermanentConflict(withKey("b", 7), RUNNING)).isNull();
-    assertThat(JoinPolicy.findPermanentConflict(withKey("b", 8), RUNNING)).contains("key differs");
-    assertThat(JoinPolicy.findPermanentConflict(withKey("a", 8), RUNNING)).isNull();
-  }
-
-  private static NodeIdentity withKey(String name, int keyId) {
-    return new NodeIdentity(
-        name, "host:/data", "10.0.0.2:5701", "1.2.3", 5, keyId, certificates("ca", "ca"));
   }
 
   @Test

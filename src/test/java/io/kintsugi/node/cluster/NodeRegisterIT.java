@@ -52,8 +52,7 @@ class NodeRegisterIT {
 
   private static List<String> register(NodeRegister register, String name, String address) {
     register.lockAndList();
-    register.commit(
-        new NodeIdentity(name, "localhost:/data", address, "1.2.3", 5, 7, CERTIFICATES));
+    register.commit(new NodeIdentity(name, "localhost:/data", address, "1.2.3", 5, CERTIFICATES));
     return register.list().stream().map(entry -> entry.node().name()).toList();
   }
 }

@@ -221,7 +221,8 @@ class OriginRemovalTest {
             row.state(),
             row.incarnation(),
             row.created(),
-            "rot"));
+            "rot",
+            false));
     other.start();
     assertThat(other.state("disk-9").safeModeReason()).isEqualTo("rot");
     assertThat(other.state("disk-9").writable()).isFalse();

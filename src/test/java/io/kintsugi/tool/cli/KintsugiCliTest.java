@@ -193,7 +193,8 @@ class KintsugiCliTest {
         """
         {"origins": [{"id": "a", "health": "healthy", "writable": false, "flags": ["draining"]}]}
         """;
-    assertThat(runWithData(origins, "origins").out()).containsPattern("false +unknown +draining");
+    assertThat(runWithData(origins, "origins").out())
+        .containsPattern("false +- +unknown +draining");
   }
 
   @Test

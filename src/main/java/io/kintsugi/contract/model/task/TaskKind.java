@@ -21,6 +21,7 @@ public enum TaskKind implements LabeledEnum {
   IMPORT(Scope.CLUSTER, "import"),
   JOURNAL_MAINTENANCE(Scope.CLUSTER, "journal"),
   JOURNAL_WRITER_CHECK(Scope.CLUSTER, "journal"),
+  KEY_ROTATION(Scope.CLUSTER, "backup"),
   BACKFILL(Scope.CLUSTER, "heal"),
   TREE_MIRROR(Scope.CLUSTER, "tree"),
   TREE_VERIFICATION(Scope.CLUSTER, "tree"),

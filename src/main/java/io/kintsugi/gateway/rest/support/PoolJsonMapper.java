@@ -202,6 +202,7 @@ public final class PoolJsonMapper {
         .put("marker", origin.marker().label())
         .put("incarnation", origin.incarnation())
         .put("writable", origin.writable())
+        .put("encrypted", origin.encrypted())
         .put("total_bytes", origin.reportsCapacity() ? origin.totalBytes() : null)
         .put("free_bytes", origin.reportsCapacity() ? origin.freeBytes() : null)
         .put("free_inodes", origin.freeInodes())

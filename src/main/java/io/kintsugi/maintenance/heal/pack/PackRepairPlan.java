@@ -77,6 +77,7 @@ public final class PackRepairPlan {
   static @Nullable Map<Integer, byte[]> rebuild(
       Segment segment, int source, byte[] record, Set<Integer> damagedIndexes, KeyRing keys) {
     var header = ShardHeaders.of(segment, source);
+    var key = keys.forWrite(header.writeId());
     int footerOffset = (int) PackRecord.toRecordOffset(header.layout().footerOffset());
     int blockBytes = footerOffset - ShardHeader.BYTES;
     boolean intact =
@@ -87,10 +88,7 @@ public final class PackRepairPlan {
             && ShardFooter.isAuthentic(record, footerOffset, record.length - footerOffset, keys)
             && (blockBytes == 0
                 || ShardBlock.verify(
-                        ByteBuffer.wrap(record, ShardHeader.BYTES, blockBytes),
-                        header,
-                        0,
-                        keys.current())
+                        ByteBuffer.wrap(record, ShardHeader.BYTES, blockBytes), header, 0, key)
                     == ShardBlock.BlockStatus.GOOD);
     if (!intact) {
       return null;
@@ -99,7 +97,7 @@ public final class PackRepairPlan {
     for (int index : damagedIndexes) {
       // The last copy reuses the source array.
       var copy = rebuilt.size() == damagedIndexes.size() - 1 ? record : record.clone();
-      rewriteHeaders(copy, header.withIndex(index), keys.current());
+      rewriteHeaders(copy, header.withIndex(index), key);
       rebuilt.put(index, copy);
     }
     return rebuilt;

@@ -202,6 +202,7 @@ public final class SegmentRepair {
     }
     destinations.values().forEach(origin -> destinationOrigins.add(origin.id()));
     var header = ShardHeaders.of(segment, 0);
+    var key = keys.forWrite(header.writeId());
     var memory = memoryBudget.reserve(sources.size() + destinations.size());
     int windowBytes =
         throttle.isActive() ? StreamTransport.SHARD_WINDOW_BYTES : memory.windowBytes();
@@ -213,7 +214,7 @@ public final class SegmentRepair {
         new ShardReconstructor(
             env,
             header,
-            keys.current(),
+            key,
             readers,
             targets,
             footer,

@@ -3,7 +3,6 @@ package io.kintsugi.metadata.catalog.bucket;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.placement.OriginRank;
-import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
@@ -43,7 +42,6 @@ final class DurabilityCalculation {
   private static final String BUCKETS =
       """
       SELECT bucket_id, name, k, m,
-             EXISTS (SELECT FROM bucket_document d WHERE d.bucket = b.name AND d.kind = $1),
              (SELECT nullif(min(verified), '-infinity') FROM counted_owner c
                WHERE c.bucket_id = b.bucket_id)
         FROM bucket b
@@ -140,7 +138,7 @@ final class DurabilityCalculation {
   private Future<DurabilityReport> calculate(SqlConnection tx) {
     totalsByBucket.clear();
     lastGroupId = new UUID(0, 0);
-    var buckets = Database.run(tx, BUCKETS, BucketDocumentKind.ENCRYPTION.storedName());
+    var buckets = Database.run(tx, BUCKETS);
     var origins =
         Database.run(
             tx,
@@ -250,7 +248,7 @@ final class DurabilityCalculation {
   private final class BucketTotals {
     final String name;
     final ErasureLayout layout;
-    final boolean encryptsByDefault;
+
     final @Nullable Instant oldestVerified;
     final Map<Integer, Long> objectsByRedundancy = new HashMap<>();
     final Set<String> unreachableOrigins = new TreeSet<>();
@@ -263,8 +261,8 @@ final class DurabilityCalculation {
     BucketTotals(Row bucket) {
       name = requireNonNull(bucket.getString(1));
       layout = new ErasureLayout(bucket.getInteger(2), bucket.getInteger(3));
-      encryptsByDefault = bucket.getBoolean(4);
-      var verified = bucket.getOffsetDateTime(5);
+
+      var verified = bucket.getOffsetDateTime(4);
       oldestVerified = verified == null ? null : verified.toInstant();
     }
 
@@ -308,7 +306,6 @@ final class DurabilityCalculation {
           List.copyOf(unreachableOrigins),
           byNode == null ? null : reported(nodeLosses),
           byZone == null ? null : reported(zoneLosses),
-          encryptsByDefault,
           awaitingUpload);
     }
 

@@ -61,9 +61,9 @@ public final class NodeRepository {
   private static final String RESTORE =
       """
       WITH restored AS (
-        INSERT INTO node (name, generation, location, address, version, key_id, ca_fingerprint,
+        INSERT INTO node (name, generation, location, address, version, ca_fingerprint,
                           started, last_seen, running)
-        SELECT name, 0, location, address, version, key_id, ca_fingerprint, started, started, false
+        SELECT name, 0, location, address, version, ca_fingerprint, started, started, false
           FROM journaled_node j
          WHERE NOT removed AND NOT EXISTS (SELECT FROM node n WHERE n.name = j.name)
         ON CONFLICT DO NOTHING RETURNING name
@@ -81,7 +81,7 @@ public final class NodeRepository {
   private static final String RECORD =
       """
       INSERT INTO journaled_node AS j
-      SELECT name, location, address, version, key_id, ca_fingerprint, started,
+      SELECT name, location, address, version, ca_fingerprint, started,
              (SELECT coalesce(jsonb_agg(
                        report::jsonb - 'state' - 'startFailure' || '{"stopping": false}'
                        ORDER BY origin_id), '[]')
@@ -92,8 +92,8 @@ public final class NodeRepository {
        WHERE address IS NOT NULL
          AND (%s OR NOT EXISTS (SELECT FROM journaled_node x WHERE x.name = n.name))
       ON CONFLICT (name) DO UPDATE
-         SET (location, address, version, key_id, ca_fingerprint, started, disks, removed)
-           = (excluded.location, excluded.address, excluded.version, excluded.key_id,
+         SET (location, address, version, ca_fingerprint, started, disks, removed)
+           = (excluded.location, excluded.address, excluded.version,
               excluded.ca_fingerprint, excluded.started, excluded.disks, false)
        WHERE j IS DISTINCT FROM excluded
       """

@@ -108,6 +108,7 @@ final class ChangeEventMapper {
           SHARDS_MOVED,
           SHARDS_TRIMMED,
           SEGMENT_RESTRIPED,
+          DATA_KEYS_REWRAPPED,
           ORIGIN_LOST_MARK_SET,
           ORIGIN_RECOVERED,
           ORIGIN_SAVED,

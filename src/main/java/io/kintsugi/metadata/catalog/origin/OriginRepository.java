@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Stores the cluster id and the lifecycle state and incarnation of each origin.
 public final class OriginRepository {
-  private static final String COLUMNS = "origin_id, kind, path, state, incarnation, created";
+  private static final String COLUMNS =
+      "origin_id, kind, path, state, incarnation, created, encrypted";
 
   /// Counts live segments that are readable now but would not be without origin `$1`. Readability
   /// is evaluated twice: with all shards, and without those that are damaged or marked lost.
@@ -205,9 +206,10 @@ public final class OriginRepository {
   private static Future<OriginRow> write(SqlConnection tx, SaveOriginRow request) {
     return Database.run(
             tx,
-            "INSERT INTO origin (origin_id, kind, path, state, incarnation)"
-                + " VALUES ($1, $2, $3, $4, $5) ON CONFLICT (origin_id) DO UPDATE"
-                + " SET kind = $2, path = $3, state = $4, incarnation = $5"
+            "INSERT INTO origin (origin_id, kind, path, state, incarnation, encrypted)"
+                + " VALUES ($1, $2, $3, $4, $5, $7) ON CONFLICT (origin_id) DO UPDATE"
+                + " SET kind = $2, path = $3, state = $4, incarnation = $5,"
+                + " encrypted = origin.encrypted OR $7"
                 + " WHERE origin.incarnation = $6 RETURNING "
                 + COLUMNS,
             request.originId(),
@@ -215,7 +217,8 @@ public final class OriginRepository {
             request.path(),
             request.state().label(),
             request.incarnation(),
-            request.expectedIncarnation())
+            request.expectedIncarnation(),
+            request.encrypted())
         .compose((RowSet<Row> rows) -> {
           if (rows.size() == 0) {
             throw new TransactionConflictException();
@@ -253,6 +256,7 @@ public final class OriginRepository {
         LabeledEnum.parse(OriginLifecycle.class, row.getString("state")),
         row.getString("incarnation"),
         row.getOffsetDateTime("created").toInstant(),
-        safeModeReason);
+        safeModeReason,
+        row.getBoolean("encrypted"));
   }
 }

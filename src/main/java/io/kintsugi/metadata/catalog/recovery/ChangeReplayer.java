@@ -15,6 +15,7 @@ import io.kintsugi.core.changelog.BucketChanges.BucketSaved;
 import io.kintsugi.core.changelog.BucketChanges.StoredQuota;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
+import io.kintsugi.core.changelog.ObjectChanges.DataKeysRewrapped;
 import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
 import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
 import io.kintsugi.core.changelog.ObjectChanges.SessionAdvanced;
@@ -43,6 +44,7 @@ import io.kintsugi.metadata.catalog.heal.ExcessReplicaRepository;
 import io.kintsugi.metadata.catalog.heal.RestripeRepository;
 import io.kintsugi.metadata.catalog.heal.ShardLocationUpdater;
 import io.kintsugi.metadata.catalog.object.CommitTransaction;
+import io.kintsugi.metadata.catalog.object.KeyRepository;
 import io.kintsugi.metadata.catalog.object.VersionAttributeUpdater;
 import io.kintsugi.metadata.catalog.object.WriteSessionRepository;
 import io.kintsugi.metadata.catalog.origin.OriginDefinitionRepository;
@@ -186,6 +188,7 @@ public final class ChangeReplayer {
           WriteIntentRepository.replayCompletion(tx, decode(change, IntentCompleted.class));
       case BUCKET_DOCUMENT_SET ->
           BucketDocumentRepository.apply(tx, decode(change, BucketDocumentSet.class));
+      case DATA_KEYS_REWRAPPED -> KeyRepository.apply(tx, decode(change, DataKeysRewrapped.class));
       case VERSION_ATTRIBUTES_SET ->
           VersionAttributeUpdater.apply(tx, decode(change, AttributesSet.class));
       case OBJECT_COMMITTED, OBJECT_DELETED ->
@@ -308,15 +311,16 @@ public final class ChangeReplayer {
     return run(RESET_SAFE_MODE_IF_REPLACED, origin.originId(), origin.incarnation(), timeOf(change))
         .compose(_ ->
             run(
-                "INSERT INTO origin (origin_id, kind, path, state, incarnation, created)"
-                    + " VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (origin_id) DO UPDATE"
-                    + " SET kind = $2, path = $3, state = $4, incarnation = $5",
+                "INSERT INTO origin (origin_id, kind, path, state, incarnation, created, encrypted)"
+                    + " VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (origin_id) DO UPDATE"
+                    + " SET kind = $2, path = $3, state = $4, incarnation = $5, encrypted = $7",
                 origin.originId(),
                 origin.kind(),
                 origin.path(),
                 origin.state(),
                 origin.incarnation(),
-                origin.created().atOffset(ZoneOffset.UTC)));
+                origin.created().atOffset(ZoneOffset.UTC),
+                origin.encrypted()));
   }
 
   private Future<?> changeRow(RowChanged change) {

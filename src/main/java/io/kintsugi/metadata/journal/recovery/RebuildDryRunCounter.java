@@ -94,6 +94,7 @@ final class RebuildDryRunCounter {
           WRITE_INTENT_COMPLETED,
           BUCKET_DOCUMENT_SET,
           VERSION_ATTRIBUTES_SET,
+          DATA_KEYS_REWRAPPED,
           UNKNOWN -> {}
       // Makes the compiler check that every kind is handled.
       case null -> throw new AssertionError();

@@ -28,7 +28,7 @@ final class UnjournaledVersionValidator {
   record ValidationResult(
       String name, @Nullable ImportVersion version, @Nullable String rejection) {}
 
-  private static final int ATTEMPT_SHIFT = 48;
+  private static final int ATTEMPT_SHIFT = 58;
 
   private UnjournaledVersionValidator() {}
 

@@ -57,11 +57,15 @@ public final class JournalAppender {
             TIMEOUT_MILLIS)
         .map(appended -> {
           if (Boolean.TRUE.equals(appended.closed())) {
-            file = null;
-            sizeBytes = 0;
+            startNewFile();
           }
           return this;
         });
+  }
+
+  void startNewFile() {
+    file = null;
+    sizeBytes = 0;
   }
 
   /// Lets the origin check whether it has stalled, after it missed a record that others stored.

@@ -64,6 +64,7 @@ public final class JournalMaintenance {
   private final long snapshotBytes;
   private final Duration witnessInterval;
   private long lastSnapshotBytes;
+  private int purgedGeneration;
 
   /// The sequence number that every membership file has to reach.
   private long witnessSeq;
@@ -179,12 +180,54 @@ public final class JournalMaintenance {
     return tasks.submit(() ->
         publishMembership()
             .compose(_ -> listOrigins())
+            .compose(origins -> maintain(possibleCopies(origins), false)));
+  }
+
+  private int possibleCopies(List<OriginState> origins) {
+    return Math.clamp(JournalPlacementPolicy.usableDomains(origins), 1, replicator.targetCopies());
+  }
+
+  /// Removes the files of earlier key generations, once two snapshots have taken their place.
+  public Future<Void> purgeBefore(int generation) {
+    return tasks.submit(() ->
+        publishMembership()
+            .compose(_ -> listOrigins())
             .compose(origins -> {
-              int copies =
-                  Math.clamp(
-                      JournalPlacementPolicy.usableDomains(origins), 1, replicator.targetCopies());
-              return maintain(copies, false);
+              if (replicator.generation() < generation) {
+                return PeriodicJob.outcome("The journal does not have the new key generation yet");
+              }
+              int copies = possibleCopies(origins);
+              boolean due = purgedGeneration < generation;
+              return maintain(copies, due).compose(_ -> maintain(copies, due));
+            })
+            .compose(_ -> {
+              purgedGeneration = generation;
+              return new JournalInventoryLoader(env, keys, false).load();
+            })
+            .compose(inventory ->
+                SequentialFutures.forEach(
+                    inventory.journalsOf(replicator.clusterId()),
+                    journal -> remove(journal, filesBefore(generation, journal), "key is retired")))
+            .compose(_ -> new JournalInventoryLoader(env, keys, false).load())
+            .compose(inventory -> {
+              trackReplicas(usable(inventory.journalsOf(replicator.clusterId())));
+              var unfinished =
+                  inventory.journals().stream()
+                      .filter(journal ->
+                          journal.error() != null || !filesBefore(generation, journal).isEmpty())
+                      .map(journal -> journal.origin().id())
+                      .toList();
+              return unfinished.isEmpty()
+                  ? remoteCopier.copyNow()
+                  : PeriodicJob.outcome("Cannot remove the old journal files from " + unfinished);
             }));
+  }
+
+  private static List<String> filesBefore(int generation, OriginJournal journal) {
+    return journal.files().stream()
+        .filter(file -> file.generation() < generation)
+        .map(JournalFileName::fileName)
+        .toList();
   }
 
   /// Does not wait for other tasks, since a snapshot can take long.

@@ -17,10 +17,10 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.core.format.WriteId;
 import io.kintsugi.metadata.journal.JournalBodyCodec;
 import io.kintsugi.metadata.journal.JournalCipher;
 import io.vertx.core.Future;
@@ -55,7 +55,7 @@ public final class JournalReplicator {
   private static final Duration BILLED_APPEND_INTERVAL = Duration.ofSeconds(10);
 
   private final RuntimeEnvironment env;
-  private final ClusterKey key;
+  private final KeyRing keys;
   private final long instanceId;
   private final Map<String, Instant> penalizedUntil = new HashMap<>();
   private List<JournalAppender> appenders = new ArrayList<>();
@@ -82,6 +82,10 @@ public final class JournalReplicator {
   private long recopyTargetSeq;
   private long writtenBytes;
   private long fileCounter;
+
+  /// The key generation of new files. It changes only between rounds, before a record is encoded.
+  private int generation;
+
   private Instant gatherUntil = Instant.MIN;
   private boolean open;
   private boolean busy;
@@ -89,9 +93,10 @@ public final class JournalReplicator {
   private boolean underReplicated;
   private @Nullable String warning;
 
-  public JournalReplicator(RuntimeEnvironment env, ClusterKey key) {
+  public JournalReplicator(RuntimeEnvironment env, KeyRing keys) {
     this.env = env;
-    this.key = key;
+    this.keys = keys;
+    generation = keys.generations().active();
     instanceId = env.random().nextLong();
   }
 
@@ -130,6 +135,10 @@ public final class JournalReplicator {
 
   public long instanceId() {
     return instanceId;
+  }
+
+  int generation() {
+    return generation;
   }
 
   String clusterId() {
@@ -213,7 +222,8 @@ public final class JournalReplicator {
   }
 
   JournalFileName newFile(boolean snapshot) {
-    return new JournalFileName(instanceId, ++fileCounter, snapshot);
+    return new JournalFileName(
+        instanceId, WriteId.firstCounter(generation) | ++fileCounter, snapshot);
   }
 
   /// Completes when every change committed so far is durable on the replicas.
@@ -265,6 +275,11 @@ public final class JournalReplicator {
       return;
     }
     busy = true;
+    int active = keys.generations().active();
+    if (active != generation) {
+      generation = active;
+      appenders.forEach(JournalAppender::startNewFile);
+    }
     currentRoundWaiters = nextRoundWaiters;
     nextRoundWaiters = new ArrayList<>();
     SequentialFutures.repeat(this::replicatePage)
@@ -375,8 +390,8 @@ public final class JournalReplicator {
                 changes.getLast().seq(),
                 changes.size(),
                 JournalBodyCodec.encodeChanges(
-                    cluster, new JournalCipher(KeyRing.of(key), cluster).encryptChanges(changes)))
-            .encode(key));
+                    cluster, new JournalCipher(keys, cluster).encryptChanges(changes)))
+            .encode(keys.current()));
   }
 
   /// The journal must survive as many failures as the most redundant bucket.

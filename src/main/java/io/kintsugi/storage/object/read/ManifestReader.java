@@ -7,7 +7,6 @@ import io.kintsugi.contract.origin.OriginContract.ReadShard;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.ErasureGeometry;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.SegmentManifest;
@@ -25,11 +24,11 @@ import io.vertx.core.buffer.Buffer;
 /// catalog.
 public final class ManifestReader {
   private final RuntimeEnvironment env;
-  private final ClusterKey clusterKey;
+  private final KeyRing keys;
 
-  public ManifestReader(RuntimeEnvironment env, ClusterKey clusterKey) {
+  public ManifestReader(RuntimeEnvironment env, KeyRing keys) {
     this.env = env;
-    this.clusterKey = clusterKey;
+    this.keys = keys;
   }
 
   /// Returns the manifest from the first shard with an intact footer, or fails with `UNAVAILABLE`.
@@ -84,8 +83,7 @@ public final class ManifestReader {
   private SegmentManifest decode(Segment segment, byte[] footer) {
     boolean matchesCatalog = ShardDigest.ofFooter(footer).equals(segment.footerSha256());
     if (matchesCatalog
-        && ShardFooter.decode(footer, KeyRing.of(clusterKey))
-            instanceof ShardFooter.Decoded.Ok(var manifest)) {
+        && ShardFooter.decode(footer, keys) instanceof ShardFooter.Decoded.Ok(var manifest)) {
       return manifest;
     }
     throw KintsugiException.of(FailureCode.CORRUPT, "The shard footer does not match the catalog");

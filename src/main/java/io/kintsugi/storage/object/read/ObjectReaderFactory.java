@@ -6,17 +6,14 @@ import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.object.support.OriginStateCache;
 import io.vertx.core.Future;
 import org.jspecify.annotations.Nullable;
 
 /// Looks up objects and opens readers that share one view of origin health and latency.
 public record ObjectReaderFactory(
-    RuntimeEnvironment env,
-    OriginStateCache origins,
-    HedgedReadController hedging,
-    ClusterKey clusterKey) {
+    RuntimeEnvironment env, OriginStateCache origins, HedgedReadController hedging, KeyRing keys) {
   /// Looks up a version. Segments outside a non-null `range` may be omitted.
   public Future<ObjectEntry> find(
       String bucket, String key, @Nullable String versionId, @Nullable ByteRange range) {

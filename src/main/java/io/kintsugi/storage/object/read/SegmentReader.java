@@ -91,7 +91,7 @@ final class SegmentReader {
   /// The first stripe is always authenticated. It holds the header that tells the ciphertext of a
   /// part from that of an earlier upload of the same part.
   StripeDecoder decoder(int stripe) {
-    var key = authenticate || stripe == 0 ? factory.clusterKey() : null;
+    var key = authenticate || stripe == 0 ? factory.keys().forWrite(header.writeId()) : null;
     return new StripeDecoder(header, key, stripe, range.from(stripe), range.to(stripe));
   }
 

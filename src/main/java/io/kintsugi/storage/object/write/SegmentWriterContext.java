@@ -1,7 +1,7 @@
 package io.kintsugi.storage.object.write;
 
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
 import io.kintsugi.storage.object.support.DataPathConfig;
 
@@ -9,7 +9,7 @@ import io.kintsugi.storage.object.support.DataPathConfig;
 public record SegmentWriterContext(
     RuntimeEnvironment env,
     DataPathConfig config,
-    ClusterKey clusterKey,
+    KeyRing keys,
     PackPlacementCache packPlacements,
     PackWriteBatcher packBatcher,
     SlowShardMonitor slowShards,

@@ -178,7 +178,12 @@ public final class SmallSegmentWriter implements SegmentSink {
             body.length,
             () ->
                 SmallSegmentEncoder.encode(
-                    draft, firstHeader, body, etag, partMd5, context.clusterKey()))
+                    draft,
+                    firstHeader,
+                    body,
+                    etag,
+                    partMd5,
+                    context.keys().forWrite(draft.writeId())))
         .map(shards -> {
           var replicas = new EncodedSegment(draft, layout, firstHeader, shards);
           encoded = replicas;

@@ -61,7 +61,7 @@ public final class StripedSegmentWriter implements SegmentSink {
     footerBytes = draft.footerBytes();
     shardBytes = stripeLayout.shardFileBytes(footerBytes);
     encodeQueue = new OrderedComputeQueue(env);
-    encoder = new StripeEncoder(draft, context.clusterKey());
+    encoder = new StripeEncoder(draft, context.keys().forWrite(draft.writeId()));
     filler = new StripeFiller(stripeLayout);
     bufferedBlocks = shardBytes <= MAX_SINGLE_WRITE_BYTES ? new ArrayList<>() : null;
     senders =

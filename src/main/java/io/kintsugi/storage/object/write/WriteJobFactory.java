@@ -11,7 +11,7 @@ import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.PartialManifest.Attributes;
 import io.kintsugi.core.format.PartialManifest.Upload;
 import io.vertx.core.Future;
@@ -21,11 +21,11 @@ import org.jspecify.annotations.Nullable;
 /// Validates write requests and converts them to [WriteJob]s.
 public final class WriteJobFactory {
   private final RuntimeEnvironment env;
-  private final ClusterKey clusterKey;
+  private final KeyRing keys;
 
-  public WriteJobFactory(RuntimeEnvironment env, ClusterKey clusterKey) {
+  public WriteJobFactory(RuntimeEnvironment env, KeyRing keys) {
     this.env = env;
-    this.clusterKey = clusterKey;
+    this.keys = keys;
   }
 
   /// Creates the job for a single-part object.
@@ -42,7 +42,7 @@ public final class WriteJobFactory {
     if (encryption == null) {
       return create(bucket, key, sizeBytes, info.withHeaders(headers), null, null);
     }
-    var dataKey = DataKey.generate(clusterKey, encryption, bucket, key);
+    var dataKey = DataKey.generate(keys, encryption, bucket, key);
     var encrypted = info.withHeaders(EncryptionMetadata.withKey(headers, dataKey.wrapped()));
     return create(bucket, key, sizeBytes, encrypted, null, dataKey);
   }
@@ -62,7 +62,9 @@ public final class WriteJobFactory {
                 bucket,
                 key,
                 sizeBytes,
-                upload.info(),
+                upload
+                    .info()
+                    .withHeaders(DataKey.rewrap(keys, bucket, key, upload.info().headers())),
                 new PartId(uploadId, number),
                 openUploadKey(bucket, key, upload.info(), customerKey)));
   }
@@ -71,7 +73,7 @@ public final class WriteJobFactory {
   private @Nullable DataKey openUploadKey(
       String bucket, String key, ObjectInfo upload, @Nullable CustomerKey customerKey) {
     try {
-      return DataKey.open(clusterKey, customerKey, bucket, key, upload.headers());
+      return DataKey.open(keys, customerKey, bucket, key, upload.headers());
     } catch (KintsugiException e) {
       throw e.is(FailureCode.INTERNAL_ERROR)
           ? e

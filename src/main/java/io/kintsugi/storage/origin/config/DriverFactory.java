@@ -163,6 +163,12 @@ public final class DriverFactory {
       throw invalidDefinition(definition, String.valueOf(e.getMessage()));
     }
 
+    var encrypt = definition.settings().getOrDefault(OriginKind.ENCRYPT_AT_REST, "false");
+    require(definition, encrypt.matches("true|false"), "encrypt_at_rest must be true or false");
+    require(
+        definition,
+        !definition.holdsFiles() || encrypt.equals("false"),
+        "encrypt_at_rest applies only to shard origins; the files of a tree stay plain files");
     require(definition, !definition.domain().isBlank(), "domain must not be empty");
     require(definition, definition.reserveBytes() >= 0, "reserve_bytes must not be negative");
     require(definition, definition.capacityBytes() >= 0, "capacity must not be negative");

@@ -111,6 +111,10 @@ public record OriginConfig(
       return definition.remote();
     }
 
+    public boolean encryptsAtRest() {
+      return definition.encryptsAtRest();
+    }
+
     public boolean billsRequests() {
       return definition.billsRequests();
     }

@@ -4,6 +4,8 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -19,11 +21,20 @@ import org.jspecify.annotations.Nullable;
 public final class OriginDefinitionMerger {
   private OriginDefinitionMerger() {}
 
+  /// Fails with INVALID_REQUEST if the change would switch encryption on or off.
   public static OriginDefinition merge(OriginDefinition current, OriginChange change) {
-    return change
-        .applyTo(current)
-        .settings(mergeEntries(current.settings(), change.settings()))
-        .build();
+    var merged =
+        change
+            .applyTo(current)
+            .settings(mergeEntries(current.settings(), change.settings()))
+            .build();
+    if (merged.encryptsAtRest() != current.encryptsAtRest()) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST,
+          "Cannot change encrypt_at_rest of origin %s. Add another origin and drain this one."
+              .formatted(current.id()));
+    }
+    return merged;
   }
 
   public static OriginCredentials merge(

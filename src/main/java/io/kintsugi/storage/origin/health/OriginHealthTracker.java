@@ -248,7 +248,8 @@ public final class OriginHealthTracker {
       @Nullable String incarnation,
       boolean writable,
       List<String> extraFlags,
-      @Nullable String device) {
+      @Nullable String device,
+      boolean encrypted) {
     var freeSpace = capabilities.freeSpace();
     var flags = capabilities.flags();
     flags.addAll(extraFlags);
@@ -282,7 +283,8 @@ public final class OriginHealthTracker {
         device,
         null,
         null,
-        liveConfig.remote());
+        liveConfig.remote(),
+        encrypted);
   }
 
   public OriginHealth report(OriginState state) {

@@ -34,12 +34,19 @@ import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Establishes ownership of a shard origin. Repeatedly probes it and executes the next step chosen
 /// by [OriginMarkerPolicy], writing the catalog row and the marker file.
 public final class OriginInitializer {
+  private static final Logger LOG = LoggerFactory.getLogger(OriginInitializer.class);
+
   /// Exceeds the longest valid sequence of steps.
   private static final int MAX_STEPS = 8;
+
+  private static final Observation ONLY_DATA =
+      new Observation.MarkerMissing(OriginMarkerPolicy.RootContent.DATA_DIRECTORIES_ONLY);
 
   /// The result of comparing an origin's marker with its catalog row.
   ///
@@ -116,6 +123,7 @@ public final class OriginInitializer {
   private final RuntimeEnvironment env;
   private final OriginConfig.LiveConfig liveConfig;
   private final KeyRing keys;
+  private final OriginKeyState keyState;
   private final StorageDriver driver;
   private final OriginIoExecutor executor;
   private final Supplier<Duration> probeTimeout;
@@ -125,11 +133,13 @@ public final class OriginInitializer {
       OriginConfig config,
       OriginConfig.LiveConfig liveConfig,
       KeyRing keys,
+      OriginKeyState keyState,
       StorageDriver driver,
       OriginIoExecutor executor) {
     this.env = env;
     this.liveConfig = liveConfig;
     this.keys = keys;
+    this.keyState = keyState;
     this.driver = driver;
     this.executor = executor;
     probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());
@@ -155,7 +165,7 @@ public final class OriginInitializer {
     if (cluster == null || row == null) {
       return Future.succeededFuture(previous);
     }
-    var attempt = new Attempt(cluster, row);
+    var attempt = new Attempt(cluster, row, /* cached= */ true);
     return probe(attempt)
         .map(probe ->
             OriginMarkerPolicy.nextStep(attempt.catalogFacts(liveConfig.id()), probe.observation())
@@ -164,7 +174,37 @@ public final class OriginInitializer {
                 : attempt.toOwnership(MarkerState.NEW, "initialization is incomplete", probe));
   }
 
-  private record Attempt(Cluster cluster, @Nullable OriginRow row) {
+  /// Gives an owned origin the current key ring, unless the catalog is fenced. Never fails; the
+  /// next probe tries again.
+  public Future<Ownership> updateKeys(Ownership ownership) {
+    var row = ownership.row();
+    if (row == null || ownership.failureReason() != null || !keyState.isOutdated()) {
+      return Future.succeededFuture(ownership);
+    }
+    return env.bus()
+        .request(GET_CLUSTER, new GetCluster())
+        .compose(cluster ->
+            cluster.fenceCode() != null
+                ? Future.succeededFuture(ownership)
+                : runIo(
+                        new Attempt(cluster, row, true),
+                        () -> keyState.update(cluster.clusterId(), row))
+                    .compose(_ -> recheck(ownership)))
+        .otherwise(cause -> {
+          LOG.debug("Failed to update the key ring origin={}", liveConfig.id(), cause);
+          return ownership;
+        })
+        .map(result -> result.isOwned() ? result : ownership);
+  }
+
+  /// @param cached whether `cluster` may be long outdated
+  private record Attempt(Cluster cluster, @Nullable OriginRow row, boolean cached) {
+    /// An empty catalog is about to be rebuilt from whatever store its origins hold.
+    boolean belongsToStore(OriginMarker marker) {
+      return cluster.clusterId().equals(marker.clusterId())
+          || (!cached && cluster.fenceCode() != null && cluster.empty());
+    }
+
     CatalogFacts catalogFacts(String originId) {
       return new CatalogFacts(originId, row, cluster.empty(), cluster.fenceCode() != null);
     }
@@ -193,7 +233,8 @@ public final class OriginInitializer {
                         rows.rows().stream()
                             .filter(row -> row.originId().equals(liveConfig.id()))
                             .findFirst()
-                            .orElse(null))));
+                            .orElse(null),
+                        /* cached= */ false)));
   }
 
   private Future<ShardOriginProbeResult> probe(Attempt attempt) {
@@ -201,8 +242,15 @@ public final class OriginInitializer {
     return executor
         .run(
             probeTimeout.get(),
-            () ->
-                ShardOriginProbeResult.probe(driver, attempt.cluster().clusterId(), markerDecoder),
+            () -> {
+              var result =
+                  ShardOriginProbeResult.probe(
+                      driver, attempt.cluster().clusterId(), markerDecoder);
+              // The files of an encrypted origin do not show which store they belong to.
+              return result.observation().equals(ONLY_DATA) && keyState.hasForeignSpare()
+                  ? result.withObservation(new Observation.OtherStore())
+                  : result;
+            },
             _ -> {})
         .recover(cause ->
             Future.succeededFuture(
@@ -297,8 +345,9 @@ public final class OriginInitializer {
                 liveConfig.path(),
                 state,
                 incarnation,
-                row == null ? null : row.incarnation()))
-        .map(saved -> new Attempt(attempt.cluster(), saved));
+                row == null ? null : row.incarnation(),
+                keyState.mustEncrypt()))
+        .map(saved -> new Attempt(attempt.cluster(), saved, attempt.cached()));
   }
 
   private Future<Attempt> runIo(Attempt attempt, IoAction action) {
@@ -313,6 +362,7 @@ public final class OriginInitializer {
   private void syncRoot() throws DriverException {
     driver.flushFile(OriginMarker.FILE_NAME);
     driver.createDirectory(StoragePaths.OBJECTS);
+    keyState.writeSpare();
     driver.flushDirectory("");
   }
 
@@ -321,10 +371,20 @@ public final class OriginInitializer {
     byte[] expected =
         row != null && row.state() == OriginLifecycle.NEW ? markerBytes(attempt) : new byte[0];
     return bytes ->
-        isTorn(bytes, expected)
-            ? new Observation.MarkerTorn()
-            : new Observation.MarkerFound(
-                OriginMarker.decode(bytes, attempt.cluster().clusterId(), keys));
+        isTorn(bytes, expected) ? new Observation.MarkerTorn() : observe(bytes, attempt);
+  }
+
+  private Observation observe(byte[] bytes, Attempt attempt) {
+    if (OriginMarker.decodeAnyCluster(bytes, keys)
+        instanceof OriginMarker.Decoded.Authentic(var marker)) {
+      keyState.record(marker, attempt.belongsToStore(marker));
+      var problem = marker.originId().equals(liveConfig.id()) ? keyState.findProblem(marker) : null;
+      if (problem != null) {
+        return new Observation.Failed(problem, /* misconfigured= */ true);
+      }
+    }
+    return new Observation.MarkerFound(
+        OriginMarker.decode(bytes, attempt.cluster().clusterId(), keys));
   }
 
   /// Returns whether `bytes` is a partial write of `expected`: every byte is either correct or
@@ -344,9 +404,8 @@ public final class OriginInitializer {
   /// Encodes the marker deterministically from the catalog row.
   private byte[] markerBytes(Attempt attempt) {
     var row = requireRow(attempt);
-    return new OriginMarker(
-            attempt.cluster().clusterId(), liveConfig.id(), row.incarnation(), row.created())
-        .encode(keys.current());
+    return keyState.encode(
+        attempt.cluster().clusterId(), row, row.encrypted() || keyState.mustEncrypt());
   }
 
   private static OriginRow requireRow(Attempt attempt) {

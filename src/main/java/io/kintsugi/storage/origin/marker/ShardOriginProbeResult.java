@@ -47,6 +47,10 @@ public record ShardOriginProbeResult(
     return observation instanceof Observation.OutOfDescriptors(var reason) ? reason : null;
   }
 
+  ShardOriginProbeResult withObservation(Observation other) {
+    return new ShardOriginProbeResult(identity, other, space, writable, hasObjects, device);
+  }
+
   /// Probes the origin. Blocks.
   public static ShardOriginProbeResult probe(
       StorageDriver driver, String clusterId, Function<byte[], Observation> markerDecoder) {

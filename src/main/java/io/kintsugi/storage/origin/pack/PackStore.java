@@ -52,7 +52,9 @@ public final class PackStore {
 
   public PackStore(ShardOrigin origin) {
     this.origin = origin;
-    sessions = new WriteSessionManager(origin.env(), "origin/" + origin.id());
+    sessions =
+        new WriteSessionManager(
+            origin.env(), "origin/" + origin.id(), origin.keyState()::generation, _ -> {});
     writer = new PackWriter(origin, sessions, new PackMetrics(origin.env(), origin.id()));
     handles = new PackHandleCache(origin::closeAsync);
     origin.setBackendChangeListener(() -> {
@@ -119,11 +121,16 @@ public final class PackStore {
   }
 
   /// Rejects a record whose header does not match its name and size, so that packs stay parseable.
-  private static @Nullable KintsugiException validate(ShardRecord record) {
+  private @Nullable KintsugiException validate(ShardRecord record) {
     var name = StoragePaths.parse(record.name());
     if (name.isEmpty()) {
       return KintsugiException.of(
           FailureCode.INVALID_REQUEST, "Invalid shard name: " + record.name());
+    }
+    try {
+      origin.requireKeyFor(name.get().writeId());
+    } catch (KintsugiException e) {
+      return e;
     }
     int size = record.bytes().sizeBytes();
     var header = new byte[Math.min(size, ShardHeader.BYTES)];

@@ -127,6 +127,7 @@ final class PackWriter {
     var pack = activePack;
     if (pack != null
         && pack.sessionHold().session().isValid(origin.env().nanos())
+        && hasNewestKey(pack)
         && pack.hasCapacityFor(queue.getFirst().sizeBytes())) {
       return Future.succeededFuture(pack);
     }
@@ -139,6 +140,11 @@ final class PackWriter {
                     .unavailable("has no write session: " + KintsugiException.from(cause).text())
                     .withCause(cause)))
         .compose(this::createPack);
+  }
+
+  /// A pack's key generation must not be retired before that of a record in it.
+  private boolean hasNewestKey(ActivePack pack) {
+    return pack.sessionHold().writeId().generation() >= origin.keyState().generation();
   }
 
   private Future<ActivePack> createPack(WriteSession session) {
@@ -204,7 +210,7 @@ final class PackWriter {
     for (var next = queue.peek(); next != null; next = queue.peek()) {
       bytes += next.sizeBytes();
       boolean batchFull = !batch.isEmpty() && bytes > MAX_FLUSH_BYTES;
-      if (batchFull || !pack.hasCapacityFor(next.sizeBytes())) {
+      if (batchFull || !hasNewestKey(pack) || !pack.hasCapacityFor(next.sizeBytes())) {
         break;
       }
       batch.add(pack.allocate(next));

@@ -285,7 +285,8 @@ final class OriginRegistryEntry {
         reported.device(),
         owner,
         zone,
-        definition.remoteOverride());
+        definition.remoteOverride(),
+        reported.encrypted());
   }
 
   OriginSpace space() {
@@ -347,6 +348,7 @@ final class OriginRegistryEntry {
         null,
         null,
         null,
-        definition.remoteOverride());
+        definition.remoteOverride(),
+        definition.encryptsAtRest());
   }
 }

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 /// a crash left incomplete is written again.
 public final class BallastFile {
   private static final Logger LOG = LoggerFactory.getLogger(BallastFile.class);
-  private static final String PATH = JournalFileName.DIRECTORY + "/ballast";
+  private static final String PATH = JournalFileName.BALLAST_PATH;
   private static final long MAX_BYTES = 4L << 20;
   private static final int RESERVE_DIVISOR = 16;
   private static final int BLOCK_BYTES = 256 * 1024;

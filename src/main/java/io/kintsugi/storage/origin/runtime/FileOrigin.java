@@ -245,7 +245,7 @@ public final class FileOrigin extends AbstractOrigin {
   @Override
   public OriginState state() {
     var extraFlags = liveConfig.writeEnabled() ? List.<String>of() : List.of(OriginState.READ_ONLY);
-    return healthTracker.state(rootState, null, false, extraFlags, null);
+    return healthTracker.state(rootState, null, false, extraFlags, null, /* encrypted= */ false);
   }
 
   private void requireRegisteredRoot(String action) {

@@ -38,8 +38,7 @@ import org.slf4j.LoggerFactory;
 /// process created stay open for appending; all others are never modified.
 public final class JournalFileStore {
   private static final Logger LOG = LoggerFactory.getLogger(JournalFileStore.class);
-  private static final int MAX_READ_BYTES =
-      JournalRecord.HEADER_BYTES + JournalRecord.MAX_BODY_BYTES + JournalRecord.TRAILER_BYTES;
+  private static final int MAX_READ_BYTES = JournalRecord.recordBytes(JournalRecord.MAX_BODY_BYTES);
 
   private static final int PAGE_ENTRIES = 1000;
   private static final int MAX_MEMBERSHIP_BYTES = 1024 * 1024;
@@ -274,7 +273,14 @@ public final class JournalFileStore {
   /// Does not require ownership. The caller checks the returned marker identity and authenticates
   /// the records.
   public Future<JournalFiles> list() {
-    return origin.runChecked(this::listFiles).recover(this::recordFailure);
+    return origin
+        .runChecked(this::listFiles)
+        .compose(files ->
+            files.clusterId() == null || origin.keyState().hasSeen(files.markerIncarnation())
+                ? Future.succeededFuture(files)
+                // The disk is new, and only a probe loads the keys with which it can be read.
+                : origin.check().compose(_ -> origin.runChecked(this::listFiles)))
+        .recover(this::recordFailure);
   }
 
   private JournalFiles listFiles() throws DriverException {
@@ -394,6 +400,13 @@ public final class JournalFileStore {
   public Future<EmptyResponse> remove(RemoveJournal request) {
     origin.requireAppendable(request.incarnation());
     request.names().forEach(JournalFileStore::parseName);
+    for (var name : request.names()) {
+      // No record can follow in a file of an earlier generation.
+      if (parseName(name).generation() < origin.keys().generations().active()
+          && openFiles.containsKey(name)) {
+        origin.closeAsync(openFiles.remove(name).file());
+      }
+    }
     var names = request.names().stream().filter(name -> !openFiles.containsKey(name)).toList();
     return origin
         .runChecked(() -> {

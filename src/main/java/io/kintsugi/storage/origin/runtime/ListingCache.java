@@ -3,7 +3,9 @@ package io.kintsugi.storage.origin.runtime;
 import io.kintsugi.contract.catalog.CatalogTrafficContract;
 import io.kintsugi.contract.catalog.CatalogTrafficContract.CompareTags;
 import io.kintsugi.contract.catalog.CatalogTrafficContract.SaveTags;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.core.format.PackName;
@@ -212,7 +214,12 @@ public final class ListingCache {
                 listed.entries(),
                 Set.copyOf(changed.names()),
                 true,
-                listed.requests()));
+                listed.requests()))
+        // A rebuild needs only the names.
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureReason.CATALOG)
+                ? Future.succeededFuture(listed)
+                : Future.failedFuture(cause));
   }
 
   private static String tagOf(StorageDriver.Entry entry) {

@@ -11,6 +11,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.OriginMarker;
+import io.kintsugi.core.format.WriteId;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
@@ -21,11 +22,12 @@ import io.kintsugi.storage.origin.io.DriverErrorMapper;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.marker.OriginInitializer;
 import io.kintsugi.storage.origin.marker.OriginInitializer.Ownership;
+import io.kintsugi.storage.origin.marker.OriginKeyState;
 import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.Observation;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.time.Duration;
-import java.util.List;
+import java.util.ArrayList;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -53,6 +55,7 @@ public final class ShardOrigin extends AbstractOrigin {
   private static final Duration RELEASE_DELAY = Duration.ofSeconds(1);
 
   private final KeyRing keys;
+  private final OriginKeyState keyState;
   private final OriginInitializer initializer;
   private final BackgroundThrottle throttle;
   private final @Nullable ListingCache listings;
@@ -95,7 +98,9 @@ public final class ShardOrigin extends AbstractOrigin {
       Consumer<OriginState> listener) {
     super(context, env, config, liveConfig, driver, listener);
     this.keys = keys;
-    initializer = new OriginInitializer(env, config, liveConfig, keys, driver, probeExecutor);
+    keyState = new OriginKeyState(keys, driver, liveConfig.encryptsAtRest());
+    initializer =
+        new OriginInitializer(env, config, liveConfig, keys, keyState, driver, probeExecutor);
     directorySync = new DirectorySyncBatcher(this, driver);
     throttle = new BackgroundThrottle(env, traffic);
     var flatListing = driver.flatListing();
@@ -188,6 +193,22 @@ public final class ShardOrigin extends AbstractOrigin {
     return keys;
   }
 
+  public OriginKeyState keyState() {
+    return keyState;
+  }
+
+  @Override
+  public StorageDriver driver() {
+    return keyState.driver();
+  }
+
+  /// Fails with UNAVAILABLE unless the marker has the key generation of this segment.
+  public void requireKeyFor(WriteId writeId) {
+    if (!keyState.accepts(writeId.generation())) {
+      throw unavailable("does not have key generation " + writeId.generation());
+    }
+  }
+
   /// Runs the first probe. Unlike later probes, it fails if the catalog is unavailable.
   public Future<OriginState> start() {
     long startNanos = env.nanos();
@@ -215,9 +236,19 @@ public final class ShardOrigin extends AbstractOrigin {
     long startNanos = env.nanos();
     return (ownership.isOwned() ? recheckOwnership() : initializer.initialize())
         .otherwise(cause -> ownership.withFailure(KintsugiException.from(cause).text()))
-        .map(result -> {
-          applyProbe(result, env.nanos() - startNanos);
-          return state();
+        .compose(result -> {
+          long nanos = env.nanos() - startNanos;
+          boolean outdated = keyState.isOutdated();
+          return initializer
+              .updateKeys(result)
+              .map(updated -> {
+                applyProbe(updated, nanos);
+                if (outdated && !keyState.isOutdated()) {
+                  // The lock was on the file that has been replaced.
+                  updateMarkerLock(true);
+                }
+                return state();
+              });
         });
   }
 
@@ -347,12 +378,20 @@ public final class ShardOrigin extends AbstractOrigin {
   @Override
   public OriginState state() {
     var probe = ownership.probe();
+    var flags = new ArrayList<String>();
+    if (traffic.isExhausted()) {
+      flags.add(OriginState.BUDGET_EXHAUSTED);
+    }
+    if (ownership.isOwned() && (keyState.isOutdated() || !keyState.acceptsNewData())) {
+      flags.add(OriginState.KEYS_OUTDATED);
+    }
     return healthTracker.state(
         ownership.markerState(),
         ownership.incarnation(),
         isWritable(),
-        traffic.isExhausted() ? List.of(OriginState.BUDGET_EXHAUSTED) : List.of(),
-        probe == null ? null : probe.device());
+        flags,
+        probe == null ? null : probe.device(),
+        keyState.isEncrypted());
   }
 
   private boolean isWritable() {
@@ -363,6 +402,7 @@ public final class ShardOrigin extends AbstractOrigin {
     return ownership.isOwned()
         && liveConfig.writeEnabled()
         && capabilities.acceptsShards()
+        && keyState.acceptsNewData()
         && healthTracker.status() != HealthStatus.UNHEALTHY;
   }
 
@@ -462,6 +502,9 @@ public final class ShardOrigin extends AbstractOrigin {
     boolean readOnly = capabilities.isReadOnly();
     if (!liveConfig.writeEnabled() || readOnly) {
       throw unavailable(readOnly ? "is read-only" : "is disabled for writing");
+    }
+    if (!keyState.acceptsNewData()) {
+      throw unavailable("has not received the new key generation yet");
     }
   }
 

@@ -273,9 +273,10 @@ public final class CachedStripeReader {
       try (var lease = new BufferLease(read.release())) {
         var head = start == 0 ? read.bytes() : readHead(file, blockOffset, waitsForDisks);
         var pieces = read.bytes().slice(headBytes, lengthBytes);
-        var key = source.origin().keys().current();
+        var key = source.origin().keys().findGeneration(header.writeId().generation());
         boolean intact =
             head != null
+                && key != null
                 && (request.authenticate()
                     ? ShardBlock.isAuthentic(head, pieces, start, header, stripe, key)
                     : ShardBlock.verifyFields(head, header, stripe) == ShardBlock.BlockStatus.GOOD);

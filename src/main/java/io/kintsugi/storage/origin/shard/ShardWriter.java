@@ -70,6 +70,7 @@ public final class ShardWriter {
               FailureCode.INVALID_REQUEST, "Invalid shard name or size: " + request.name()));
     }
     origin.requireWritable(request.incarnation());
+    origin.requireKeyFor(name.get().writeId());
     int syncEpoch = origin.syncEpoch();
     return createWithRetry(origin, request)
         .compose(file ->

@@ -66,6 +66,7 @@ function OriginFacts({ origin, health, stats, healing }) {
     origin.node && ['Node', origin.zone ? `${origin.node}, in zone ${origin.zone}` : origin.node],
     [KINDS[origin.kind] ?? 'Location', origin.path],
     ['Stores', !shards ? 'Files of trees' : stats ? `${format.bytes(stats.live_bytes)} in ${format.plural(stats.segments, 'shard')}` : 'Shards'],
+    ['Readable without the key', origin.encrypted ? 'Only sizes and times' : shards ? 'Names, metadata and unencrypted objects' : 'All files'],
     ['Space', html`<${Space} origin=${origin} />`],
     ['Failure domain', origin.domain],
     origin.kind === 'local' && health?.device && ['Device', html`<${Device} device=${health.device} />`],

@@ -25,7 +25,7 @@ const CONNECTION_FIELDS = {
     { name: 'user', label: 'User', required: true },
     password,
     { name: 'workgroup', label: 'Workgroup' },
-    { name: 'encrypt', label: 'Encryption', options: [['', 'If the server requires it'], ['true', 'Always']], flag: true },
+    { name: 'encrypt', label: 'Encryption in transit', options: [['', 'If the server requires it'], ['true', 'Always']], flag: true },
   ],
   sftp: [
     { name: 'host', label: 'Host', placeholder: 'backup.example.com', required: true },
@@ -115,9 +115,9 @@ export function AddOriginDialog() {
   async function add(values) {
     if (!cluster.data) throw cluster.error ?? new Error('The list of nodes is still loading. Try again.');
     const settings = changedSettings([...fields, ...generalFields(role)], values);
-    const added = await request('POST', '/api/v1/origins', { id: values.id, kind, role, node: values.node, ...settings });
-    // The form has already shown the warning about remote origins.
-    if (kind === 'local' && added.warning) toast(added.warning, 'warning');
+    const added = await request('POST', '/api/v1/origins', { id: values.id, kind, role, node: values.node, ...settings,
+      encrypt_at_rest: values.encrypt_at_rest === (kind === 'local') ? values.encrypt_at_rest : undefined });
+    if (added.warning) toast(added.warning, 'warning');
   }
   return html`
     <${FormDialog} title="Add an origin" submitLabel="Test and add" done="Origin added" onSubmit=${add}>
@@ -129,10 +129,10 @@ export function AddOriginDialog() {
           options=${cluster.data.nodes.filter(({ state }) => state !== 'down').map(({ name }) => name)}
           help=${kind === 'local' ? 'The machine that has this directory.' : 'The node that connects to it first.'} />`}
       <${SettingFields} key=${kind} fields=${fields} />
-      ${kind !== 'local' && role === 'shards' && html`
-        <div class="full alert alert-warning" role="note">
-          Whoever operates this server can read unencrypted objects on it. Set a default encryption on your buckets.
-        </div>`}
+      ${role === 'shards' ? html`
+        <${Field} key=${`encrypt-${kind}`} type="checkbox" name="encrypt_at_rest" label="Encrypt everything on it" value=${kind !== 'local'}
+          help="Existing data will move to this origin too. Unless it is encrypted, whoever has access to it can read names, metadata and objects." />`
+        : html`<p class="full detail">Its files stay plain files, which whoever has access to it can read.</p>`}
       <details class="full more-settings">
         <summary>${role === 'files' ? 'Failure domain and priority' : 'Failure domain, limits and budget'}</summary>
         <div class="fields"><${SettingFields} fields=${generalFields(role)} /></div>

@@ -19,7 +19,7 @@ function NodesAndOrigins({ origins, nodes }) {
   const columns = [
     ['Origin', (origin) => html`<strong>${origin.id}</strong><${Detail}>${origin.path}<//>`, 'subject'],
     ...(nodes.data?.clustered ? [['Node', (origin) => origin.node ?? format.MISSING, 'text-nowrap']] : []),
-    ['Kind', (origin) => html`${KINDS[origin.kind] ?? format.MISSING}<${Detail}>${origin.role === 'files' && 'Files of trees'}<//>`, 'text-nowrap'],
+    ['Kind', (origin) => html`${KINDS[origin.kind] ?? format.MISSING}<${Detail}>${origin.role === 'files' ? 'Plain files of trees' : origin.encrypted ? 'Encrypted' : 'Not encrypted'}<//>`, 'text-nowrap'],
     ['Health', (origin) => html`<${Health} origin=${origin} healing=${healing} />`, 'meter'],
     ['Space', (origin) => html`<${Space} origin=${origin} />`, 'meter'],
     ['Latency', (origin) => format.millis(origin.latency_p50_ms), 'number'],

@@ -68,6 +68,7 @@ function CreateTreeForm({ origins }) {
   }
   return html`
     <${FormDialog} title="Create a tree" submitLabel="Create" done="Tree created" onSubmit=${create}>
+      <p class="full detail">Its files stay plain files on their origins, and are never encrypted.</p>
       <p class="full">A tree serves existing directories as one bucket. The files stay where they are, and are not erasure coded.</p>
       <${Field} name="name" label="Name" required ...${NAME_RULE} />
       ${indexes.map((i) => html`<${DirectoryFields} key=${i} origins=${origins} source=${{ origin: origins[i] }} suffix=${i} />`)}

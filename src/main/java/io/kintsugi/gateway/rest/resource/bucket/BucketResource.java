@@ -224,9 +224,13 @@ public final class BucketResource {
                   .put("at", ResponseEnvelope.time(durability.computedAt()))
                   .put("upload_backlog", backlog.result())
                   .put("shared_devices", findSharedDevices(origins.result().origins()))
+                  .put("warnings", OriginTrustWarnings.forPool(origins.result().origins()))
                   .put(
-                      "warnings",
-                      OriginTrustWarnings.forPool(durability.buckets(), origins.result().origins()))
+                      "unencrypted_origins",
+                      origins.result().origins().stream()
+                          .filter(origin -> !origin.encrypted())
+                          .map(OriginState::id)
+                          .toList())
                   .put("buckets", buckets));
         });
   }

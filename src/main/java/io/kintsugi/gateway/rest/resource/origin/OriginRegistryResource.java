@@ -114,11 +114,8 @@ public final class OriginRegistryResource {
             new RestResponse.Data(
                 RestResponse.CREATED,
                 PoolJsonMapper.toJson(view)
-                    .put(
-                        "warning",
-                        view.warning() != null
-                            ? view.warning()
-                            : OriginTrustWarnings.forNewOrigin(view.definition())),
+                    .put("warning", view.warning())
+                    .put("note", OriginTrustWarnings.forNewOrigin(view.definition())),
                 Map.of()));
   }
 

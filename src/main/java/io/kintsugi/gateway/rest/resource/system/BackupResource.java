@@ -10,9 +10,12 @@ import io.kintsugi.contract.metadata.BackupContract.ConfirmKeyCopy;
 import io.kintsugi.contract.metadata.BackupContract.CreateBackup;
 import io.kintsugi.contract.metadata.BackupContract.GetClusterKeyState;
 import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
+import io.kintsugi.contract.metadata.BackupContract.RetireKeys;
+import io.kintsugi.contract.metadata.BackupContract.RotateClusterKey;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
@@ -25,7 +28,7 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// REST endpoints to create and restore a backup, and to confirm a copy of the cluster key.
+/// REST endpoints to create and restore a backup, and to copy and rotate the cluster key.
 public final class BackupResource {
   private static final Pattern CURSOR = Pattern.compile("([0-3])-([0-2])-(\\d{1,18})-(\\d{1,15})");
 
@@ -40,8 +43,16 @@ public final class BackupResource {
         RestRoute.post("/admin/backup", this::create),
         RestRoute.post("/admin/backup/metrics", this::backUpMetrics),
         new RestRoute("POST", "/admin/restore", RestRoute.BodyType.BACKUP, this::restore),
-        RestRoute.get("/admin/cluster-key", _ -> getKey()),
-        RestRoute.post("/admin/cluster-key/confirm", this::confirmKeyCopy));
+        RestRoute.get(
+            "/admin/cluster-key",
+            _ -> requestKey(BackupContract.GET_CLUSTER_KEY_STATE, new GetClusterKeyState())),
+        RestRoute.post("/admin/cluster-key/confirm", this::confirmKeyCopy),
+        RestRoute.post(
+            "/admin/cluster-key/rotate",
+            _ -> requestKey(BackupContract.ROTATE_CLUSTER_KEY, new RotateClusterKey())),
+        RestRoute.post(
+            "/admin/cluster-key/retire",
+            _ -> requestKey(BackupContract.RETIRE_KEYS, new RetireKeys())));
   }
 
   private Future<RestResponse> backUpMetrics(RestRequest request) {
@@ -79,26 +90,41 @@ public final class BackupResource {
                 cursor.partition(), cursor.resolution(), cursor.receivedMillis(), cursor.offset());
   }
 
-  private Future<RestResponse> getKey() {
-    return env.bus()
-        .request(BackupContract.GET_CLUSTER_KEY_STATE, new GetClusterKeyState())
-        .map(BackupResource::describeKey);
+  private <Q extends Record> Future<RestResponse> requestKey(
+      RpcMethod<Q, ClusterKeyState> method, Q request) {
+    return env.bus().request(method, request).map(BackupResource::describeKey);
   }
 
   private Future<RestResponse> confirmKeyCopy(RestRequest request) {
-    var confirmation = request.body(body -> new ConfirmKeyCopy(body.text("key_id")));
-    return env.bus()
-        .request(BackupContract.CONFIRM_KEY_COPY, confirmation)
-        .map(BackupResource::describeKey);
+    return requestKey(
+        BackupContract.CONFIRM_KEY_COPY,
+        request.body(body -> new ConfirmKeyCopy(body.text("key_id"))));
   }
 
   private static RestResponse describeKey(ClusterKeyState key) {
+    var pending = key.pending();
+    var retirement = key.retirement();
     return RestResponse.data(
         new JsonObject()
             .put("key_id", key.keyId())
             .put("node", key.node())
             .put("file", key.file())
-            .put("copy_confirmed", key.copyConfirmed()));
+            .put("copy_confirmed", key.copyConfirmed())
+            .put(
+                "pending",
+                pending == null
+                    ? null
+                    : JsonObject.of("key_id", pending.keyId(), "file", pending.file()))
+            .put("old_generations", key.oldGenerations())
+            .put("outdated_origins", new JsonArray(key.outdatedOrigins()))
+            .put(
+                "retirement",
+                retirement == null
+                    ? null
+                    : JsonObject.of(
+                        "remaining_segments", retirement.remainingSegments(),
+                        "total_segments", retirement.totalSegments(),
+                        "waiting_for", retirement.waitingFor())));
   }
 
   private Future<RestResponse> create(RestRequest request) {

@@ -62,7 +62,10 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Creates or replaces a tree: 'add photos nas:pictures:10 disk:photos:20'.")
+      description = {
+        "Creates or replaces a tree: 'add photos nas:pictures:10 disk:photos:20'.",
+        "Its files stay plain files and are never encrypted."
+      })
   int add(
       @Parameters(index = "0", paramLabel = "BUCKET") String name,
       @Parameters(index = "1..*", arity = "1..*", paramLabel = "ORIGIN[:PATH[:PRIORITY]]")

@@ -18,6 +18,8 @@ final class OriginFieldsHelp implements IModelTransformer {
         domain           shared by origins that can fail together
         priority         lower is preferred; default 100
         remote           true if slow or metered; default: true for s3 and sftp
+        encrypt_at_rest  true or false; default: true except for local; cannot be
+                         changed later
         bandwidth_limit  bytes per second for scans and repairs, such as 5MB
         monthly_requests, monthly_download        their budget; 0 for no limit,
                                                   -1 for the default

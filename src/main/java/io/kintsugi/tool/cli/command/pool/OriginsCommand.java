@@ -187,6 +187,9 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     body.put("id", id).put("origin_type", kind);
     var origin = api().post(PATH, body);
     int exitCode = printOrigin(origin);
+    if (origin.hasNonNull("note")) {
+      err().println("kintsugi: " + origin.path("note").asText());
+    }
     if (origin.hasNonNull("warning")) {
       err().println("kintsugi: warning: " + origin.path("warning").asText());
     }
@@ -381,6 +384,7 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
             "HEALTH",
             "MARKER",
             "WRITABLE",
+            "ENCRYPTED",
             "FREE",
             "REASON");
     for (var origin : origins) {
@@ -394,6 +398,7 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
           origin.path("marker").asText("-"),
           // For a file origin, writability is configured per tree.
           files ? "-" : origin.path("writable").asText("-"),
+          origin.path("encrypted").asText("-"),
           origin.hasNonNull("free_bytes")
               ? UnitFormat.bytes(origin.path("free_bytes").asLong())
               : "unknown",

@@ -10,13 +10,16 @@ import io.kintsugi.tool.cli.support.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi cluster-key`: says where the cluster key is and records that a copy of it exists.
+/// `kintsugi cluster-key`: says where the cluster key is, records that a copy of it exists, and
+/// rotates it.
 @Command(
     name = "cluster-key",
     mixinStandardHelpOptions = true,
@@ -28,17 +31,13 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
 
   @Override
   public Integer call() {
-    var key = api().get(PATH);
-    return printMessage(
-        key,
-        key.path("copy_confirmed").asBoolean()
-            ? "A copy of the cluster key %s is confirmed.".formatted(locate(key))
-            : reminder(key));
+    return print(api().get(PATH), "");
   }
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Confirms that a copy of the key is kept elsewhere, and ends the reminder.")
+      description =
+          "Confirms that a copy of the key is kept elsewhere. This ends the reminder, or a rotation.")
   int confirm(
       @Parameters(
               paramLabel = "COPY",
@@ -48,12 +47,68 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
     var body = AdminApiClient.object();
     if (copy != null) {
       body.put("key_id", readKeyId(copy));
-      requireOtherFile(copy, Path.of(api().get(PATH).path("file").asText()));
+      var key = api().get(PATH);
+      requireOtherFile(copy, Path.of(key.path("file").asText()));
+      requireOtherFile(copy, Path.of(key.at("/pending/file").asText()));
     }
-    return printMessage(
+    return print(
         api().post(PATH + "/confirm", body),
         (copy == null ? "Confirmed." : "The copy is correct.")
-            + " Keep it away from this machine and from the origins.");
+            + " Keep it away from this machine and from the origins.\n");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description =
+          "Creates a new cluster key. The old one stays valid until you confirm a copy of the new one.")
+  int rotate() {
+    return print(api().post(PATH + "/rotate", AdminApiClient.object()), "");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description =
+          "After a leak and a rotation, rewrites all older data under the new key in the background."
+              + " Ends the sessions, share links and temporary keys from before the rotation.")
+  int retire() {
+    return print(api().post(PATH + "/retire", AdminApiClient.object()), "");
+  }
+
+  private int print(JsonNode key, String firstLine) {
+    var lines = new ArrayList<String>();
+    var retirement = key.path("retirement");
+    if (key.hasNonNull("pending")) {
+      lines.add(
+          "The new cluster key is %s on %s. Copy it to a safe place, then run 'kintsugi cluster-key confirm COPY'. Until then the old key stays valid."
+              .formatted(key.at("/pending/file").asText(), key.path("node").asText()));
+    } else {
+      lines.add(
+          key.path("copy_confirmed").asBoolean()
+              ? "A copy of the cluster key %s is confirmed.".formatted(locate(key))
+              : reminder(key));
+    }
+    if (retirement.isObject()) {
+      long total = retirement.path("total_segments").asLong();
+      lines.add(
+          "Retiring the old keys: %d of %d segments are rewritten. Waiting for %s."
+              .formatted(
+                  total - retirement.path("remaining_segments").asLong(),
+                  total,
+                  retirement.path("waiting_for").asText()));
+    } else if (key.path("old_generations").asInt() > 0) {
+      lines.add(
+          "Older data has not been rewritten. If a former key has leaked, run 'kintsugi cluster-key retire'.");
+    }
+    if (!key.path("outdated_origins").isEmpty()) {
+      lines.add(
+          "Keep the former key until these origins are back and have the new one: "
+              + key.path("outdated_origins")
+                  .valueStream()
+                  .map(JsonNode::asText)
+                  .collect(Collectors.joining(", "))
+              + ".");
+    }
+    return printMessage(key, firstLine + String.join("\n", lines));
   }
 
   public static String reminder(JsonNode key) {

@@ -9,6 +9,7 @@ import java.io.PrintStream;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 
 /// `kintsugi durability`: shows how many more shard losses each bucket can tolerate.
@@ -27,6 +28,15 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
               print(out(), data, "");
               for (var device : data.path("shared_devices")) {
                 out().println("WARNING: " + device.path("warning").asText());
+              }
+              if (!data.path("unencrypted_origins").isEmpty()) {
+                out()
+                    .println(
+                        "Readable without the cluster key: "
+                            + data.path("unencrypted_origins")
+                                .valueStream()
+                                .map(JsonNode::asText)
+                                .collect(Collectors.joining(", ")));
               }
               data.path("warnings").forEach(text -> out().println("WARNING: " + text.asText()));
             });

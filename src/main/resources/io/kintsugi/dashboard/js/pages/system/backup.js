@@ -1,7 +1,8 @@
 import { html } from '../../lib.js';
-import { can, useResource } from '../../api.js';
+import { can, request, useResource } from '../../api.js';
+import { Advice } from '../../advice.js';
 import { notifyChange } from '../../events.js';
-import { ActionButton, Card, Detail, DialogButton, Facts, Field, FormDialog, Icon, Loaded, Status, showDialog, toast } from '../../components.js';
+import { ActionButton, Card, ConfirmButton, Detail, DialogButton, Facts, Field, FormDialog, Icon, Loaded, Progress, Status, showDialog, toast } from '../../components.js';
 import { ClusterKeyDialog } from '../../first-run.js';
 import * as format from '../../format.js';
 import { createBackup, restoreBackup } from './backup-file.js';
@@ -73,12 +74,35 @@ const BackupCard = () => html`
       </footer>`}
   <//>`;
 
+async function rotateKey() {
+  const clusterKey = await request('POST', '/admin/cluster-key/rotate');
+  showDialog(html`<${ClusterKeyDialog} clusterKey=${clusterKey} />`);
+}
+
+const retireKeys = () => request('POST', '/admin/cluster-key/retire');
+
+const KeyActions = ({ clusterKey }) => html`
+  ${(clusterKey.pending || !clusterKey.copy_confirmed) && html`
+    <${DialogButton} dialog=${html`<${ClusterKeyDialog} clusterKey=${clusterKey} />`}>${clusterKey.pending ? 'Save the new key' : 'Save the key'}<//>`}
+  ${!clusterKey.pending && html`
+    <${ConfirmButton} label="Rotate" title="Create a new cluster key?" style="btn-default" action=${rotateKey}>
+      You will need to copy a file from the node. The old key stays valid until you confirm that copy.
+    <//>`}
+  ${!clusterKey.pending && clusterKey.old_generations > 0 && !clusterKey.retirement && html`
+    <${ConfirmButton} label="Retire old keys" title="Rewrite all older data?" done="The rewrite has started" style="btn-default" action=${retireKeys}>
+      Do this if a former key has leaked. Every older object is read and written once, on all origins. Sessions, share links and
+      temporary keys from before the rotation end now, perhaps yours too. Earlier backups can no longer be restored afterwards.
+    <//>`}`;
+
+const Retirement = ({ remaining_segments: remaining, total_segments: total, waiting_for }) => html`
+  <${Progress} fraction=${total ? 1 - remaining / total : 0} label="Rewritten segments" />
+  <${Detail}>${format.count(total - remaining)} of ${format.plural(total, 'segment')} rewritten. <${Advice} text=${`Waiting for ${waiting_for}.`} /><//>`;
+
 function ClusterKeyCard() {
   const clusterKey = useResource('/admin/cluster-key', ['system']);
-  const confirm = clusterKey.data?.copy_confirmed === false && can('admin') && html`
-    <${DialogButton} dialog=${html`<${ClusterKeyDialog} clusterKey=${clusterKey.data} />`}>Save the key<//>`;
+  const actions = clusterKey.data && can('admin') && html`<${KeyActions} clusterKey=${clusterKey.data} />`;
   return html`
-    <${Card} title="Cluster key" id="cluster-key" actions=${confirm}>
+    <${Card} title="Cluster key" id="cluster-key" actions=${actions}>
       <${Loaded} resource=${clusterKey}>
         ${(key) => html`
           <${Facts} items=${[
@@ -87,6 +111,14 @@ function ClusterKeyCard() {
               <${Detail}>Without the key, neither the store nor a backup can be recovered.<//>`],
             ['File', html`<code>${key.file}</code> on ${key.node}`],
             ['Key ID', html`<code>${key.key_id}</code>`],
+            key.pending && ['Rotation', html`
+              <${Status} tone="warning">Not finished<//>
+              <${Detail}>The old key stays valid until you confirm a copy of the new one, <code>${key.pending.key_id}</code>.<//>`],
+            key.old_generations > 0 && ['Older data', key.retirement
+              ? html`<${Retirement} ...${key.retirement} />`
+              : 'Readable by someone who has a former key and saw an origin while that key was valid'],
+            key.outdated_origins.length > 0 && ['Origins without the new key', html`
+              ${key.outdated_origins.join(', ')}<${Detail}>Keep the former key until they are back.<//>`],
           ]} />`}
       <//>
     <//>`;

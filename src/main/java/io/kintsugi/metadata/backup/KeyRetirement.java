@@ -1,0 +1,244 @@
+package io.kintsugi.metadata.backup;
+
+import io.kintsugi.common.encryption.DataKey;
+import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.contract.metadata.BackupContract;
+import io.kintsugi.contract.metadata.BackupContract.Retirement;
+import io.kintsugi.contract.metadata.JournalContract;
+import io.kintsugi.contract.metadata.JournalContract.PurgeJournal;
+import io.kintsugi.contract.metadata.KeyRingContract;
+import io.kintsugi.contract.metadata.KeyRingContract.DataKeys;
+import io.kintsugi.contract.metadata.KeyRingContract.EnqueueRewrites;
+import io.kintsugi.contract.metadata.KeyRingContract.ListDataKeys;
+import io.kintsugi.contract.metadata.KeyRingContract.ListSecrets;
+import io.kintsugi.contract.metadata.KeyRingContract.OldSegments;
+import io.kintsugi.contract.metadata.KeyRingContract.ReplaceSecrets;
+import io.kintsugi.contract.metadata.KeyRingContract.StoredDataKey;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.core.format.SecretCipher;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/// The background work of a rotation, on one node. It finishes an interrupted one and rewraps the
+/// stored secrets. On request, it rewrites everything else that the old key generations protect,
+/// and then removes them from the ring.
+///
+/// Its only state is the ring, so each pass looks for what is left. Data that moves during a pass
+/// can escape it, but not the next one as well.
+final class KeyRetirement {
+  static final String LEASE = "key-rotation";
+  static final Retirement NOT_STARTED = new Retirement(0, 0, "the first count of the old segments");
+
+  private static final Duration IDLE_PAUSE = Duration.ofMinutes(1);
+  private static final Duration MIN_PAUSE = Duration.ofSeconds(2);
+
+  /// Keeps the passes over a large catalog to a tenth of the time.
+  private static final int PAUSE_FACTOR = 9;
+
+  private static final int CLEAN_PASSES = 2;
+  private static final int DATA_KEYS_PER_CHANGE = 200;
+
+  private final RuntimeEnvironment env;
+  private final KeyRing keys;
+  private final KeyRotation rotation;
+  private Retirement progress = NOT_STARTED;
+  private Duration lastPass = Duration.ZERO;
+  private int rewrappedGeneration;
+  private int cleanPasses;
+  private int cleanGeneration;
+
+  KeyRetirement(RuntimeEnvironment env, KeyRing keys, KeyRotation rotation) {
+    this.env = env;
+    this.keys = keys;
+    this.rotation = rotation;
+  }
+
+  void start() {
+    var job = new PeriodicJob(env, TaskKind.KEY_ROTATION, this::run);
+    job.pausing(this::pause).firstAfter(MIN_PAUSE).stalledAfter(Duration.ofHours(6)).start();
+    env.bus().subscribe(KeyRingContract.RING_ADOPTED, _ -> job.runAgain());
+    env.bus().handle(BackupContract.GET_RETIREMENT, _ -> Future.succeededFuture(progress));
+  }
+
+  private Duration pause() {
+    var generations = keys.generations();
+    return generations.isRetiring() || rewrappedGeneration != generations.newest()
+        ? MIN_PAUSE.plus(lastPass.multipliedBy(PAUSE_FACTOR))
+        : IDLE_PAUSE;
+  }
+
+  private Future<?> run() {
+    var generations = keys.generations();
+    if (generations.active() < generations.newest()) {
+      return rotation.activate();
+    }
+    if (generations.isRetiring()) {
+      return retire(generations.trustedFrom());
+    }
+    progress = NOT_STARTED;
+    return rewrappedGeneration == generations.active()
+        ? Future.succeededFuture()
+        : rewrapSecrets().onSuccess(_ -> rewrappedGeneration = generations.active());
+  }
+
+  private Future<?> retire(int generation) {
+    long startNanos = env.nanos();
+    var segments = enqueueRewrites(generation);
+    return segments
+        .compose(_ -> rewrapSecrets())
+        .compose(_ -> rewrapDataKeys())
+        .compose(rewrapped -> {
+          lastPass = Duration.ofNanos(env.nanos() - startNanos);
+          var old = segments.result();
+          var obstacle = describe(old);
+          cleanPasses =
+              obstacle == null && !rewrapped && cleanGeneration == generation ? cleanPasses + 1 : 0;
+          cleanGeneration = generation;
+          long remaining = old.live() + old.parts();
+          progress = new Retirement(remaining, Math.max(remaining, progress.totalSegments()), "");
+          return cleanPasses < CLEAN_PASSES
+              ? waitFor(Objects.requireNonNullElse(obstacle, "a last check"))
+              : finish(generation);
+        });
+  }
+
+  private static @Nullable String describe(OldSegments old) {
+    if (old.live() > 0) {
+      return "segments to be rewritten (%d); see 'kintsugi tasks'".formatted(old.live());
+    }
+    if (old.parts() > 0) {
+      return "multipart uploads from before the rotation to be completed or aborted";
+    }
+    if (old.dead() > 0) {
+      return "garbage collection to remove the old segments";
+    }
+    return old.writers() > 0 ? "uploads from before the rotation to end" : null;
+  }
+
+  private Future<Void> waitFor(String what) {
+    progress = new Retirement(progress.remainingSegments(), progress.totalSegments(), what);
+    return PeriodicJob.defer("Waiting for " + what);
+  }
+
+  /// An origin whose marker is signed by a retired generation could not be recognized again.
+  private Future<Void> finish(int generation) {
+    return rotation
+        .distribute()
+        .compose(lagging -> {
+          if (!lagging.isEmpty()) {
+            lastPass = lastPass.plus(MIN_PAUSE);
+            return waitFor(String.join(", ", lagging) + " to return or be removed");
+          }
+          progress = new Retirement(0, progress.totalSegments(), "the journal to be rewritten");
+          return env.bus()
+              .request(JournalContract.PURGE, new PurgeJournal(generation))
+              .compose(_ -> rewrapSecrets())
+              .compose(_ ->
+                  rotation.update(
+                      old -> old.trustedFrom() == generation ? old.withoutUntrusted() : old))
+              .compose(_ -> rotation.distribute())
+              .mapEmpty();
+        });
+  }
+
+  private Future<OldSegments> enqueueRewrites(int generation) {
+    var total = new AtomicReference<>(new OldSegments(0, 0, 0, 0, null));
+    return SequentialFutures.repeat(
+            () -> {
+              var sum = Objects.requireNonNull(total.get());
+              return env.bus()
+                  .request(
+                      KeyRingContract.ENQUEUE_REWRITES,
+                      new EnqueueRewrites(generation, sum.nextAfter()))
+                  .map(page -> {
+                    total.set(
+                        new OldSegments(
+                            sum.live() + page.live(),
+                            sum.parts() + page.parts(),
+                            sum.dead() + page.dead(),
+                            sum.writers() + page.writers(),
+                            page.nextAfter()));
+                    return page.nextAfter() != null;
+                  });
+            })
+        .map(_ -> Objects.requireNonNull(total.get()));
+  }
+
+  /// A secret that cannot be decrypted is useless already, and is left as it is.
+  private Future<Void> rewrapSecrets() {
+    var generations = keys.generations();
+    var older = generations.keys().subList(0, generations.active() - generations.first());
+    var request = new ListSecrets(older.stream().map(SecretCipher::prefix).toList());
+    return SequentialFutures.repeat(() ->
+        env.bus()
+            .request(KeyRingContract.LIST_SECRETS, request)
+            .compose(secrets -> env.compute(() -> rewrap(secrets.texts())))
+            .compose(replacements ->
+                replacements.isEmpty()
+                    ? Future.succeededFuture(false)
+                    : env.bus()
+                        .request(KeyRingContract.REPLACE_SECRETS, new ReplaceSecrets(replacements))
+                        .map(true)));
+  }
+
+  private Map<String, String> rewrap(List<String> secrets) {
+    var replacements = new HashMap<String, String>();
+    for (var secret : secrets) {
+      try {
+        replacements.put(secret, SecretCipher.rewrap(keys, secret));
+      } catch (IllegalArgumentException _) {
+        // Whatever uses the secret reports the damage.
+      }
+    }
+    return replacements;
+  }
+
+  /// Returns whether any SSE-S3 key had to be rewrapped.
+  private Future<Boolean> rewrapDataKeys() {
+    var after = new AtomicReference<@Nullable String>();
+    var found = new AtomicBoolean();
+    return SequentialFutures.repeat(() ->
+            env.bus()
+                .request(KeyRingContract.LIST_DATA_KEYS, new ListDataKeys(after.get()))
+                .compose(page -> {
+                  after.set(page.nextAfter());
+                  return env.compute(() -> rewrap(page));
+                })
+                .compose(changed -> {
+                  found.compareAndSet(false, !changed.isEmpty());
+                  return SequentialFutures.forEach(
+                      SequentialFutures.partition(changed, DATA_KEYS_PER_CHANGE),
+                      batch ->
+                          env.bus()
+                              .request(KeyRingContract.SAVE_DATA_KEYS, new DataKeys(batch, null)));
+                })
+                .map(_ -> after.get() != null))
+        .map(_ -> found.get());
+  }
+
+  private List<StoredDataKey> rewrap(DataKeys page) {
+    var changed = new ArrayList<StoredDataKey>();
+    for (var stored : page.keys()) {
+      var headers = Map.of(EncryptionMetadata.KEY_HEADER, stored.wrapped());
+      var wrapped =
+          DataKey.rewrap(keys, stored.bucket(), stored.key(), headers)
+              .get(EncryptionMetadata.KEY_HEADER);
+      if (wrapped != null && !wrapped.equals(stored.wrapped())) {
+        changed.add(new StoredDataKey(stored.id(), stored.bucket(), stored.key(), wrapped));
+      }
+    }
+    return changed;
+  }
+}

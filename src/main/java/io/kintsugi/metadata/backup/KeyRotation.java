@@ -1,0 +1,311 @@
+package io.kintsugi.metadata.backup;
+
+import io.kintsugi.common.journal.JournaledWriter;
+import io.kintsugi.contract.catalog.CatalogNodeContract;
+import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
+import io.kintsugi.contract.catalog.CatalogPolicyContract;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.metadata.BackupContract;
+import io.kintsugi.contract.metadata.BackupContract.ClusterKeyState;
+import io.kintsugi.contract.metadata.BackupContract.ConfirmKeyCopy;
+import io.kintsugi.contract.metadata.BackupContract.GetRetirement;
+import io.kintsugi.contract.metadata.BackupContract.PendingKey;
+import io.kintsugi.contract.metadata.BackupContract.Retirement;
+import io.kintsugi.contract.metadata.KeyRingContract;
+import io.kintsugi.contract.metadata.KeyRingContract.SwapKeyRing;
+import io.kintsugi.contract.metadata.KeyRingContract.SyncKeys;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.ClusterKey;
+import io.kintsugi.core.format.KeyGenerations;
+import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.core.format.SealedKeyRing;
+import io.vertx.core.Future;
+import io.vertx.core.file.FileSystem;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The steps of a rotation of the cluster key. See docs/design/key-rotation.md.
+///
+/// Each step is one compare-and-set of the key ring in the catalog, after which the ring is sent to
+/// the nodes and the origins. Any node can take any step, and [KeyRetirement] continues after a
+/// crash. That a copy of a key exists is a journaled policy row, named after the key's id.
+final class KeyRotation {
+  private static final Logger LOG = LoggerFactory.getLogger(KeyRotation.class);
+
+  private static final long PROBE_TIMEOUT_MILLIS = 5_000;
+
+  private final RuntimeEnvironment env;
+  private final KeyRing keys;
+  private final BackupVerticle.Settings settings;
+  private final FileSystem files;
+  private final SecureRandom random = new SecureRandom();
+
+  KeyRotation(
+      RuntimeEnvironment env, KeyRing keys, BackupVerticle.Settings settings, FileSystem files) {
+    this.env = env;
+    this.keys = keys;
+    this.settings = settings;
+    this.files = files;
+  }
+
+  private String keyId() {
+    var ring = keys.sealed();
+    return ClusterKey.formatId(ring == null ? keys.current().keyId() : ring.keyIds().getFirst());
+  }
+
+  private @Nullable String pendingKeyId() {
+    var ring = keys.sealed();
+    var id = ring == null ? null : ring.pendingKeyId();
+    return id == null ? null : ClusterKey.formatId(id);
+  }
+
+  Future<ClusterKeyState> describe() {
+    var ring = keys.sealed();
+    var generations = keys.generations();
+    var pendingId = pendingKeyId();
+    var keyId = keyId();
+
+    var policies = env.bus().request(CatalogPolicyContract.LIST_POLICY_ROWS, new ListPolicyRows());
+    var file = findFile(settings.rotatedKeyFile());
+    var newFile = findFile(settings.newKeyFile());
+    Future<List<OriginState>> origins =
+        ring == null || ring.version() == 1 ? Future.succeededFuture(List.of()) : listOrigins();
+    Future<Retirement> retirement =
+        generations.isRetiring()
+            ? env.bus()
+                .request(BackupContract.GET_RETIREMENT, new GetRetirement())
+                .otherwise(KeyRetirement.NOT_STARTED)
+            : Future.succeededFuture(KeyRetirement.NOT_STARTED);
+    return Future.all(policies, file, newFile, origins, retirement)
+        .map(_ ->
+            new ClusterKeyState(
+                keyId,
+                env.node(),
+                file.result(),
+                policies.result().rows().stream()
+                    .anyMatch(row -> row.name().equals(copyRow(keyId))),
+                pendingId == null ? null : new PendingKey(pendingId, newFile.result()),
+                generations.keys().size() - 1,
+                outdated(origins.result()),
+                generations.isRetiring() ? retirement.result() : null));
+  }
+
+  /// A key is in the ordinary file unless it has one of its own.
+  private Future<String> findFile(Path ownFile) {
+    return files
+        .exists(ownFile.toString())
+        .map(exists -> (exists ? ownFile : settings.keyFile()).toString());
+  }
+
+  private static String copyRow(String keyId) {
+    return "key-copy/" + keyId;
+  }
+
+  /// Wraps the generations with a second cluster key, unless a node has that already.
+  Future<ClusterKeyState> rotate() {
+    return loadRing()
+        .compose(ring -> {
+          var pendingId = ring.pendingKeyId();
+          if (pendingId != null && keys.findClusterKey(pendingId) != null) {
+            return Future.succeededFuture();
+          }
+          if (keys.generations().keys().size() >= KeyGenerations.MAX_COUNT) {
+            throw conflict(
+                "The store has %d key generations. Run 'kintsugi cluster-key retire' first."
+                    .formatted(KeyGenerations.MAX_COUNT));
+          }
+          var next = ClusterKey.generate(random);
+          keys.addClusterKey(next);
+          return change(
+              ring, UnaryOperator.identity(), List.of(ring.keyIds().getFirst(), next.keyId()));
+        })
+        .compose(_ -> distribute())
+        .compose(_ -> describe());
+  }
+
+  Future<ClusterKeyState> confirm(ConfirmKeyCopy request) {
+    var pendingId = pendingKeyId();
+    var expectedId = pendingId == null ? keyId() : pendingId;
+    if (pendingId != null && !pendingId.equals(request.keyId())) {
+      throw conflict(
+          "A rotation waits for a copy of the new cluster key, whose id is %s. Copy %s, and name the copy."
+              .formatted(pendingId, settings.newKeyFile()));
+    }
+    if (request.keyId() != null && !request.keyId().equals(expectedId)) {
+      throw conflict(
+          "The copy is not this store's cluster key, whose id is %s. Copy %s again."
+              .formatted(expectedId, settings.keyFile()));
+    }
+    return env.bus()
+        .request(
+            CatalogPolicyContract.SAVE_POLICY_ROW, new SavePolicyRow(copyRow(expectedId), "{}", 0))
+        .compose(_ -> pendingId == null ? Future.succeededFuture() : dropOldKey(pendingId))
+        .compose(_ -> describe());
+  }
+
+  /// The new generation is created only now, because the old key opens everything until then.
+  private Future<Void> dropOldKey(String newKeyId) {
+    return distribute()
+        .compose(lagging ->
+            listOrigins()
+                .map(origins ->
+                    origins.isEmpty()
+                        || origins.stream()
+                            .anyMatch(origin -> !lagging.contains("origin " + origin.id()))))
+        .compose(stored -> {
+          if (!stored) {
+            throw conflict("No origin has the new key yet. Bring one back, and confirm again.");
+          }
+          return loadRing();
+        })
+        .compose(ring ->
+            newKeyId.equals(pendingKeyId())
+                ? change(
+                    ring,
+                    old -> old.with(ClusterKey.generate(random)),
+                    List.of(ring.keyIds().getLast()))
+                : Future.succeededFuture())
+        .compose(_ -> activate());
+  }
+
+  /// Uses the newest generation for new data, after the nodes and origins have been sent it.
+  Future<Void> activate() {
+    return distribute()
+        .compose(_ -> update(KeyGenerations::withNewestActive))
+        .compose(_ -> distribute())
+        .mapEmpty();
+  }
+
+  Future<ClusterKeyState> retire() {
+    return loadRing()
+        .compose(ring -> {
+          if (ring.pendingKeyId() != null) {
+            throw conflict(
+                "A rotation is not finished. Run 'kintsugi cluster-key confirm COPY' first.");
+          }
+          if (keys.generations().keys().size() == 1) {
+            throw conflict(
+                "There is no old key generation. Run 'kintsugi cluster-key rotate' first.");
+          }
+          return activate();
+        })
+        .compose(_ -> update(KeyGenerations::trustingOnlyActive))
+        .compose(_ -> distribute())
+        .compose(_ -> describe());
+  }
+
+  /// Changes the generations under the same cluster keys.
+  Future<Void> update(UnaryOperator<KeyGenerations> change) {
+    return loadRing().compose(ring -> change(ring, change, ring.keyIds()));
+  }
+
+  private Future<SealedKeyRing> loadRing() {
+    return new JournaledWriter(env.bus())
+        .requireUnfenced()
+        .compose(_ -> env.bus().request(KeyRingContract.SYNC_KEYS, new SyncKeys()))
+        .map(_ -> Objects.requireNonNull(keys.sealed()));
+  }
+
+  /// Succeeds as well if another caller has made the same change.
+  private Future<Void> change(
+      SealedKeyRing ring, UnaryOperator<KeyGenerations> change, List<Integer> keyIds) {
+    var before = keys.open(ring);
+    var after = before == null ? null : change.apply(before);
+    if (after != null && after.equals(before) && keyIds.equals(ring.keyIds())) {
+      return Future.succeededFuture();
+    }
+    var clusterKeys = keyIds.stream().map(keys::findClusterKey).filter(Objects::nonNull).toList();
+    if (after == null || clusterKeys.size() < keyIds.size()) {
+      throw conflict("This node lacks a cluster key. Run 'kintsugi cluster-key rotate' again.");
+    }
+    var next = ring.next(after, clusterKeys);
+    return env.bus()
+        .request(KeyRingContract.SWAP_KEY_RING, new SwapKeyRing(ring.toString(), next.toString()))
+        .compose(stored -> {
+          if (!next.toString().equals(stored.text())) {
+            throw conflict("The keys were changed at the same time. Try again.");
+          }
+          CrashPoint.KEYS_SWAPPED.hit();
+          LOG.info(
+              "Key ring changed version={} activeGeneration={} generations={}",
+              next.version(),
+              after.active(),
+              after.keys().size());
+          return env.bus().request(KeyRingContract.SYNC_KEYS, new SyncKeys()).mapEmpty();
+        });
+  }
+
+  /// Sends the ring to the running nodes, and then to the origins. Returns those that lack it.
+  Future<List<String>> distribute() {
+    var bus = env.bus();
+    var lagging = new ArrayList<String>();
+    return bus.request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows())
+        .compose(nodes ->
+            Future.join(
+                nodes.rows().stream()
+                    .filter(NodeRow::live)
+                    .map(node ->
+                        bus.request(KeyRingContract.SYNC_KEYS.onNode(node.name()), new SyncKeys())
+                            .onFailure(_ -> lagging.add("node " + node.name()))
+                            .otherwiseEmpty())
+                    .toList()))
+        .compose(_ -> listOrigins())
+        .compose(origins ->
+            Future.all(
+                origins.stream()
+                    .map(origin ->
+                        updateMarker(origin)
+                            // The first call may have joined a probe that began before the change.
+                            .compose(
+                                done -> done ? Future.succeededFuture(true) : updateMarker(origin))
+                            .onSuccess(done ->
+                                lagging.addAll(
+                                    done ? List.of() : List.of("origin " + origin.id()))))
+                    .toList()))
+        .map(lagging);
+  }
+
+  private Future<Boolean> updateMarker(OriginState origin) {
+    return !origin.online()
+        ? Future.succeededFuture(false)
+        : env.bus()
+            .request(
+                OriginContract.CHECK_ORIGIN.at(origin.id()),
+                new CheckOrigin(origin.id()),
+                PROBE_TIMEOUT_MILLIS)
+            .map(OriginState::hasCurrentKeys)
+            .otherwise(false);
+  }
+
+  private Future<List<OriginState>> listOrigins() {
+    return env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()).map(Origins::origins);
+  }
+
+  private static List<String> outdated(List<OriginState> origins) {
+    return origins.stream()
+        .filter(origin -> !origin.hasCurrentKeys())
+        .map(OriginState::id)
+        .toList();
+  }
+
+  private static KintsugiException conflict(String message) {
+    return KintsugiException.of(FailureCode.CONFLICT, message);
+  }
+}
