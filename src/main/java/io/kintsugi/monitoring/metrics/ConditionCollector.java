@@ -421,7 +421,8 @@ final class ConditionCollector {
   /// A file origin, which has no incarnation, is read-only only if it is configured that way.
   private static void collectImpairments(
       OriginState origin, Map<String, String> labels, GaugeSink sink) {
-    boolean degraded = origin.online() && !MetricsCollector.isHealthy(origin);
+    boolean degraded =
+        origin.online() && !(MetricsCollector.isHealthy(origin) && origin.hasCurrentKeys());
     boolean readOnly =
         origin.incarnation() != null && origin.flags().contains(OriginState.READ_ONLY);
     sink.accept(ConditionGauge.ORIGIN_DEGRADED, labels, degraded ? 1 : 0);

@@ -56,7 +56,7 @@ class JournaledNodesIT {
   private static void register(
       CatalogFixture catalog, String name, String address, boolean running) {
     catalog.sql(
-        "INSERT INTO node VALUES ('%s', 1, 'host:/data', '%s', '1', 7, 'ca', now(), now(), %s)"
+        "INSERT INTO node VALUES ('%s', 1, 'host:/data', '%s', '1', 'ca', now(), now(), %s)"
             .formatted(name, address, running));
   }
 

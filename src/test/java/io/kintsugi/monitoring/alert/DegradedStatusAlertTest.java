@@ -160,6 +160,7 @@ class DegradedStatusAlertTest {
             OriginState.DISABLED, new Case(HealthStatus.UNKNOWN, "OriginDisabled"),
             OriginState.DEVICE_FAILING, new Case(HealthStatus.HEALTHY, "DeviceFailing"),
             OriginState.BUDGET_EXHAUSTED, new Case(HealthStatus.HEALTHY, "OriginBudgetExhausted"),
+            OriginState.KEYS_OUTDATED, new Case(HealthStatus.HEALTHY, "OriginDegraded"),
             // A drain needs the operator only if it is blocked, which the healer reports.
             OriginState.DRAINING, new Case(HealthStatus.HEALTHY, null));
     for (var field : OriginState.class.getFields()) {

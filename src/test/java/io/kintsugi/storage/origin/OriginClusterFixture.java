@@ -202,7 +202,7 @@ final class OriginClusterFixture implements AutoCloseable {
   Node start(String name, String... disks) throws IOException {
     Files.createDirectories(path(name + "/data"));
     catalog.sql(
-        ("INSERT INTO node VALUES ('%s', 1, 'host:/data', 'host:1', '1', 7, 'ca', now(), now(), true)"
+        ("INSERT INTO node VALUES ('%s', 1, 'host:/data', 'host:1', '1', 'ca', now(), now(), true)"
                 + " ON CONFLICT (name) DO UPDATE SET running = true, last_seen = now()")
             .formatted(name));
     var node = new Node(name);

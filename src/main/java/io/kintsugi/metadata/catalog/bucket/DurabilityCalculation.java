@@ -248,7 +248,6 @@ final class DurabilityCalculation {
   private final class BucketTotals {
     final String name;
     final ErasureLayout layout;
-
     final @Nullable Instant oldestVerified;
     final Map<Integer, Long> objectsByRedundancy = new HashMap<>();
     final Set<String> unreachableOrigins = new TreeSet<>();
@@ -261,7 +260,6 @@ final class DurabilityCalculation {
     BucketTotals(Row bucket) {
       name = requireNonNull(bucket.getString(1));
       layout = new ErasureLayout(bucket.getInteger(2), bucket.getInteger(3));
-
       var verified = bucket.getOffsetDateTime(4);
       oldestVerified = verified == null ? null : verified.toInstant();
     }

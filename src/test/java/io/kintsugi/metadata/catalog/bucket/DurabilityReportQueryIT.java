@@ -88,7 +88,7 @@ class DurabilityReportQueryIT {
       throws SQLException {
     lockHolder.setAutoCommit(false);
     try (var lock = lockHolder.createStatement()) {
-      lock.execute("LOCK TABLE bucket_document IN ACCESS EXCLUSIVE MODE");
+      lock.execute("LOCK TABLE origin IN ACCESS EXCLUSIVE MODE");
     }
     var response = query.get(new GetDurability());
     catalog.awaitLockWaiters(1);
