@@ -237,7 +237,7 @@ class DashboardOverviewIT extends DashboardFixture {
     browser.assertAccessible();
     browser.click("Test and add");
     browser.awaitAbsent("dialog");
-    browser.awaitText("#origins", "Files of trees");
+    browser.awaitText("#origins", "Plain files of trees");
 
     // The form shows this reserve rounded, and must not save it so.
     admin("PATCH", "/api/v1/origins/disk-1", "{\"reserve_bytes\": 1234567}");
