@@ -28,13 +28,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: bin/verify --install
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          environment-name: minio
-          create-args: --channel conda-forge minio-server minio-client
-          micromamba-root-path: /opt/micromamba
-          init-shell: none
-      - run: PATH=$PATH:/opt/micromamba/envs/minio/bin ${{ matrix.command }} --part ${{ matrix.part }}/6
+      - run: ${{ matrix.command }} --part ${{ matrix.part }}/6
       - if: failure()
         uses: actions/upload-artifact@v7
         with:

@@ -1,5 +1,5 @@
 name: Set up the build
-description: Installs JDK 25 and Maven in a Debian container.
+description: Installs JDK 25, Maven and micromamba in a Debian container.
 runs:
   using: composite
   steps:
@@ -12,6 +12,9 @@ runs:
       with:
         distribution: temurin
         java-version: 25
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
     - uses: actions/cache@v5
       with:
         path: /root/.m2/repository

@@ -14,6 +14,8 @@ import io.vertx.core.http.HttpClientResponse;
 import io.vertx.core.http.HttpClosedException;
 import io.vertx.core.http.PoolOptions;
 import io.vertx.core.http.RequestOptions;
+import java.net.ConnectException;
+import java.net.SocketException;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -247,7 +249,7 @@ public final class S3HttpClient {
                   && (responded
                       ? applyCorrections(toResponse.apply(result.result()))
                       : request.isRetryable()
-                          && (endpointReset || result.cause() instanceof HttpClosedException));
+                          && (endpointReset || isConnectionLost(result.cause())));
           if (retry) {
             return sendWithRetry(request, bodyReader, toResponse, timeout, attemptsLeft - 1);
           }
@@ -255,6 +257,13 @@ public final class S3HttpClient {
               ? Future.succeededFuture(result.result())
               : Future.failedFuture(result.cause());
         });
+  }
+
+  /// A server that answers before it has read a request's body, as MinIO does with status 412,
+  /// resets the connection under the next request.
+  private static boolean isConnectionLost(Throwable cause) {
+    return cause instanceof HttpClosedException
+        || (cause instanceof SocketException && !(cause instanceof ConnectException));
   }
 
   private <T> Future<T> exchange(

@@ -1,0 +1,110 @@
+package io.kintsugi.storage.driver;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.common.s3client.S3DriverSettings;
+import io.kintsugi.storage.driver.s3.S3Driver;
+import io.vertx.core.Vertx;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+/// The driver conformance suite (B1) for an S3 server whose files can be reached only through S3.
+abstract class S3ServerConformance extends DriverConformance {
+  private static final AtomicInteger ROOTS = new AtomicInteger();
+
+  static Vertx vertx;
+  private String root = "";
+
+  abstract S3DriverSettings settings(String prefix);
+
+  @BeforeAll
+  static void startVertx() {
+    vertx = Vertx.vertx();
+  }
+
+  @AfterAll
+  static void stopVertx() {
+    FakeS3.await(vertx.close());
+  }
+
+  @Override
+  public StorageDriver newDriver() {
+    root = "deep/down/" + ROOTS.incrementAndGet() + "/";
+    return newDriverForSameRoot();
+  }
+
+  @Override
+  public StorageDriver newDriverForSameRoot() {
+    return new S3Driver(vertx, settings(root));
+  }
+
+  @Override
+  StorageDriver newDriverWithSmallParts() {
+    return new S3Driver(vertx, settings(root).withParts(5 << 20, 5 << 20));
+  }
+
+  @Override
+  boolean canReadStaged() {
+    return false;
+  }
+
+  @Override
+  public boolean canAppend() {
+    return false;
+  }
+
+  @Override
+  public @Nullable Path localRoot() {
+    return null;
+  }
+
+  long largeFileBytes() {
+    return 100L << 20;
+  }
+
+  /// The data must really be uploaded, so the file is smaller than on other backends.
+  @Override
+  @Test
+  void readsLargeFileWithBoundedHeap() throws Exception {
+    driver.createRoot();
+    long size = largeFileBytes();
+    long[] markerOffsets = {0, size / 2 - 3, size - 6};
+    createSparseFile("big", size, markerOffsets);
+    assertThat(driver.sizeOf("big")).isEqualTo(size);
+    try (var file = driver.openRead("big")) {
+      for (long offset : markerOffsets) {
+        assertThat(read(file, offset, 6)).as("at %d", offset).isEqualTo("marked");
+      }
+    }
+  }
+
+  @Override
+  void createSparseFile(String name, long sizeBytes, long[] markerOffsets) throws Exception {
+    var chunk = ByteBuffer.allocate(1 << 20);
+    try (var file = driver.createNew(name, sizeBytes)) {
+      for (long pos = 0; pos < sizeBytes; pos += chunk.capacity()) {
+        chunk = ByteBuffer.allocate(1 << 20);
+        for (long offset : markerOffsets) {
+          mark(chunk, Math.clamp(offset - pos, -6, chunk.capacity()));
+        }
+        file.write(chunk.limit((int) Math.min(chunk.capacity(), sizeBytes - pos)));
+      }
+      file.flush();
+    }
+  }
+
+  private static void mark(ByteBuffer chunk, int pos) {
+    var marker = "marked".getBytes(UTF_8);
+    for (int i = 0; i < marker.length; i++) {
+      if (pos + i >= 0 && pos + i < chunk.capacity()) {
+        chunk.put(pos + i, marker[i]);
+      }
+    }
+  }
+}
