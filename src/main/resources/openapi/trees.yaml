@@ -300,6 +300,10 @@ components:
         partial_listings:
           type: boolean
           description: Whether S3 listings omit unreadable sources instead of failing with 503
+        exclude:
+          type: array
+          items: {type: string}
+          description: Patterns of what the tree leaves out, besides system folders
         replication_factor:
           type: integer
           description: Replicas that must be durable before a write is acknowledged
@@ -317,8 +321,8 @@ components:
         created_at: {type: string, format: date-time}
         version: {type: integer}
       required:
-        [name, sources, conflicts, writes, partial_listings, replication_factor, mirror, verify,
-         verify_seconds, bandwidth_limit_mbps, created_at, version]
+        [name, sources, conflicts, writes, partial_listings, exclude, replication_factor, mirror,
+         verify, verify_seconds, bandwidth_limit_mbps, created_at, version]
       additionalProperties: false
 
     PutTreeRequest:
@@ -351,6 +355,13 @@ components:
           type: boolean
           description: >-
             Whether S3 listings omit unreadable sources instead of failing with 503; default false
+        exclude:
+          type: array
+          maxItems: 100
+          items: {type: string, maxLength: 1024}
+          description: >-
+            What to leave out, besides system folders: a name at any depth or a /path, with * for any
+            part of a name. A leading ! includes again.
         replication_factor:
           type: integer
           minimum: 1
@@ -611,7 +622,7 @@ components:
           type: array
           items: {type: string}
           description: Special files and symbolic links that are not served
-        complete: {type: boolean, description: Whether every origin responded}
+        complete: {type: boolean, description: Whether every origin and directory could be read}
         unreachable_origins:
           type: array
           items:

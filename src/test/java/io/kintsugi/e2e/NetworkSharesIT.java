@@ -1,17 +1,23 @@
 package io.kintsugi.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.storage.driver.SambaServer;
 import io.kintsugi.storage.driver.SshServer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
+import software.amazon.awssdk.services.s3.model.S3Object;
 
 /// Adds an SFTP server and an SMB share to a running node with two disks (B1, B9).
 @ExtendWith(NodeLogs.class)
@@ -57,6 +63,7 @@ class NetworkSharesIT {
             .until(() -> health(node, "box").equals("healthy"));
         assertThat(node.rest().deepScanIssues()).isEmpty();
         assertPasswordNotLeaked(node);
+        assertTreeCopesWithItsShare(node, store, samba);
       }
       // Origins added at runtime, and their credentials, survive a restart.
       try (var node = RunningNode.start(data, "--origins", "2");
@@ -69,6 +76,67 @@ class NetworkSharesIT {
         assertPasswordNotLeaked(node);
       }
     }
+  }
+
+  private void assertTreeCopesWithItsShare(RunningNode node, NodeS3Client store, SambaServer samba)
+      throws Exception {
+    var root = samba.data().resolve("album");
+    var film = NodeS3Client.randomBytes(9, 40_000_000);
+    for (var path : List.of("a/@eaDir/x", "a/x", "private/x", "z/#recycle/x", "z/x")) {
+      Files.createDirectories(root.resolve(path).getParent());
+      Files.write(root.resolve(path), path.equals("a/x") ? film : new byte[1]);
+    }
+    for (var path = root; path != null && path.startsWith(temp); path = path.getParent()) {
+      Files.setPosixFilePermissions(path, PosixFilePermissions.fromString("rwxr-xr-x"));
+    }
+    Files.setPosixFilePermissions(root.resolve("z"), PosixFilePermissions.fromString("rwxrwxrwx"));
+    for (var path : List.of("a/@eaDir", "private")) {
+      Files.setPosixFilePermissions(
+          root.resolve(path), PosixFilePermissions.fromString("rwx------"));
+    }
+    node.rest()
+        .post(
+            "/api/v1/origins",
+            smbDefinition(samba)
+                .replace("\"nas\"", "\"album\", \"role\": \"files\"")
+                .replace("\"data\"", "\"guarded\"")
+                .replace("\"kintsugi\"", "\"album\""));
+    var tree = "{\"sources\": [{\"origin\": \"album\"}], \"writes\": true, \"exclude\": [%s]}";
+    node.rest().put("/api/v1/trees/album", tree.formatted(""));
+
+    assertThat(listAlbum(store, "a/")).containsExactly("a/x");
+    for (var prefix : List.of("", "private/x")) {
+      assertThatThrownBy(() -> listAlbum(store, prefix))
+          .hasMessageContainingAll("private/ is unreadable", "--exclude", "503");
+    }
+    node.rest().put("/api/v1/trees/album", tree.formatted("\"/private\""));
+    assertThat(listAlbum(store, "")).containsExactly("a/x", "z/x");
+    for (var key : List.of("private/x", "private/", "z/#recycle/x")) {
+      assertThatThrownBy(() -> store.get("album", key)).isInstanceOf(NoSuchKeyException.class);
+      assertThatThrownBy(() -> store.put("album", key, new byte[0]))
+          .hasMessageContaining("excludes");
+      assertThatThrownBy(() -> store.client().deleteObject(d -> d.bucket("album").key(key)))
+          .hasMessageContaining("excludes");
+    }
+    for (var key : List.of("z/x", "z/")) {
+      store.client().deleteObject(d -> d.bucket("album").key(key));
+    }
+    assertThat(listAlbum(store, "")).containsExactly("a/x");
+    assertThat(root.resolve("z/#recycle/x")).exists();
+
+    try (var download = store.client().getObject(g -> g.bucket("album").key("a/x"))) {
+      download.skipNBytes(1);
+      samba.kill();
+      samba.restart();
+      assertThat(Arrays.mismatch(download.readAllBytes(), Arrays.copyOfRange(film, 1, film.length)))
+          .isEqualTo(-1);
+    }
+  }
+
+  private static List<String> listAlbum(NodeS3Client store, String prefix) {
+    return store.client().listObjectsV2(l -> l.bucket("album").prefix(prefix)).contents().stream()
+        .map(S3Object::key)
+        .toList();
   }
 
   private static void add(RunningNode node, String definition) throws Exception {

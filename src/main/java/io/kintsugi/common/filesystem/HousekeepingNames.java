@@ -4,6 +4,7 @@ import io.kintsugi.core.Pure;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -79,7 +80,21 @@ public final class HousekeepingNames {
   /// quota and event files.
   private static final List<String> PREFIXES = List.of(".trash-", "._", ".@", "@syno", "@quota");
 
+  /// The folders that systems also create further down, and that no user would name so.
+  private static final Pattern NESTED_FOLDERS =
+      Pattern.compile(
+          "lost\\+found|@eadir|#recycle|#snapshot|@recycle|@recently-snapshot|\\.@__.*|\\.zfs"
+              + "|[.~]snapshots?|\\.recycle|\\$recycle\\.bin|system volume information"
+              + "|\\.trash(es|-\\d+)?|\\.appledouble|\\.spotlight-v100|\\.fseventsd"
+              + "|\\.temporaryitems|\\.documentrevisions-v100",
+          Pattern.CASE_INSENSITIVE);
+
   private HousekeepingNames() {}
+
+  /// @param atTop whether the directory may be at the top of a volume or share
+  static boolean isSystemFolder(String name, boolean atTop) {
+    return (atTop && matches(name)) || NESTED_FOLDERS.matcher(name).matches();
+  }
 
   /// Ignores case, in which systems and file systems differ.
   public static boolean matches(String name) {

@@ -69,6 +69,8 @@ public final class OriginFileReadContract {
   ///   empty path, and a recursive listing includes directories
   /// @param timeoutMillis how long the caller waits, after which a recursive listing is abandoned;
   ///   null for no limit
+  /// @param exclude the tree's patterns; they and the system folders are left out below the
+  ///   required directory
   public record ListFiles(
       String directory,
       String after,
@@ -76,20 +78,11 @@ public final class OriginFileReadContract {
       boolean recursive,
       String requiredDirectory,
       boolean describeDirectories,
-      @Nullable Long timeoutMillis) {
-    public ListFiles(
-        String directory,
-        String after,
-        int max,
-        boolean recursive,
-        String requiredDirectory,
-        boolean describeDirectories) {
-      this(directory, after, max, recursive, requiredDirectory, describeDirectories, null);
-    }
-
+      @Nullable Long timeoutMillis,
+      List<String> exclude) {
     public ListFiles(
         String directory, String after, int max, boolean recursive, String requiredDirectory) {
-      this(directory, after, max, recursive, requiredDirectory, false);
+      this(directory, after, max, recursive, requiredDirectory, false, null, List.of());
     }
 
     public ListFiles(String directory, String after, int max, boolean recursive) {
@@ -126,7 +119,7 @@ public final class OriginFileReadContract {
 
   /// A path that could not be examined.
   ///
-  /// @param path ends in `/` for a directory
+  /// @param path ends in `/` for a directory; empty for the listed directory itself
   /// @param reason a human-readable explanation
   public record UnreadablePath(String path, String reason) {}
 

@@ -70,6 +70,7 @@ public final class TreeContract {
   /// @param replicationFactor replicas that must be durable before a write is acknowledged
   /// @param maintenance null for the default policy
   /// @param partialListings whether S3 listings may omit the files of unreadable sources
+  /// @param exclude patterns of the keys to leave out, besides system folders
   public record Tree(
       String name,
       List<Source> sources,
@@ -79,9 +80,11 @@ public final class TreeContract {
       boolean writes,
       int replicationFactor,
       @Nullable MaintenancePolicy maintenance,
-      boolean partialListings) {
+      boolean partialListings,
+      List<String> exclude) {
     public Tree {
       sources = List.copyOf(sources);
+      exclude = List.copyOf(exclude);
     }
 
     public MaintenancePolicy effectiveMaintenance() {
@@ -108,15 +111,17 @@ public final class TreeContract {
       boolean writes,
       @Nullable Integer replicationFactor,
       @Nullable MaintenancePolicy maintenance,
-      boolean partialListings) {
+      boolean partialListings,
+      List<String> exclude) {
     public PutTree {
       sources = List.copyOf(sources);
+      exclude = List.copyOf(exclude);
     }
 
     /// Describes a read-only tree with the default maintenance policy.
     public PutTree(
         String name, List<Source> sources, ConflictPolicy conflicts, @Nullable Long ifVersion) {
-      this(name, sources, conflicts, ifVersion, false, null, null, false);
+      this(name, sources, conflicts, ifVersion, false, null, null, false, List.of());
     }
   }
 
@@ -172,7 +177,14 @@ public final class TreeContract {
   }
 
   /// An origin that could not serve a request.
-  public record UnreachableOrigin(String originId, String reason) {}
+  ///
+  /// @param unreadableKey the first directory or file that a listing could not read, or null if the
+  ///   origin failed as a whole
+  public record UnreachableOrigin(String originId, String reason, @Nullable String unreadableKey) {
+    public UnreachableOrigin(String originId, String reason) {
+      this(originId, reason, null);
+    }
+  }
 
   /// A key and all replicas found for it. A key that ends in `/` is a directory marker.
   ///

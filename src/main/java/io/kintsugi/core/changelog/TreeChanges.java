@@ -18,7 +18,8 @@ public final class TreeChanges {
       boolean writes,
       @Nullable Integer replicationFactor,
       @Nullable StoredMaintenance maintenance,
-      boolean partialListings) {}
+      boolean partialListings,
+      @Nullable List<String> exclude) {}
 
   public record StoredSource(String originId, String path, int priority) {}
 

@@ -125,10 +125,8 @@ public final class TempFileSweeper {
       return new SweepResult(0, 0, true);
     }
     var excluded = new HashSet<>(excludedDirectories);
-    if (origin instanceof ShardOrigin) {
-      // Snapshots and recycle bins are not ours, and can be far larger than the origin.
-      excluded.addAll(origin.driver().list("", HousekeepingNames::matches));
-    }
+    // Snapshots and recycle bins are not ours, and can be far larger than the origin.
+    excluded.addAll(origin.driver().list("", HousekeepingNames::matches));
     return new TempFileCleanup(
             origin.driver(), origin.env().clock().instant().minus(MIN_AGE), excluded, isOwnUpload)
         .sweep(TIME_BUDGET, random);

@@ -111,13 +111,9 @@ final class TreeMaintenanceHandler {
             .flatMap(verification -> verification.sources().stream())
             .flatMap(source ->
                 source.ioErrorPaths().stream()
-                    .map(path ->
-                        "%s:%s%s%s"
-                            .formatted(
-                                source.originId(),
-                                source.path(),
-                                source.path().isEmpty() ? "" : "/",
-                                path)))
+                    .map(path -> source.path().isEmpty() ? path : source.path() + "/" + path)
+                    .filter(path -> !registry.treeKeysOf(source.originId(), path).isEmpty())
+                    .map(path -> source.originId() + ":" + path))
             .distinct()
             .toList();
     return files.isEmpty() ? null : "files with I/O errors: " + joinExamples(files);

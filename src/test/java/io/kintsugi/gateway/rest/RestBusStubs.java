@@ -178,7 +178,8 @@ public final class RestBusStubs {
           false,
           1,
           null,
-          false);
+          false,
+          List.of());
   private static final Instant LATER = Instant.parse("2024-01-15T11:46:00Z");
 
   private final MessageBus bus;

@@ -53,7 +53,8 @@ class CatalogWriteIntentIT {
     var tree =
         catalog.call(
             CatalogTreeContract.SAVE_TREE,
-            new PutTree("b-1", sources, ConflictPolicy.PRIORITY, null, true, 2, null, false));
+            new PutTree(
+                "b-1", sources, ConflictPolicy.PRIORITY, null, true, 2, null, false, List.of()));
     assertThat(tree.writes()).isTrue();
     assertThat(tree.replicationFactor()).isEqualTo(2);
   }

@@ -81,11 +81,13 @@ class FileOriginHealthTest {
 
     OriginVerticleTest.assertFails(
         FailureCode.UNAVAILABLE,
-        () -> fixture.request(method, new ListFiles("", "", 100, true, "", false, 0L)));
+        () -> fixture.request(method, new ListFiles("", "", 100, true, "", false, 0L, List.of())));
 
     assertThat(health().operations().failed()).isZero();
     assertThat(
-            fixture.request(method, new ListFiles("", "", 100, true, "", false, 60_000L)).files())
+            fixture
+                .request(method, new ListFiles("", "", 100, true, "", false, 60_000L, List.of()))
+                .files())
         .hasSize(2);
   }
 
@@ -236,7 +238,7 @@ class FileOriginHealthTest {
   @DisplayName("B2: unreadable paths are reported and stop neither listing nor sweep")
   void unreadablePathsAreSkippedAndReported() throws Exception {
     var files = fixture.root("nas");
-    for (var path : List.of("failed", "lost+found/.kintsugi-1.part", "lost+found/x", "z/y")) {
+    for (var path : List.of("failed", "locked/.kintsugi-1.part", "locked/x", "z/y")) {
       Files.createDirectories(files.resolve(path).getParent());
       Files.write(files.resolve(path), new byte[1]);
     }
@@ -245,19 +247,17 @@ class FileOriginHealthTest {
     driver().namesWithoutAttributes.add("failed");
     for (var error :
         List.of(
-            new DriverError.AccessDenied("lost+found"),
-            new DriverError.Io("lost+found", "it is broken"),
-            new DriverError.InvalidName("lost+found", "File name too long"))) {
-      driver().onDirectory.put("lost+found", error);
+            new DriverError.AccessDenied("locked"),
+            new DriverError.Io("locked", "it is broken"),
+            new DriverError.InvalidName("locked", "File name too long"))) {
+      driver().onDirectory.put("locked", error);
       for (int max : new int[] {1, 2, 100}) {
         var unreadable = new ArrayList<String>();
         assertThat(walk(max, unreadable))
             .as("in pages of %d", max)
             .containsExactly("a", "b", "z/y");
         assertThat(unreadable).contains("failed").doesNotContain("z/");
-        assertThat(unreadable.contains("lost+found/"))
-            .as("reported after %s", error)
-            .isEqualTo(!(error instanceof DriverError.AccessDenied));
+        assertThat(unreadable).as("reported after %s", error).contains("locked/");
       }
       var after = Instant.now().plusSeconds(3600);
       var swept =
@@ -266,10 +266,42 @@ class FileOriginHealthTest {
       assertThat(swept.unreadable()).isPositive();
       assertThat(swept.complete()).isTrue();
       assertThat(files.resolve("z/.kintsugi-2.part")).doesNotExist();
-      assertThat(files.resolve("lost+found/.kintsugi-1.part")).exists();
+      assertThat(files.resolve("locked/.kintsugi-1.part")).exists();
     }
     assertThat(fixture.check("nas").health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(health().lastErrors()).extracting(HealthError::operation).contains("list");
+  }
+
+  @Test
+  void excludedDirectoriesAreNeitherEnteredNorReported() throws Exception {
+    var files = fixture.root("nas");
+    for (var path : List.of("in/@eaDir/x", "in/d/@eaDir/x", "in/d/x", "in/locked/x", "in/z.tmp")) {
+      Files.createDirectories(files.resolve(path).getParent());
+      Files.write(files.resolve(path), new byte[1]);
+    }
+    Files.createSymbolicLink(files.resolve("in/link"), Path.of("z.tmp"));
+    start();
+    for (var path : List.of("in/@eaDir", "in/d/@eaDir", "in/locked")) {
+      driver().onDirectory.put(path, new DriverError.AccessDenied(path));
+    }
+    var list = OriginFileReadContract.LIST_FILES.at("nas");
+    var exclude = List.of("/locked", "*.tmp");
+
+    for (var after : List.of("", "@eaDir/a")) {
+      var page =
+          fixture.request(list, new ListFiles("in", after, 9, true, "in", false, null, exclude));
+      assertThat(page.files()).extracting(file -> file.path()).containsExactly("d/x");
+      assertThat(page.unreadable()).isEmpty();
+    }
+    assertThat(
+            fixture
+                .request(list, new ListFiles("in", "", 9, false, "in", false, null, exclude))
+                .files())
+        .extracting(file -> file.path())
+        .containsExactly("d/");
+    assertThat(fixture.request(list, new ListFiles("in/locked", "", 9, false, "in")).unreadable())
+        .extracting(unreadable -> unreadable.path())
+        .containsExactly("");
   }
 
   private List<String> walk(int max, List<String> unreadable) throws Exception {

@@ -410,7 +410,16 @@ class FileOriginTest {
     var unlimited = new MaintenancePolicy(MirrorMode.EQUAL, 0, 0);
     var tree =
         new Tree(
-            "album", List.of(), ConflictPolicy.PRIORITY, MODIFIED, 2, false, 1, unlimited, false);
+            "album",
+            List.of(),
+            ConflictPolicy.PRIORITY,
+            MODIFIED,
+            2,
+            false,
+            1,
+            unlimited,
+            false,
+            List.of());
     fixture.env().bus().handle(TreeContract.GET_TREE, _ -> Future.succeededFuture(tree));
     // At the initial rate, the file would take 50 minutes.
     var request =

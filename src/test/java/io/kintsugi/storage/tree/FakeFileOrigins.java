@@ -89,6 +89,9 @@ public final class FakeFileOrigins {
     /// Negative to disable.
     volatile long failAfterBytes = -1;
 
+    /// Runs when a read is aborted.
+    volatile Runnable onReadFailed = () -> {};
+
     volatile KintsugiException readFailure =
         KintsugiException.of(FailureCode.UNAVAILABLE, "connection reset");
 
@@ -181,7 +184,8 @@ public final class FakeFileOrigins {
                   request.writes(),
                   copies,
                   request.maintenance(),
-                  request.partialListings());
+                  request.partialListings(),
+                  request.exclude());
           trees.put(request.name(), tree);
           return Future.succeededFuture(tree);
         });
@@ -442,7 +446,7 @@ public final class FakeFileOrigins {
     for (int at = from; at < end; at += 50_000) {
       sink.write(file.content().getBuffer(at, (int) Math.min(end, at + 50_000L)));
     }
-    if (origin.failAfterBytes < 0) {
+    if (origin.failAfterBytes < 0 || origin.failAfterBytes > to - from) {
       sink.end();
     } else {
       // The reader withholds its last data until the stream has ended.
@@ -476,6 +480,7 @@ public final class FakeFileOrigins {
           if (consumedOffset.get() < end) {
             abortWhenConsumed(origin, sink, end);
           } else {
+            origin.onReadFailed.run();
             sink.abort(origin.readFailure);
           }
         });

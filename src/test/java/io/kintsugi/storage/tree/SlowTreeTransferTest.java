@@ -99,7 +99,7 @@ class SlowTreeTransferTest {
     var sources = List.of(new Source("a", "", 10), new Source("b", "", 20));
     caller.request(
         TreeContract.PUT_TREE,
-        new PutTree("t", sources, ConflictPolicy.PRIORITY, null, true, 2, null, false));
+        new PutTree("t", sources, ConflictPolicy.PRIORITY, null, true, 2, null, false, List.of()));
   }
 
   private static Buffer randomBytes(int seed, int length) {

@@ -105,7 +105,8 @@ public abstract class TreeMaintenanceFixture {
   public void putTree(ConflictPolicy conflicts, MaintenancePolicy policy, Source... sources) {
     request(
         TreeContract.PUT_TREE,
-        new PutTree("b-1", List.of(sources), conflicts, null, false, null, policy, false));
+        new PutTree(
+            "b-1", List.of(sources), conflicts, null, false, null, policy, false, List.of()));
   }
 
   public void createTree(MaintenancePolicy policy, Source... sources) {

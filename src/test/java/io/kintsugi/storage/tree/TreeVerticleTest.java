@@ -75,6 +75,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 class TreeVerticleTest {
   private static final Instant LATER = FakeFileOrigins.AT.plusSeconds(60);
 
+  private static final KintsugiException PERMANENT =
+      KintsugiException.of(FailureCode.STORAGE_ERROR, "broken");
+
   private final Vertx vertx = Vertx.vertx();
   private TestBusClient caller;
   private FakeFileOrigins files;
@@ -490,8 +493,10 @@ class TreeVerticleTest {
     files.origin("a").put("k", bytes, FakeFileOrigins.AT);
     files.origin("b").put("k", other, FakeFileOrigins.AT);
     files.origin("a").failAfterBytes = 300_000;
+    files.origin("a").readFailure = PERMANENT;
     createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
-    assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "connection reset");
+
+    assertFails(PERMANENT.code(), () -> get("k"), "broken");
     assertThat(files.reads).containsExactly("a 0", "b 0");
   }
 
@@ -503,9 +508,56 @@ class TreeVerticleTest {
     a.put("k", bytes, FakeFileOrigins.AT);
     addOrigin("b").put("k", random(3, 900_000), LATER);
     a.failAfterBytes = 300_000;
+    a.readFailure = PERMANENT;
     createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
-    assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "connection reset");
+
+    assertFails(PERMANENT.code(), () -> get("k"), "broken");
     assertThat(files.reads).containsExactly("a 0");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void readResumesAfterEachLostConnection(boolean hashed) {
+    var bytes = random(9, 1_000_000);
+    var a = addOrigin("a");
+    a.put("k", bytes, FakeFileOrigins.AT);
+    if (hashed) {
+      files.recordHash("a", "k");
+    }
+    a.failAfterBytes = 300_000;
+    a.onReadFailed =
+        () -> {
+          a.failure = a.readFailure;
+          caller.env().after(Duration.ofMillis(50), () -> a.failure = null);
+        };
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
+
+    assertThat(get("k", 7L, 989_999L).bytes()).isEqualTo(Arrays.copyOfRange(bytes, 7, 990_000));
+    assertThat(files.reads).containsSubsequence("a 7", "a 300007", "a 600007", "a 900007");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1})
+  void readDoesNotResumeOnAnotherVersion(int secondsLater) {
+    var a = addOrigin("a");
+    a.put("k", random(10, 500_000), FakeFileOrigins.AT);
+    a.failAfterBytes = 300_000;
+    a.onReadFailed =
+        () -> a.put("k", random(11, 500_000), FakeFileOrigins.AT.plusSeconds(secondsLater));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
+
+    assertFails(FailureCode.CONFLICT, () -> get("k"));
+  }
+
+  @Test
+  void readGivesUpOnAFileThatStaysUnreadable() {
+    var a = addOrigin("a");
+    a.put("k", random(12, 500_000), FakeFileOrigins.AT);
+    a.failAfterBytes = 300_000;
+    a.onReadFailed = () -> a.unreadable.put("k", "I/O error: k");
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
+
+    assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "I/O error");
   }
 
   @Test

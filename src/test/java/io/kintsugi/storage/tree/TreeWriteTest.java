@@ -99,7 +99,8 @@ class TreeWriteTest {
         writes,
         2,
         null,
-        false);
+        false,
+        List.of());
   }
 
   @AfterEach
@@ -431,7 +432,8 @@ class TreeWriteTest {
         () ->
             request(
                 TreeContract.PUT_TREE,
-                new PutTree("u", inner, ConflictPolicy.PRIORITY, null, true, 1, null, false)),
+                new PutTree(
+                    "u", inner, ConflictPolicy.PRIORITY, null, true, 1, null, false, List.of())),
         "Tree t already modifies the files in b:in/deeper",
         "tree-overlap",
         "hint");
@@ -440,7 +442,7 @@ class TreeWriteTest {
     request(TreeContract.PUT_TREE, tree("t", false));
     request(
         TreeContract.PUT_TREE,
-        new PutTree("u", inner, ConflictPolicy.PRIORITY, null, true, 1, null, false));
+        new PutTree("u", inner, ConflictPolicy.PRIORITY, null, true, 1, null, false, List.of()));
     assertFails(
         FailureCode.CONFLICT, () -> request(TreeContract.PUT_TREE, tree("t", true)), "Tree u");
   }
@@ -455,7 +457,8 @@ class TreeWriteTest {
         () ->
             request(
                 TreeContract.PUT_TREE,
-                new PutTree("u", nested, ConflictPolicy.PRIORITY, null, true, 2, null, false)),
+                new PutTree(
+                    "u", nested, ConflictPolicy.PRIORITY, null, true, 2, null, false, List.of())),
         "sources[1]",
         "is nested in another source");
     request(TreeContract.PUT_TREE, new PutTree("u", nested, ConflictPolicy.PRIORITY, null));
@@ -546,7 +549,8 @@ class TreeWriteTest {
             false,
             1,
             null,
-            false));
+            false,
+            List.of()));
     assertFails(FailureCode.FORBIDDEN, () -> put("k", "new"), "read-only");
     assertFails(FailureCode.FORBIDDEN, () -> delete("k"), "read-only");
     assertThat(contentAt("a", "k")).isEqualTo("old");
@@ -567,7 +571,8 @@ class TreeWriteTest {
                     true,
                     2,
                     null,
-                    false)),
+                    false,
+                    List.of())),
         "replication_factor");
   }
 

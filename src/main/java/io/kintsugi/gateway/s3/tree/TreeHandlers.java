@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.s3.tree;
 
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.contract.tree.TreeContract.GetTree;
 import io.kintsugi.contract.tree.TreeContract.Tree;
@@ -88,7 +89,8 @@ public final class TreeHandlers {
       case S3Operation.DeleteObject delete -> writeHandlers.delete(context, delete);
       case S3Operation.DeleteObjects(var bucket) -> writeHandlers.deleteMany(context, bucket);
       case S3Operation.CreateUpload create ->
-          requireWritable(create.bucket()).compose(_ -> multipartHandlers.create(context, create));
+          requireWritable(create.bucket(), create.key())
+              .compose(_ -> multipartHandlers.create(context, create));
       case S3Operation.UploadPart put -> multipartHandlers.uploadPart(context, put);
       case S3Operation.UploadPartCopy copy -> multipartHandlers.copyPart(context, copy);
       case S3Operation.CompleteUpload complete -> multipartHandlers.complete(context, complete);
@@ -123,13 +125,14 @@ public final class TreeHandlers {
     return env.bus().request(TreeContract.GET_TREE, new GetTree(bucket));
   }
 
-  /// Rejects an upload to a read-only tree before the client sends any part.
-  private Future<Tree> requireWritable(String bucket) {
+  /// Rejects an upload that cannot be completed before the client sends any part.
+  private Future<Tree> requireWritable(String bucket, String key) {
     return findTree(bucket)
         .map(tree -> {
           if (!tree.writes()) {
             throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "This tree is read-only.");
           }
+          PathExclusions.requireIncluded(tree, key);
           return tree;
         });
   }

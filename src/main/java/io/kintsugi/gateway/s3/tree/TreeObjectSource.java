@@ -13,6 +13,7 @@ import io.kintsugi.contract.tree.TreeContract.ListEntries;
 import io.kintsugi.contract.tree.TreeContract.ReadEntry;
 import io.kintsugi.contract.tree.TreeContract.UnreachableOrigin;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.UntrustedText;
 import io.kintsugi.gateway.s3.handler.ObjectSource;
 import io.kintsugi.gateway.s3.http.S3Exchange;
 import io.kintsugi.gateway.s3.protocol.HttpHeaderFormat;
@@ -177,6 +178,15 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
         .map(tree -> {
           if (tree.partialListings()) {
             return page;
+          }
+          var first = page.unreachable().getFirst();
+          if (first.unreadableKey() != null) {
+            throw S3GatewayException.of(
+                S3ErrorCode.SERVICE_UNAVAILABLE,
+                ("Cannot list all files of %s: %s is unreadable on origin %s. Make it readable,"
+                        + " define the tree with --exclude for it, or list another prefix.")
+                    .formatted(
+                        bucket, UntrustedText.printable(first.unreadableKey()), first.originId()));
           }
           var origins = page.unreachable().stream().map(UnreachableOrigin::originId).toList();
           throw S3GatewayException.of(

@@ -60,7 +60,8 @@ public final class TreeRepository {
             request.writes(),
             request.replicationFactor(),
             StoredTreeMapper.toStored(request.maintenance()),
-            request.partialListings());
+            request.partialListings(),
+            request.exclude());
     var json = JsonCodec.encodeToString(definition);
     SqlIds.requireStorableJson("definition", json);
     return db.inTransaction(tx ->
@@ -96,6 +97,7 @@ public final class TreeRepository {
         && existing.conflicts().equals(request.conflicts())
         && existing.writes() == request.writes()
         && existing.partialListings() == request.partialListings()
+        && existing.exclude().equals(request.exclude())
         && existing.replicationFactor()
             == replicationFactor(JsonCodec.decode(json, StoredTreeDefinition.class))
         && Objects.equals(existing.maintenance(), request.maintenance())) {
@@ -130,7 +132,8 @@ public final class TreeRepository {
         definition.writes(),
         replicationFactor(definition),
         StoredTreeMapper.fromStored(definition.maintenance()),
-        definition.partialListings());
+        definition.partialListings(),
+        Objects.requireNonNullElse(definition.exclude(), List.of()));
   }
 
   private static int replicationFactor(StoredTreeDefinition definition) {

@@ -90,9 +90,13 @@ final class SftpDirectoryLister {
       SftpClient client, String path, OperationBudget budget, EntryConsumer consumer)
       throws IOException, DriverException {
     try (var handle = client.openDir(path)) {
-      for (var entries = client.readDir(handle);
-          entries != null;
-          entries = client.readDir(handle)) {
+      var entries = client.readDir(handle);
+      if (entries == null) {
+        // OpenSSH omits what it cannot examine, even `.`, so a directory that may be read but not
+        // searched would look empty. This lookup fails then.
+        statOrNull(client, path + "/.");
+      }
+      for (; entries != null; entries = client.readDir(handle)) {
         boolean progress = false;
         for (var entry : entries) {
           if (!entry.getFilename().equals(".") && !entry.getFilename().equals("..")) {

@@ -53,12 +53,19 @@ final class SmbDirectoryLister {
     var access = EnumSet.of(AccessMask.FILE_LIST_DIRECTORY, AccessMask.FILE_READ_ATTRIBUTES);
     try (var directory = open(share, path, access)) {
       SmbEntryLookup.requireExactCase(name, directory.getFileInformation());
+      boolean empty = true;
       for (var entry : directory) {
+        empty = false;
         boolean child = !entry.getFileName().equals(".") && !entry.getFileName().equals("..");
         budget.recordResponse(child);
         if (child) {
           consumer.accept(toEntry(entry));
         }
+      }
+      if (empty) {
+        // Samba omits what it cannot examine, even `.`, so a directory that may be read but not
+        // searched would look empty. A lookup of any name fails then.
+        share.fileExists(path.isEmpty() ? "x" : path + "\\x");
       }
     }
   }

@@ -1,6 +1,6 @@
 package io.kintsugi.storage.origin.file;
 
-import io.kintsugi.common.filesystem.HousekeepingNames;
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.contract.origin.OriginFileReadContract.FilePage;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
@@ -42,9 +42,11 @@ public final class FileLister {
   /// A page ends after this many unreadable paths.
   private static final int MAX_UNREADABLE = 100;
 
-  private static final String LOST_AND_FOUND = "lost+found";
-
-  private record ListingCursor(String directory, String after) {}
+  private record ListingCursor(String directory, String after, String top, List<String> exclude) {
+    ListingCursor(ListFiles request, String after) {
+      this(request.directory(), after, request.requiredDirectory(), request.exclude());
+    }
+  }
 
   private record CachedWalker(DirectoryWalker walker, long expiryNanos) {}
 
@@ -64,12 +66,31 @@ public final class FileLister {
     origin.env().every(WALKER_TTL, origin.pager()::evictExpired);
   }
 
-  /// An object store returns sorted pages itself.
-  private StorageDriver.Page readDirectory(String directory, String after, int limit)
-      throws DriverException {
-    return origin.hasDirectories()
-        ? origin.pager().list(directory, after, limit)
-        : origin.driver().list(directory, after, limit);
+  /// Leaves out what is excluded, so that a walk never enters it. An object store returns sorted
+  /// pages itself.
+  private StorageDriver.Page readDirectory(
+      ListFiles request, String directory, String after, int limit) throws DriverException {
+    var prefix = directory.isEmpty() ? "" : directory + "/";
+    if (isExcluded(request, prefix)) {
+      return new StorageDriver.Page(List.of(), null);
+    }
+    var page =
+        origin.hasDirectories()
+            ? origin.pager().list(directory, after, limit)
+            : origin.driver().list(directory, after, limit);
+    var entries = new ArrayList<>(page.entries());
+    // An entry whose kind is unknown may be a directory.
+    entries.removeIf(entry ->
+        isExcluded(
+            request,
+            prefix + entry.key() + (entry.kind() == StorageDriver.Kind.UNREADABLE ? "/" : "")));
+    return new StorageDriver.Page(entries, page.next());
+  }
+
+  private static boolean isExcluded(ListFiles request, String path) {
+    var top = request.requiredDirectory();
+    return PathExclusions.isExcluded(
+        request.exclude(), path.substring(top.isEmpty() ? 0 : top.length() + 1));
   }
 
   public Future<FilePage> list(ListFiles request) {
@@ -89,20 +110,18 @@ public final class FileLister {
                 (request.recursive()
                         ? listRecursive(request)
                         : origin.runChecked(() -> listChildren(request)))
-                    .recover(cause ->
-                        isProtectedHousekeeping(DriverErrorMapper.driverError(cause))
-                            ? Future.succeededFuture(new FilePage(List.of(), null))
-                            : origin.confirmFailure(
-                                IoOperationType.LIST, cause, request.requiredDirectory())))
+                    .recover(cause -> reportFailure(request, cause)))
         .recover(FileLister::emptyIfNotFound);
   }
 
-  /// Only the system may read a directory such as `lost+found` or `System Volume Information`. It
-  /// counts as empty, because no listing of such a disk could be complete otherwise.
-  private static boolean isProtectedHousekeeping(@Nullable DriverError error) {
-    return error instanceof DriverError.AccessDenied(var name)
-        && HousekeepingNames.matches(name)
-        && !name.contains("/");
+  /// A protected directory within a source is reported like one that a walk meets.
+  private Future<FilePage> reportFailure(ListFiles request, Throwable cause) {
+    if (DriverErrorMapper.driverError(cause) instanceof DriverError.AccessDenied denied
+        && denied.name().length() > request.requiredDirectory().length()) {
+      return Future.succeededFuture(
+          new FilePage(List.of(), null, List.of(new UnreadablePath("", denied.describe()))));
+    }
+    return origin.confirmFailure(IoOperationType.LIST, cause, request.requiredDirectory());
   }
 
   private static Future<FilePage> emptyIfNotFound(Throwable cause) {
@@ -114,7 +133,7 @@ public final class FileLister {
   private Future<FilePage> listRecursive(ListFiles request) {
     long now = origin.env().nanos();
     walkers.values().removeIf(cached -> cached.expiryNanos() - now < 0);
-    var cached = walkers.remove(new ListingCursor(request.directory(), request.after()));
+    var cached = walkers.remove(new ListingCursor(request, request.after()));
     return origin
         .runChecked(() -> {
           var result =
@@ -128,7 +147,7 @@ public final class FileLister {
           return result;
         })
         .map(result -> {
-          cacheWalker(request.directory(), result);
+          cacheWalker(request, result);
           if (result.ioError() != null) {
             origin.recordIsolatedFailure(
                 IoOperationType.LIST, new DriverException(result.ioError().error()));
@@ -147,7 +166,7 @@ public final class FileLister {
     }
   }
 
-  private void cacheWalker(String directory, WalkResult result) {
+  private void cacheWalker(ListFiles request, WalkResult result) {
     var next = result.page().next();
     var walker = result.walker();
     if (next == null || walker == null) {
@@ -157,7 +176,7 @@ public final class FileLister {
       walkers.remove(walkers.keySet().iterator().next());
     }
     long expiryNanos = origin.env().nanos() + WALKER_TTL.toNanos();
-    walkers.put(new ListingCursor(directory, next), new CachedWalker(walker, expiryNanos));
+    walkers.put(new ListingCursor(request, next), new CachedWalker(walker, expiryNanos));
   }
 
   private DirectoryWalker newWalker(ListFiles request) throws DriverException {
@@ -165,8 +184,15 @@ public final class FileLister {
     origin.requireDirectory(directory);
     var after = validPrefix(request.after());
     var prefix = directory.isEmpty() ? "" : directory + "/";
+    return walkAfter(request, after.isEmpty() ? "" : prefix + after);
+  }
+
+  private DirectoryWalker walkAfter(ListFiles request, String cursor) {
     return DirectoryWalker.skippingUnreadable(
-        origin.driver(), this::readDirectory, directory, after.isEmpty() ? "" : prefix + after);
+        origin.driver(),
+        (directory, after, limit) -> readDirectory(request, directory, after, limit),
+        request.directory(),
+        cursor);
   }
 
   /// Returns the path up to its first invalid segment.
@@ -207,12 +233,7 @@ public final class FileLister {
         var found = entries.get(index);
         next = found.cursor().substring(prefixLength);
         if (UserFilePaths.isReserved(found.cursor())) {
-          restarted =
-              DirectoryWalker.skippingUnreadable(
-                  origin.driver(),
-                  this::readDirectory,
-                  request.directory(),
-                  UserFilePaths.cursorAfter(found.cursor()));
+          restarted = walkAfter(request, UserFilePaths.cursorAfter(found.cursor()));
           break;
         }
         if (found.entry().kind() != StorageDriver.Kind.DIRECTORY) {
@@ -228,9 +249,7 @@ public final class FileLister {
       for (var failed : batch.unreadable()) {
         // The walker that restarts after a reserved directory will report later paths again.
         boolean willRevisit = restarted != null && Utf8Order.compare(failed.path(), next) > 0;
-        if (!willRevisit
-            && !UserFilePaths.isReserved(failed.path())
-            && !isProtectedHousekeeping(failed.error())) {
+        if (!willRevisit && !UserFilePaths.isReserved(failed.path())) {
           unreadable.add(
               new UnreadablePath(failed.path().substring(prefixLength), failed.error().describe()));
           ioError = failed.error() instanceof DriverError.Io ? failed : ioError;
@@ -247,7 +266,8 @@ public final class FileLister {
 
   private FilePage listChildren(ListFiles request) throws DriverException {
     origin.requireDirectory(request.directory());
-    var page = readDirectory(request.directory(), validPrefix(request.after()), request.max());
+    var page =
+        readDirectory(request, request.directory(), validPrefix(request.after()), request.max());
     var files = new ArrayList<ListedFile>();
     var unreadable = new ArrayList<UnreadablePath>();
     var skipped = new ArrayList<String>();
@@ -278,10 +298,10 @@ public final class FileLister {
     } else if (entry.kind() == StorageDriver.Kind.OTHER) {
       var path = request.directory().isEmpty() ? name : request.directory() + "/" + name;
       var target = FileStat.findLinkTarget(origin, path, request.requiredDirectory());
-      if (target == null) {
+      if (target == null || isExcluded(request, target.path())) {
         skipped.add(name);
       } else {
-        files.add(new ListedFile(name, target));
+        files.add(new ListedFile(name, FileStat.fingerprint(target.entry())));
       }
     }
   }
@@ -289,8 +309,7 @@ public final class FileLister {
   private ListedFile describeDirectory(
       String name, String path, StorageDriver.Entry entry, boolean hasChild)
       throws DriverException {
-    boolean empty =
-        !hasChild && !path.equals(LOST_AND_FOUND) && FileStat.isEmptyDirectory(origin, path);
+    boolean empty = !hasChild && FileStat.isEmptyDirectory(origin, path);
     return new ListedFile(name, FileStat.fingerprint(entry), empty);
   }
 

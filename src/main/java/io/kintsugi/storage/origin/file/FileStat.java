@@ -72,10 +72,10 @@ public final class FileStat {
   }
 
   /// Returns the file below `boundary` that a link leads to, or null.
-  static @Nullable Fingerprint findLinkTarget(FileOrigin origin, String path, String boundary)
-      throws DriverException {
+  static SymbolicLinkResolver.@Nullable Target findLinkTarget(
+      FileOrigin origin, String path, String boundary) throws DriverException {
     try {
-      return fingerprint(SymbolicLinkResolver.resolve(origin, path, boundary).entry());
+      return SymbolicLinkResolver.resolve(origin, path, boundary);
     } catch (DriverException e) {
       if (e.error() instanceof DriverError.NotFound || DirectoryWalker.isPathSpecific(e.error())) {
         return null;

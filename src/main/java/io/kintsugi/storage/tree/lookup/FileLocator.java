@@ -1,5 +1,6 @@
 package io.kintsugi.storage.tree.lookup;
 
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.common.key.ConflictAliases;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
@@ -128,7 +129,7 @@ public final class FileLocator {
       List<FileContentVersion> versions, Map<String, String> unreachable) {}
 
   Future<VisibleVersions> findVersions(Tree tree, String key) {
-    if (!TreePathMapper.isValidKey(key)) {
+    if (!TreePathMapper.isValidKey(key) || PathExclusions.isExcluded(tree.exclude(), key)) {
       return Future.succeededFuture(new VisibleVersions(List.of(), Map.of()));
     }
     return findReplicas(tree, key)
@@ -189,13 +190,16 @@ public final class FileLocator {
   }
 
   public Future<DirectoryState> findDirectory(Tree tree, String key) {
+    if (PathExclusions.isExcluded(tree.exclude(), key)) {
+      return Future.succeededFuture(new DirectoryState(List.of(), null, Map.of()));
+    }
     var scope = new ListScope(key, key, "/", null, false);
     var lookups = new ArrayList<Future<List<SourceListEntry>>>();
     for (var source : tree.sources()) {
       var reason = origins.unreachableReason(source.originId());
       lookups.add(
           reason == null
-              ? new SourceListCursor(env, source, scope, 1, true).next()
+              ? new SourceListCursor(env, tree, source, scope, 1, true).nextOfReadableDirectory()
               : Future.failedFuture(unavailable(reason)));
     }
     return Future.join(lookups)
@@ -307,7 +311,7 @@ public final class FileLocator {
       var reason = origins.unreachableReason(source.originId());
       lookups.add(
           reason == null
-              ? awaiter.await(source.originId(), statFile(source, key))
+              ? awaiter.await(source.originId(), statFile(tree, source, key))
               : Future.failedFuture(unavailable(reason)));
     }
     return Future.join(lookups)
@@ -337,7 +341,7 @@ public final class FileLocator {
     return KintsugiException.of(FailureCode.UNAVAILABLE, reason);
   }
 
-  private Future<SourceListEntry> statFile(Source source, String key) {
+  private Future<SourceListEntry> statFile(Tree tree, Source source, String key) {
     return env.bus()
         .request(
             OriginFileReadContract.FIND_FILE.at(source.originId()),
@@ -346,6 +350,10 @@ public final class FileLocator {
         .map(found -> {
           var target = found.linkTarget();
           var linkedKey = target == null ? null : TreePathMapper.toKey(source, target);
+          if (linkedKey != null && PathExclusions.isExcluded(tree.exclude(), linkedKey)) {
+            throw KintsugiException.of(
+                FailureCode.NOT_FOUND, key + " links to an excluded file", FailureReason.FILE);
+          }
           return new SourceListEntry(source, key, found.fingerprint(), false, linkedKey);
         });
   }

@@ -1,11 +1,15 @@
 package io.kintsugi.storage.tree.lookup;
 
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FilePage;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.contract.tree.TreeContract.Source;
+import io.kintsugi.contract.tree.TreeContract.Tree;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -18,6 +22,7 @@ public final class SourceListCursor {
 
   private final RuntimeEnvironment env;
   private final Source source;
+  private final List<String> exclude;
   private final ListScope scope;
   private final int pageSize;
   private final List<UnreadablePath> unreadable = new ArrayList<>();
@@ -28,12 +33,14 @@ public final class SourceListCursor {
   private long elapsedNanos;
 
   /// Creates a cursor over files only.
-  public SourceListCursor(RuntimeEnvironment env, Source source, ListScope scope, int pageSize) {
-    this(env, source, scope, pageSize, false);
+  public SourceListCursor(
+      RuntimeEnvironment env, Tree tree, Source source, ListScope scope, int pageSize) {
+    this(env, tree, source, scope, pageSize, false);
   }
 
   SourceListCursor(
       RuntimeEnvironment env,
+      Tree tree,
       Source source,
       ListScope scope,
       int pageSize,
@@ -43,7 +50,9 @@ public final class SourceListCursor {
     this.source = source;
     this.scope = scope;
     this.pageSize = pageSize;
-    var start = scope.isValid() ? scope.startAfter() : null;
+    exclude = tree.exclude();
+    boolean mayMatch = scope.isValid() && !PathExclusions.isExcluded(exclude, scope.directory());
+    var start = mayMatch ? scope.startAfter() : null;
     cursor = start == null ? "" : start;
     exhausted = start == null;
   }
@@ -68,6 +77,17 @@ public final class SourceListCursor {
     return taken;
   }
 
+  /// Like [#next], but fails if the listed directory itself is unreadable.
+  Future<List<SourceListEntry>> nextOfReadableDirectory() {
+    return next()
+        .map(items -> {
+          if (items.isEmpty() && !unreadable.isEmpty()) {
+            throw KintsugiException.of(FailureCode.UNAVAILABLE, unreadable.getFirst().reason());
+          }
+          return items;
+        });
+  }
+
   /// Returns the keys of the special files and unfollowed links on the last page.
   List<String> skipped() {
     return List.copyOf(skipped);
@@ -89,7 +109,8 @@ public final class SourceListCursor {
                 scope.recursive(),
                 source.path(),
                 describeDirectories,
-                TIMEOUT_MILLIS),
+                TIMEOUT_MILLIS,
+                exclude),
             TIMEOUT_MILLIS)
         .andThen(_ -> elapsedNanos += env.nanos() - startNanos)
         .map(this::acceptPage);
@@ -103,7 +124,7 @@ public final class SourceListCursor {
         .forEach(skipped::add);
     for (var failed : page.unreadable()) {
       var key = scope.directory() + failed.path();
-      if (key.startsWith(scope.prefix())) {
+      if (failed.path().isEmpty() || key.startsWith(scope.prefix())) {
         unreadable.add(new UnreadablePath(key, failed.reason()));
       }
     }

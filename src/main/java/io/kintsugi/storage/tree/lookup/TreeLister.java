@@ -2,6 +2,7 @@ package io.kintsugi.storage.tree.lookup;
 
 import io.kintsugi.common.key.ConflictAliases;
 import io.kintsugi.common.key.Utf8Order;
+import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObject;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
@@ -9,6 +10,7 @@ import io.kintsugi.contract.tree.TreeContract.Entry;
 import io.kintsugi.contract.tree.TreeContract.EntryPage;
 import io.kintsugi.contract.tree.TreeContract.ListEntries;
 import io.kintsugi.contract.tree.TreeContract.Tree;
+import io.kintsugi.contract.tree.TreeContract.UnreachableOrigin;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -52,6 +54,7 @@ public final class TreeLister {
   private final SortedListMerger merger;
   private final List<SourceListCursor> cursors = new ArrayList<>();
   private final Map<String, String> unreachable = new LinkedHashMap<>();
+  private final Map<String, String> unreadableKeys = new HashMap<>();
   private final List<Row> rows = new ArrayList<>();
   private final Map<String, List<TreeObject>> objects = new HashMap<>();
   private final NavigableSet<String> skipped = new TreeSet<>(Utf8Order.COMPARATOR);
@@ -76,7 +79,7 @@ public final class TreeLister {
     merger = new SortedListMerger(tree.sources().size());
     for (int i = 0; i < tree.sources().size(); i++) {
       var source = tree.sources().get(i);
-      cursors.add(new SourceListCursor(env, source, scope, max + 1, true));
+      cursors.add(new SourceListCursor(env, tree, source, scope, max + 1, true));
       var reason = origins.unreachableReason(source.originId());
       if (reason != null) {
         dropSource(i, reason);
@@ -86,7 +89,9 @@ public final class TreeLister {
 
   private void dropSource(int source, String reason) {
     failedSources++;
-    unreachable.putIfAbsent(cursors.get(source).source().originId(), reason);
+    var originId = cursors.get(source).source().originId();
+    unreachable.put(originId, reason);
+    unreadableKeys.remove(originId);
     merger.end(source);
   }
 
@@ -156,11 +161,9 @@ public final class TreeLister {
         .next()
         .compose(
             items -> {
-              for (var unreadable : cursor.drainUnreadable()) {
-                unreachable.putIfAbsent(
-                    cursor.source().originId(),
-                    "Cannot read " + unreadable.path() + ": " + unreadable.reason());
-              }
+              cursor
+                  .drainUnreadable()
+                  .forEach(path -> addUnreadable(cursor.source().originId(), path));
               cursor.skipped().stream().limit(MAX_PAGE_SIZE - skipped.size()).forEach(skipped::add);
               return loadMarkers(items)
                   .<Void>map(_ -> {
@@ -175,6 +178,15 @@ public final class TreeLister {
               dropSource(source, KintsugiException.from(cause).text());
               return Future.succeededFuture();
             });
+  }
+
+  private void addUnreadable(String originId, UnreadablePath path) {
+    var reason =
+        "Cannot read %s: %s. Make it readable, or exclude it from the tree."
+            .formatted(path.path(), path.reason());
+    if (unreachable.putIfAbsent(originId, reason) == null) {
+      unreadableKeys.put(originId, path.path());
+    }
   }
 
   /// Directories that are not markers must be known before they count towards the page size.
@@ -343,7 +355,11 @@ public final class TreeLister {
         common,
         next,
         unreachable.isEmpty(),
-        FileLocator.toUnreachableOrigins(unreachable),
+        unreachable.entrySet().stream()
+            .map(entry ->
+                new UnreachableOrigin(
+                    entry.getKey(), entry.getValue(), unreadableKeys.get(entry.getKey())))
+            .toList(),
         null,
         List.copyOf(next == null ? skipped : skipped.headSet(next, true)));
   }

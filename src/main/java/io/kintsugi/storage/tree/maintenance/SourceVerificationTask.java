@@ -153,7 +153,7 @@ final class SourceVerificationTask {
     error = null;
     Promise<Void> done = Promise.promise();
     var request = new ListEntries(tree.name(), "", null, after.isEmpty() ? null : after, PAGE_SIZE);
-    verifyNextPage(new SourceListCursor(env, source, ListScope.of(request), PAGE_SIZE), done);
+    verifyNextPage(new SourceListCursor(env, tree, source, ListScope.of(request), PAGE_SIZE), done);
     return done.future()
         .recover(cause -> {
           error = KintsugiException.from(cause).text();

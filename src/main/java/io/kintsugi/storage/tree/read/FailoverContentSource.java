@@ -6,19 +6,24 @@ import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.tree.lookup.FileReplica;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// A byte range of a file of a tree, read from one replica at a time. It remembers from one reader
 /// to the next which replicas have failed.
@@ -33,10 +38,33 @@ import org.slf4j.LoggerFactory;
 ///
 /// A stalled replica is abandoned only if an identical one exists. It may merely be slow, so it is
 /// retried after the others have failed.
+///
+/// If none can take over after a transient failure, such as a lost connection, the read waits for
+/// its origin and resumes at the same offset. The origin refuses that if the file's fingerprint has
+/// changed. A replaced file can keep its size and time, so content without checksums must also
+/// still have the first and the latest bytes that were read.
 final class FailoverContentSource implements ContentSource {
   private static final Logger LOG = LoggerFactory.getLogger(FailoverContentSource.class);
 
   private static final int MAX_WINDOW_BYTES = 1 << 20;
+
+  /// How long a read tries to resume, each time that it is interrupted.
+  private static final long RESUME_MILLIS = 60_000;
+
+  /// An error that concerns only the file is more likely a bad sector than an outage.
+  private static final int MAX_FILE_ERRORS = 3;
+
+  private static final int SAMPLE_BYTES = 16 * 1024;
+
+  /// Recognizes a range of the content without keeping it in memory.
+  private record Sample(long offset, int lengthBytes, long crc) {
+    static Sample ofEnd(long offset, Buffer buffer) {
+      int from = Math.max(0, buffer.length() - SAMPLE_BYTES);
+      var crc = new CRC32C();
+      crc.update(buffer.getBytes(from, buffer.length()));
+      return new Sample(offset + from, buffer.length() - from, crc.getValue());
+    }
+  }
 
   /// The replicas that may serve a read, each in the order to try them.
   ///
@@ -54,6 +82,12 @@ final class FailoverContentSource implements ContentSource {
   private final Deque<FileReplica> identicalReplicas;
   private final Deque<FileReplica> stalledReplicas = new ArrayDeque<>();
   private final Deque<FileReplica> unverifiedReplicas;
+
+  /// Identical replicas that failed transiently. They get a new turn after progress or a pause.
+  private final List<FileReplica> interruptedReplicas = new ArrayList<>();
+
+  /// Of the first and the latest buffer. Empty if the content has checksums.
+  private final List<Sample> samples = new ArrayList<>();
 
   /// Covers the range as far as it has been read. Null unless an unverified replica can take over.
   private final @Nullable StreamPrefixDigest readDigest;
@@ -119,8 +153,15 @@ final class FailoverContentSource implements ContentSource {
     var next = identicalReplicas.isEmpty() ? stalledReplicas.poll() : identicalReplicas.remove();
     if (failure.is(FailureReason.READ_STALLED)) {
       stalledReplicas.add(current);
+    } else if (next != null && RetryPolicy.isRetryable(failure)) {
+      interruptedReplicas.add(current);
     }
     return next;
+  }
+
+  private void readmitInterruptedReplicas() {
+    stalledReplicas.addAll(interruptedReplicas);
+    interruptedReplicas.clear();
   }
 
   private void reportIfCorrupt(FileReplica replica, Throwable cause) {
@@ -134,6 +175,7 @@ final class FailoverContentSource implements ContentSource {
     private final int windowBytes;
     private long offset;
     private ContentReader input;
+    private int fileErrors;
     private boolean closed;
 
     FailoverReader(long offset, long lengthBytes) {
@@ -149,8 +191,63 @@ final class FailoverContentSource implements ContentSource {
 
     @Override
     public Future<List<Buffer>> next() {
+      return nextFromAnyReplica().recover(cause -> resume(KintsugiException.from(cause)));
+    }
+
+    private Future<List<Buffer>> nextFromAnyReplica() {
       return withStallTimeout(input.next())
           .compose(this::advance, cause -> failOver(KintsugiException.from(cause)));
+    }
+
+    private Future<List<Buffer>> resume(KintsugiException failure) {
+      if (closed || !started) {
+        return Future.failedFuture(failure);
+      }
+      fileErrors = 0;
+      var resumed =
+          RetryPolicy.isRetryable(failure)
+              ? RetryPolicy.runWithDeadline(
+                  env, RESUME_MILLIS, () -> !closed && fileErrors < MAX_FILE_ERRORS, this::reopen)
+              : Future.<List<Buffer>>failedFuture(failure);
+      return resumed.andThen(result ->
+          LOG.atLevel(result.succeeded() || closed ? Level.INFO : Level.WARN)
+              .log(
+                  "Read {}: origin={} path={} offset={} error={}",
+                  result.succeeded() ? "resumed" : "aborted",
+                  current.originId(),
+                  current.path(),
+                  offset,
+                  (result.succeeded() ? failure : KintsugiException.from(result.cause())).text()));
+    }
+
+    private Future<List<Buffer>> reopen() {
+      readmitInterruptedReplicas();
+      return SequentialFutures.forEach(samples, this::requireUnchanged)
+          .compose(_ -> {
+            input = read(current, offset, endOffset);
+            return nextFromAnyReplica();
+          })
+          .onFailure(cause ->
+              fileErrors +=
+                  KintsugiException.from(cause).is(FailureReason.FILE_UNREADABLE) ? 1 : 0);
+    }
+
+    private Future<Void> requireUnchanged(Sample sample) {
+      var bytes = Buffer.buffer();
+      return read(current, sample.offset(), sample.offset() + sample.lengthBytes())
+          .transferTo(buffer -> Future.succeededFuture(bytes.appendBuffer(buffer)).mapEmpty())
+          .map(_ -> {
+            if (closed) {
+              throw KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled");
+            }
+            if (!Sample.ofEnd(sample.offset(), bytes).equals(sample)) {
+              throw KintsugiException.of(
+                  FailureCode.CONFLICT,
+                  "File " + current.path() + " was replaced while it was being read",
+                  FailureReason.FILE_CHANGED);
+            }
+            return null;
+          });
     }
 
     private Future<List<Buffer>> withStallTimeout(Future<List<Buffer>> read) {
@@ -176,7 +273,14 @@ final class FailoverContentSource implements ContentSource {
 
     private Future<List<Buffer>> advance(List<Buffer> buffers) {
       started = true;
+      readmitInterruptedReplicas();
       for (var buffer : buffers) {
+        if (checksums == null) {
+          if (samples.size() > 1) {
+            samples.removeLast();
+          }
+          samples.add(Sample.ofEnd(offset, buffer));
+        }
         if (readDigest != null) {
           // An interrupted download reads some bytes a second time.
           long hashedBytes = startOffset + readDigest.lengthBytes() - offset;
@@ -203,12 +307,6 @@ final class FailoverContentSource implements ContentSource {
 
     private Future<List<Buffer>> failOverToUnverified(KintsugiException failure) {
       if (readDigest == null || unverifiedReplicas.isEmpty()) {
-        LOG.warn(
-            "Read aborted: origin={} path={} offset={} error={}",
-            current.originId(),
-            current.path(),
-            offset,
-            failure.text());
         return Future.failedFuture(failure);
       }
       var candidate = unverifiedReplicas.remove();
@@ -247,7 +345,7 @@ final class FailoverContentSource implements ContentSource {
           failure.text());
       current = replica;
       input = read(replica, offset, endOffset);
-      return next();
+      return nextFromAnyReplica();
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.tree.registry;
 
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.tree.TreeContract.PutTree;
 import io.kintsugi.contract.tree.TreeContract.Source;
@@ -54,6 +55,10 @@ public final class TreeDefinitionValidator {
         request.maintenance() != null && request.maintenance().mirror() == MirrorMode.EQUAL;
     checkOverlaps(sources, request.writes() || mirrored, errors);
     checkMaintenancePolicy(request, errors);
+    request.exclude().stream()
+        .filter(pattern -> !PathExclusions.isValidPattern(pattern))
+        .forEach(
+            pattern -> errors.put("exclude", "must be names or paths without **, not " + pattern));
     int replicationFactor = resolveReplicationFactor(request, errors);
     if (!errors.isEmpty()) {
       var messages = new ArrayList<String>();
@@ -69,7 +74,8 @@ public final class TreeDefinitionValidator {
         request.writes(),
         replicationFactor,
         request.maintenance(),
-        request.partialListings());
+        request.partialListings(),
+        request.exclude());
   }
 
   private static int resolveReplicationFactor(PutTree request, Map<String, String> errors) {

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.tree.registry;
 
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileReadContract;
@@ -133,7 +134,9 @@ public final class TreeRegistry {
     for (var tree : trees.values()) {
       for (var source : tree.sources()) {
         var prefix = source.path().isEmpty() ? "" : source.path() + "/";
-        if (source.originId().equals(originId) && path.startsWith(prefix)) {
+        if (source.originId().equals(originId)
+            && path.startsWith(prefix)
+            && !PathExclusions.isExcluded(tree.exclude(), path.substring(prefix.length()))) {
           var location = new TreeKey(tree, source, path.substring(prefix.length()));
           found.add(tree.effectiveMaintenance().healsCorruption() ? 0 : found.size(), location);
         }

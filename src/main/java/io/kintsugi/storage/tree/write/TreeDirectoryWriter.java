@@ -1,5 +1,6 @@
 package io.kintsugi.storage.tree.write;
 
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.model.bucket.BucketEventType;
 import io.kintsugi.contract.model.object.WritePrecondition;
@@ -76,6 +77,7 @@ public final class TreeDirectoryWriter {
   public Future<StoredEntry> put(Tree tree, PutEntry request) {
     TreeWritePreconditions.requireWritable(tree);
     var key = request.key();
+    PathExclusions.requireIncluded(tree, key);
     if (request.sizeBytes() != 0) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,

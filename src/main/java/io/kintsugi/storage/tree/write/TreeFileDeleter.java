@@ -1,5 +1,6 @@
 package io.kintsugi.storage.tree.write;
 
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.common.key.ConflictAliases;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.IntentKind;
@@ -92,11 +93,13 @@ public final class TreeFileDeleter {
     if (!directory && !TreePathMapper.isValidKey(key)) {
       return Future.succeededFuture(new DeletedEntry(key, false, null, null, null));
     }
-    var deleted =
-        directory
-            ? directories.delete(tree, entry)
-            : keyQueue.submit(tree.name() + "/" + key, () -> delete(tree, entry));
-    return deleted
+    return Future.succeededFuture()
+        .compose(_ -> {
+          PathExclusions.requireIncluded(tree, key);
+          return directory
+              ? directories.delete(tree, entry)
+              : keyQueue.submit(tree.name() + "/" + key, () -> delete(tree, entry));
+        })
         .map(existed -> new DeletedEntry(key, existed, null, null, null))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);

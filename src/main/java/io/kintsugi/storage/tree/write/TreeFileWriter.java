@@ -1,5 +1,6 @@
 package io.kintsugi.storage.tree.write;
 
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.transfer.TransferMemoryLimiter;
 import io.kintsugi.common.transfer.UploadReceiver;
@@ -101,6 +102,7 @@ public final class TreeFileWriter {
   public Future<StoredEntry> put(Tree tree, PutEntry request) {
     TreeWritePreconditions.requireWritable(tree);
     TreeWritePreconditions.requireValidKey(request.key());
+    PathExclusions.requireIncluded(tree, request.key());
     activeBodies.add(request.body());
     int replicas = tree.replicationFactor();
     var guard = new TreeStallGuard(env, origins, tree, replicas);
@@ -153,6 +155,7 @@ public final class TreeFileWriter {
     TreeWritePreconditions.requireWritable(tree);
     var key = request.key();
     TreeWritePreconditions.requireValidKey(key);
+    PathExclusions.requireIncluded(tree, key);
     return keyQueue.submit(
         tree.name() + "/" + key,
         () ->

@@ -63,7 +63,7 @@ async function* walkSelection(bucket, selection, allVersions, onRefused) {
     try {
       if (!folder) yield* walkVersionsOf(bucket, key);
       else for await (const page of walk(bucket, { prefix: key, versions: allVersions })) {
-        if (page.complete === false) onRefused({ key, message: 'Some files may be left, because an origin is unreachable' });
+        if (page.complete === false) onRefused({ key, message: 'Some files may be left, because an origin or folder cannot be read' });
         yield entriesOf(page);
       }
     } catch (error) {

@@ -165,7 +165,8 @@ function Entries({ bucket, view, rights, page }) {
   ];
   const selected = rows.filter((row) => chosen.has(row.key));
   return html`
-    ${page.complete === false && html`<div class="outdated">This listing is incomplete because an origin is unreachable.</div>`}
+    ${page.complete === false && html`
+      <div class="outdated">This listing is incomplete. ${page.unreachable_origins.map(({ origin, reason }) => `${origin}: ${reason}`).join(' ')}</div>`}
     ${selectable && rows.length > 0 && html`
       <${SelectionBar} bucket=${bucket} rights=${rights} rows=${rows} selected=${selected} onSelect=${setKeys} />`}
     <${Table} columns=${columns} rows=${rows} rowKey=${(row) => row.key} empty=${html`<${EmptyFolder} view=${view} rights=${rights} />`} />

@@ -20,7 +20,7 @@ const MIRRORS = [
   ['heal', 'Repair damaged copies'],
   ['equal', 'Repair and mirror'],
 ];
-const OPTIONS = ['writes', 'replication_factor', 'conflicts', 'mirror', 'verify', 'bandwidth_limit_mbps', 'partial_listings'];
+const OPTIONS = ['writes', 'replication_factor', 'conflicts', 'mirror', 'verify', 'bandwidth_limit_mbps', 'partial_listings', 'exclude'];
 
 const labelOf = (options, key) => options.find(([candidate]) => candidate === key)?.[1] ?? key;
 const toSource = ({ origin, path, priority }) => ({ origin, path, priority });
@@ -133,7 +133,8 @@ function SourcesCard({ tree }) {
 
 function OptionsDialog({ tree }) {
   const [mirror, setMirror] = useState(tree.mirror);
-  const save = (values) => changeTree(tree.name, () => changedValues(pickOptions(values), tree));
+  const toPatterns = (text = '') => text.split(/\r?\n/).filter((line) => line.trim());
+  const save = (values) => changeTree(tree.name, () => changedValues({ ...pickOptions(values), exclude: toPatterns(values.exclude) }, tree));
   return html`
     <${FormDialog} title="Settings of ${tree.name}" submitLabel="Save" done="Tree saved" onSubmit=${save}>
       <${Field} name="writes" type="checkbox" label="Allow writes" value=${tree.writes} help="Clients can overwrite and delete the files." />
@@ -147,6 +148,8 @@ function OptionsDialog({ tree }) {
       <${Field} key="verify" half name="verify" label="Verify every" required value=${tree.verify} help="Such as 30d or 12h, or off." />
       <${Field} key="bandwidth" half name="bandwidth_limit_mbps" label="At most MB/s per origin" type="number" required min="0"
         value=${tree.bandwidth_limit_mbps} help="0 for no limit." />
+      <${Field} key="exclude" name="exclude" type="textarea" rows="3" label="Exclude" value=${tree.exclude.join('\n')}
+        help="One name or /path per line, such as *.tmp or /private. Nothing is deleted, but a sync with deletion takes these files for gone." />
       <${Field} key="partial" name="partial_listings" type="checkbox" label="List what is reachable during an outage" value=${tree.partial_listings}
         help="S3 clients cannot tell that files are missing, so a sync with deletion would remove them from its target." />
     <//>`;
@@ -162,6 +165,7 @@ function OptionsCard({ tree }) {
         ['Copy served', labelOf(CONFLICTS, tree.conflicts)],
         ['Repair', labelOf(MIRRORS, tree.mirror)],
         ['Verification', tree.verify === 'off' ? 'Only on request' : `Every ${tree.verify}${rate}`],
+        ['Excluded', ['System folders', ...tree.exclude].join(', ')],
         ['In an outage', tree.partial_listings ? 'Listings omit what is unreachable' : 'Incomplete listings fail'],
         ['Created', html`<${Time} value=${tree.created_at} />`],
       ]} />

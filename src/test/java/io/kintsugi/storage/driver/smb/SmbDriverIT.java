@@ -205,6 +205,10 @@ class SmbDriverIT extends DriverConformance {
       assertFailsWith(
           DriverError.AccessDenied.class, () -> unprivileged.list("lost+found", "", 10));
       assertFailsWith(DriverError.AccessDenied.class, () -> unprivileged.stat("lost+found/x"));
+      Files.setPosixFilePermissions(
+          localRoot().resolve("lost+found"), PosixFilePermissions.fromString("rwxr--r--"));
+      assertFailsWith(
+          DriverError.AccessDenied.class, () -> unprivileged.list("lost+found", "", 10));
       var batch = DirectoryWalker.skippingUnreadable(unprivileged, "", "").next(100);
       assertThat(batch.end()).isTrue();
       assertThat(batch.entries())

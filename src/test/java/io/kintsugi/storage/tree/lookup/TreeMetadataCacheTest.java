@@ -43,7 +43,8 @@ class TreeMetadataCacheTest {
           false,
           1,
           null,
-          false);
+          false,
+          List.of());
 
   private TreeMetadataCache cache = new TreeMetadataCache(InstantSource.fixed(AT), 10_000_000);
 

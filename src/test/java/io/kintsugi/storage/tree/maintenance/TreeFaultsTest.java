@@ -41,7 +41,7 @@ import org.junit.jupiter.api.Timeout;
 class TreeFaultsTest extends TreeMaintenanceFixture {
   private final KintsugiException outage =
       KintsugiException.of(FailureCode.UNAVAILABLE, "the catalog is down");
-  private static final String DENIED = "permission denied: lost+found";
+  private static final String DENIED = "permission denied: locked";
 
   private void createTreeWithTwoSources(TreeMaintenanceContract.MaintenancePolicy request) {
     createTree(request, new Source("a", "", 10), new Source("b", "", 20));
@@ -106,10 +106,10 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
   @DisplayName("B2: verification reports and skips unreadable paths")
   void verificationSkipsUnreadablePaths() {
     var a = addOrigin("a");
-    for (var path : List.of("a", "ill", "lost+found/x", "z")) {
+    for (var path : List.of("a", "ill", "locked/x", "z")) {
       a.put(path, path);
     }
-    a.unreadable.put("lost+found/", DENIED);
+    a.unreadable.put("locked/", DENIED);
     a.unreadable.put("ill", "I/O error: ill");
     createTree(OFF, new Source("a", "", 10));
     var result = verified(0);
@@ -117,11 +117,11 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
     assertThat(result.unreadable()).isEqualTo(2);
     assertThat(result.unreadablePaths())
         .containsExactlyInAnyOrder(
-            new UnreadablePath("ill", "I/O error: ill"), new UnreadablePath("lost+found/", DENIED));
+            new UnreadablePath("ill", "I/O error: ill"), new UnreadablePath("locked/", DENIED));
     assertThat(files.hashed).containsExactlyInAnyOrder("a a", "a z");
     a.unreadable.clear();
     assertThat(verified(0).unreadable()).isZero();
-    assertThat(files.hashed).contains("a ill", "a lost+found/x");
+    assertThat(files.hashed).contains("a ill", "a locked/x");
   }
 
   @Test
@@ -155,12 +155,12 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
   @DisplayName("B2: an unreadable directory makes a listing incomplete")
   void unreadableDirectoryMakesListingIncomplete() {
     addOrigin("a").put("a", "a");
-    files.origin("a").put("lost+found/x", "x");
+    files.origin("a").put("locked/x", "x");
     files.origin("a").put("z", "z");
     addOrigin("b").put("y", "y");
     createTreeWithTwoSources(OFF);
     assertThat(list("").complete()).isTrue();
-    files.origin("a").unreadable.put("lost+found/", DENIED);
+    files.origin("a").unreadable.put("locked/", DENIED);
     var page = list("");
     assertThat(page.entries()).extracting(Entry::key).containsExactly("a", "y", "z");
     assertThat(page.complete()).isFalse();
@@ -168,7 +168,7 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
         .singleElement()
         .satisfies(unreachable -> {
           assertThat(unreachable.originId()).isEqualTo("a");
-          assertThat(unreachable.reason()).contains("lost+found/", DENIED);
+          assertThat(unreachable.reason()).contains("locked/", DENIED);
         });
     assertThat(list("z").complete()).isTrue();
   }
@@ -181,14 +181,14 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
   @DisplayName("B10: mirroring does not treat unreadable files as missing")
   void unreadableFileIsNotTreatedAsMissing() {
     addOrigin("a").put("k", "text");
-    addOrigin("b").put("lost+found/x", "x");
-    files.origin("a").unreadable.put("lost+found/", DENIED);
+    addOrigin("b").put("locked/x", "x");
+    files.origin("a").unreadable.put("locked/", DENIED);
     createTreeWithTwoSources(EQUAL);
     var pass = awaitMirrorPass();
     assertThat(text("b", "k")).isEqualTo("text");
-    assertThat(syncCount("lost+found/x")).isZero();
+    assertThat(syncCount("locked/x")).isZero();
     assertThat(pass.failed()).isEqualTo(1);
-    assertThat(pass.reason()).contains("lost+found/x", DENIED);
+    assertThat(pass.reason()).contains("locked/x", DENIED);
   }
 
   @Test

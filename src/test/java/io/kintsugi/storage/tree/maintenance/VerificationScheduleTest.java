@@ -18,7 +18,9 @@ class VerificationScheduleTest {
     var now = Instant.EPOCH;
     var ahead = now.plus(Duration.ofDays(3650));
     var policy = new MaintenancePolicy(MirrorMode.OFF, 3_600_000, 0);
-    var tree = new Tree("t", List.of(), ConflictPolicy.NEWEST, ahead, 1, false, 1, policy, false);
+    var tree =
+        new Tree(
+            "t", List.of(), ConflictPolicy.NEWEST, ahead, 1, false, 1, policy, false, List.of());
     assertThat(VerificationSchedule.nextVerification(tree, null, now)).isEqualTo(now);
     assertThat(
             VerificationSchedule.nextVerification(

@@ -14,7 +14,8 @@ import org.junit.jupiter.api.Test;
 class TreeOverlapValidatorTest {
   private static Tree tree(String name, String origin, String path) {
     var sources = List.of(new Source(origin, path, 1), new Source(name + "-own", "", 2));
-    return new Tree(name, sources, ConflictPolicy.PRIORITY, Instant.EPOCH, 1, true, 2, null, false);
+    return new Tree(
+        name, sources, ConflictPolicy.PRIORITY, Instant.EPOCH, 1, true, 2, null, false, List.of());
   }
 
   private static List<String> overlaps(String path, String otherOrigin, String otherPath) {

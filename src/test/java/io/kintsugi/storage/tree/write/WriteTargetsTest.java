@@ -33,7 +33,8 @@ class WriteTargetsTest {
           true,
           2,
           null,
-          false);
+          false,
+          List.of());
 
   private final Map<String, OriginState> states = new HashMap<>();
 

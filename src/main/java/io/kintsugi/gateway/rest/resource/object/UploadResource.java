@@ -3,6 +3,7 @@ package io.kintsugi.gateway.rest.resource.object;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
@@ -146,11 +147,13 @@ public final class UploadResource {
   private Future<Upload> createInTree(Principal caller, String name, String key, ObjectInfo info) {
     return env.bus()
         .request(TreeContract.GET_TREE, new GetTree(name))
-        .compose(tree ->
-            tree.writes()
-                ? staging.create(caller, TreeUploadStaging.keyOf(name, key), info)
-                : Future.failedFuture(
-                    KintsugiException.of(FailureCode.FORBIDDEN, "Tree " + name + " is read-only")));
+        .compose(tree -> {
+          if (!tree.writes()) {
+            throw KintsugiException.of(FailureCode.FORBIDDEN, "Tree " + name + " is read-only");
+          }
+          PathExclusions.requireIncluded(tree, key);
+          return staging.create(caller, TreeUploadStaging.keyOf(name, key), info);
+        });
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {

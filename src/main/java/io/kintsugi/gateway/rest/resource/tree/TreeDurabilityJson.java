@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.resource.tree;
 
+import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.tree.TreeContract.Source;
 import io.kintsugi.contract.tree.TreeContract.Tree;
@@ -34,7 +35,7 @@ final class TreeDurabilityJson {
         .put(
             "unrecoverable",
             corrupt.stream().filter(ReplicaHealState.UNRECOVERABLE::equals).count())
-        .put("unreadable", verification == null ? 0 : countUnreadable(verification))
+        .put("unreadable", verification == null ? 0 : countUnreadable(tree, verification))
         .put("verifying", latest != null && latest.ended() == null)
         .put("verified_at", ResponseEnvelope.timeOrNull(verifiedAt(verification)))
         .put(
@@ -42,8 +43,13 @@ final class TreeDurabilityJson {
             replicas(tree, verification, maintenance.completedMirroring(), sources.size()));
   }
 
-  private static long countUnreadable(Verification verification) {
-    return verification.sources().stream().mapToLong(SourceProgress::unreadable).sum();
+  /// Does not count the paths that have been excluded since.
+  private static long countUnreadable(Tree tree, Verification verification) {
+    return verification.sources().stream().mapToLong(SourceProgress::unreadable).sum()
+        - verification.sources().stream()
+            .flatMap(source -> source.unreadablePaths().stream())
+            .filter(unreadable -> PathExclusions.isExcluded(tree.exclude(), unreadable.path()))
+            .count();
   }
 
   private static @Nullable Instant verifiedAt(@Nullable Verification verification) {

@@ -96,8 +96,9 @@ public final class TreeResource {
     var copies = body.intValue("replication_factor");
     var maintenance = TreeMaintenanceResource.readPolicy(body, writes);
     boolean partialListings = Boolean.TRUE.equals(body.flag("partial_listings"));
+    var exclude = Objects.requireNonNullElse(body.texts("exclude"), List.<String>of());
     return new PutTree(
-        name, sources, conflicts, ifMatch, writes, copies, maintenance, partialListings);
+        name, sources, conflicts, ifMatch, writes, copies, maintenance, partialListings, exclude);
   }
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
@@ -163,6 +164,7 @@ public final class TreeResource {
         .put("writes", tree.writes())
         .put("replication_factor", tree.replicationFactor())
         .put("partial_listings", tree.partialListings())
+        .put("exclude", new JsonArray(tree.exclude()))
         .mergeIn(TreeMaintenanceResource.toJson(tree.effectiveMaintenance()))
         .put("created_at", ResponseEnvelope.time(tree.created()))
         .put("version", tree.version());

@@ -81,6 +81,11 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
               description = "Lets S3 listings omit unreadable sources instead of failing.")
           boolean partialListings,
       @Option(
+              names = "--exclude",
+              paramLabel = "PATTERN",
+              description = "Leaves out a name or a /path, besides system folders; repeatable.")
+          @Nullable List<String> exclude,
+      @Option(
               names = "--replication-factor",
               paramLabel = "N",
               description = "Replicas required per write; default: 2.")
@@ -101,6 +106,9 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
           @Nullable Integer megabytes) {
     var body = AdminApiClient.object().put("writes", writes);
     body.put("partial_listings", partialListings);
+    if (exclude != null) {
+      exclude.forEach(body.putArray("exclude")::add);
+    }
     body.put("mirror", mirror);
     body.put("verify", verify);
     body.put("bandwidth_limit_mbps", megabytes);
