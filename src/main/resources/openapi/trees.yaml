@@ -621,7 +621,7 @@ components:
         skipped:
           type: array
           items: {type: string}
-          description: Special files and symbolic links that are not served
+          description: Special files, symbolic links and unusable names that are not served
         complete: {type: boolean, description: Whether every origin and directory could be read}
         unreachable_origins:
           type: array

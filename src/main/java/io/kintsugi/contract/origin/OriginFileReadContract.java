@@ -20,6 +20,9 @@ public final class OriginFileReadContract {
   /// A detail of FILE_UNREADABLE that tells an I/O error from a lack of permission.
   public static final String IO_ERROR = "io_error";
 
+  /// Ends a skipped path that is a file or directory, but whose name cannot be a key.
+  public static final String UNUSABLE_NAME = "(unusable name)";
+
   public static final Topic<OriginState> FILE_ORIGIN_CHANGED =
       new Topic<>("origin.event.file-origin-changed.v1", OriginState.class).local();
 

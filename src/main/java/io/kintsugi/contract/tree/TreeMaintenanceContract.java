@@ -236,7 +236,7 @@ public final class TreeMaintenanceContract {
   /// @param sizeBytes their total size
   /// @param sentBytes bytes written to target origins
   /// @param movedBytes all bytes transferred to and from origins
-  /// @param failed replicas that could not be synchronized
+  /// @param failed replicas that could not be synchronized, and paths that could not be listed
   /// @param reason the most recent error, or null
   public record MirrorProgress(
       Instant started,

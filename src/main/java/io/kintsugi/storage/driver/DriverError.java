@@ -9,7 +9,8 @@ public sealed interface DriverError {
 
   record AlreadyExists(String name) implements DriverError {}
 
-  /// The name collides with the existing name `other` on a case-insensitive backend.
+  /// The backend confuses the name with that of the existing entry `other`, such as by folding
+  /// case, or cannot open that entry under it.
   record CaseConflict(String name, String other) implements DriverError {}
 
   /// The backend cannot store this name: it is too long or contains a reserved character.
@@ -56,7 +57,11 @@ public sealed interface DriverError {
       case NotFound(var name) -> "not found: " + name;
       case AlreadyExists(var name) -> "already exists: " + name;
       case CaseConflict(var name, var other) ->
-          "name conflict: " + name + " collides with " + other + " on a case-insensitive backend";
+          "name conflict: the origin cannot use "
+              + name
+              + " because of its entry "
+              + other
+              + ". Rename that entry on the origin";
       case InvalidName(var name, var message) -> "invalid name: " + detail(name, message);
       case NoSpace(var name) -> "no space left: " + name;
       case ReadOnly(var name) -> "read-only: " + name;

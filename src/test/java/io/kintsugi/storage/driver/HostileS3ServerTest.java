@@ -216,6 +216,12 @@ class HostileS3ServerTest {
             + object("tagged", "<ETag>a&#10;" + "b".repeat(5000) + "</ETag>"));
     var entries = driver.list("", "", 100).entries();
     assertThat(entries)
+        .filteredOn(entry -> entry.kind() == Kind.OTHER)
+        .map(Entry::name)
+        .hasSize(5)
+        .allMatch(name -> name.matches("[^/\0]{1,260}\\(unusable name\\)"));
+    assertThat(entries)
+        .filteredOn(entry -> entry.kind() != Kind.OTHER)
         .map(Entry::name, Entry::kind, Entry::sizeBytes, Entry::modified)
         .containsExactly(
             tuple("negative", Kind.UNREADABLE, 0L, Instant.EPOCH),

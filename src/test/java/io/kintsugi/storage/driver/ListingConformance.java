@@ -30,7 +30,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 public abstract class ListingConformance {
   /// Names that expose ordering by entry type, UTF-16 or locale.
   private static final List<String> FILES =
-      List.of("a-b", "a.txt", "b", "a b", "\u00e9", "z", "\uff5e", "\ud834\udd1e", "zz", "Z");
+      List.of("a-b", "a.txt", "b", "a b", "\u00e9", "z", "\uff5e", "\ud834\udd1e", "zz", "Y");
 
   private static final List<String> DIRECTORIES = List.of("a", "c", "zzz", "b-");
 

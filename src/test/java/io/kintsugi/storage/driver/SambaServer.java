@@ -9,7 +9,8 @@ import java.time.Duration;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Runs Samba on loopback with all its state in one directory.
+/// Runs Samba with the configuration that Debian ships, on loopback and with all its state in one
+/// directory.
 public final class SambaServer implements AutoCloseable {
   public static final String PASSWORD = "correct horse battery staple";
 
@@ -23,7 +24,7 @@ public final class SambaServer implements AutoCloseable {
   }
 
   public static SambaServer start(Path directory) throws Exception {
-    return start(directory, "server min protocol = SMB3");
+    return start(directory, "");
   }
 
   /// Starts a server.
@@ -36,41 +37,31 @@ public final class SambaServer implements AutoCloseable {
     var server = new SambaServer(directory, ServerProcess.freePort());
     Files.writeString(
         directory.resolve("smb.conf"),
-        """
-        [global]
-        smb ports = %2$d
-        interfaces = 127.0.0.1/8
-        bind interfaces only = yes
-        disable netbios = yes
-        %4$s
-        passdb backend = smbpasswd:%1$s/private/smbpasswd
-        private dir = %1$s/private
-        lock directory = %1$s/lock
-        state directory = %1$s/state
-        cache directory = %1$s/cache
-        ncalrpc dir = %1$s/ncalrpc
-        pid directory = %1$s/pid
-        log file = %1$s/smbd.log
-        load printers = no
-        disable spoolss = yes
-        [data]
-        path = %1$s/data
-        read only = no
-        valid users = %3$s
-        force user = %3$s
-        case sensitive = yes
-        follow symlinks = no
-        [blind]
-        copy = data
-        case sensitive = no
-        [guarded]
-        path = %1$s/data
-        read only = no
-        valid users = %3$s
-        force user = nobody
-        case sensitive = yes
-        """
-            .formatted(directory, server.port, SshServer.USER, protocols));
+        Files.readString(Path.of("/usr/share/samba/smb.conf"))
+            + """
+            [global]
+            smb ports = %2$d
+            interfaces = 127.0.0.1/8
+            bind interfaces only = yes
+            %3$s
+            private dir = %1$s/private
+            lock directory = %1$s/lock
+            state directory = %1$s/state
+            cache directory = %1$s/cache
+            ncalrpc dir = %1$s/ncalrpc
+            pid directory = %1$s/pid
+            log file = %1$s/smbd.log
+            [data]
+            path = %1$s/data
+            read only = no
+            [unmangled]
+            copy = data
+            mangled names = no
+            [guarded]
+            copy = data
+            force user = nobody
+            """
+                .formatted(directory, server.port, protocols));
     ServerProcess.run(
         PASSWORD + "\n" + PASSWORD + "\n",
         "/usr/bin/smbpasswd",

@@ -281,6 +281,21 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     assertThat(maintenance.syncRequests).hasSize(7);
   }
 
+  @Test
+  void mirrorThatSkipsAnUnusableNameIsNotComplete() {
+    var a = addOrigin("a");
+    addOrigin("b");
+    a.put("k", "text");
+    a.put("n".repeat(256), "too long for a file name");
+    createTree(EQUAL, new Source("a", "", 10), new Source("b", "", 20));
+    awaitCondition(() -> status().completedMirroring() != null);
+
+    var pass = Objects.requireNonNull(status().completedMirroring());
+    assertThat(pass.keys()).isEqualTo(1);
+    assertThat(pass.failed()).isEqualTo(1);
+    assertThat(pass.reason()).contains("unusable name");
+  }
+
   private JobReport job(TaskKind kind) {
     return request(JobContract.of(kind, null), new GetJob());
   }

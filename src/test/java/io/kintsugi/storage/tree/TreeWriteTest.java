@@ -513,6 +513,15 @@ class TreeWriteTest {
   }
 
   @Test
+  void deleteFailsIfAnOriginCannotOpenItsReplicaByName() {
+    files.origin("a").put("k", "old");
+    files.origin("c").failure = KintsugiException.of(FailureCode.CONFLICT, "name conflict");
+    assertThat(delete("k").errorMessage()).contains("name conflict");
+    assertThat(contentAt("a", "k")).isEqualTo("old");
+    assertThat(writes.intents).isEmpty();
+  }
+
+  @Test
   void enforcesWritePreconditions() {
     put("k", "one");
     assertFails(

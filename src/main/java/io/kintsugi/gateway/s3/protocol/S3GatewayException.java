@@ -152,6 +152,7 @@ public final class S3GatewayException extends RuntimeException {
       case BUCKET_STATE -> of(S3ErrorCode.INVALID_BUCKET_STATE, message);
       case PARENT_IS_FILE -> of(S3ErrorCode.PARENT_IS_FILE, message);
       case KEY_IS_DIRECTORY -> of(S3ErrorCode.KEY_IS_FOLDER, message);
+      case ORIGIN -> of(S3ErrorCode.OPERATION_ABORTED, message);
       case null, default -> of(S3ErrorCode.OPERATION_ABORTED);
     };
   }

@@ -17,6 +17,7 @@ import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.ErrnoMapper;
+import io.kintsugi.storage.driver.support.FoldedNames;
 import io.kintsugi.storage.driver.support.OpenFileRegistry;
 import io.kintsugi.storage.driver.support.PathValidator;
 import java.io.IOException;
@@ -152,19 +153,31 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public List<String> list(String directory) throws DriverException {
+    return list(directory, _ -> true);
+  }
+
+  @Override
+  public List<String> list(String directory, Predicate<String> filter) throws DriverException {
     return callInDirectory(
         directory,
         handle -> {
           var names = new ArrayList<String>();
           try (var entries = Files.newDirectoryStream(handle.path())) {
             for (var entry : entries) {
-              names.add(LocalFileNameCodec.fileName(entry));
+              var name = LocalFileNameCodec.fileName(entry);
+              if (filter.test(name)) {
+                names.add(name);
+              }
             }
           } catch (DirectoryIteratorException e) {
             throw e.getCause();
           }
           return names;
         });
+  }
+
+  FoldedNames foldedNames(PathHandle root) {
+    return new FoldedNames(this, root::exists, /* checksParents= */ true);
   }
 
   @Override
@@ -175,7 +188,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
           try (var parent = root.openParent(name)) {
             var entry =
                 LocalDirectoryLister.readEntry(parent.entry(name), name.isEmpty(), supportsTags());
-            CaseInsensitiveNames.requireExactCase(root, name);
+            foldedNames(root).requireExact(name);
             return entry;
           }
         });
@@ -228,13 +241,16 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     run(directory, root -> createDirectory(root, directory, PRIVATE_DIRECTORY_MODE));
   }
 
-  private void createDirectory(PathHandle root, String directory, int mode) throws IOException {
+  private void createDirectory(PathHandle root, String directory, int mode)
+      throws IOException, DriverException {
     try (var parent = root.openParent(directory)) {
       parent.createDirectory(directory, mode & ~deniedModeBits);
     }
+    foldedNames(root).requireNoConflict(directory);
   }
 
-  private PathHandle openOrCreateParent(PathHandle root, String name) throws IOException {
+  private PathHandle openOrCreateParent(PathHandle root, String name)
+      throws IOException, DriverException {
     try {
       return root.openParent(name);
     } catch (NoSuchFileException _) {
@@ -314,7 +330,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   private AssembleHandle createAssembler(String name, @Nullable String base, int mode)
       throws DriverException {
-    run(name, root -> CaseInsensitiveNames.requireNoConflict(root, name));
+    run(name, root -> foldedNames(root).requireNoConflict(name));
     var baseChannel = base == null ? null : openChannel(base, READ);
     try {
       var tempName = TempFileNames.newSibling(name);

@@ -133,6 +133,7 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
     driver.call(
         name,
         root -> {
+          driver.foldedNames(root).requireNoConflict(name);
           try (var parent = root.openParent(name)) {
             return Files.move(
                 parent.entry(temp.name()), parent.entry(name), ATOMIC_MOVE, REPLACE_EXISTING);

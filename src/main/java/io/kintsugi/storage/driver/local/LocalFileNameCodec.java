@@ -73,7 +73,8 @@ final class LocalFileNameCodec {
     return text.flip().toString();
   }
 
-  /// Resolves a name against the root, restoring escaped bytes unless the literal name exists.
+  /// Resolves a name in a directory. Escaped bytes are restored, unless the literal name exists or
+  /// they are valid UTF-8 and so would denote a file of another name.
   static Path resolve(Path root, String name) {
     var path = root.resolve(name);
     if (name.chars().noneMatch(LocalFileNameCodec::isEscapedByte)
@@ -87,9 +88,7 @@ final class LocalFileNameCodec {
     var hex = HexFormat.of().withUpperCase();
     name.codePoints()
         .forEach(codePoint -> {
-          if (codePoint == '/') {
-            uri.append('/');
-          } else if (isEscapedByte(codePoint)) {
+          if (isEscapedByte(codePoint)) {
             uri.append('%').append(hex.toHexDigits((byte) (codePoint - FIRST_ESCAPE + 0x80)));
           } else {
             for (byte value : Character.toString(codePoint).getBytes(UTF_8)) {
@@ -97,7 +96,8 @@ final class LocalFileNameCodec {
             }
           }
         });
-    return Path.of(URI.create(uri.toString()));
+    var restored = Path.of(URI.create(uri.toString()));
+    return fileName(restored).equals(name) ? restored : path;
   }
 
   private static boolean isEscapedByte(int codePoint) {

@@ -140,7 +140,8 @@ final class S3DirectoryLister {
     var name = relativize(item.key());
     boolean hidden =
         name.equals(S3BucketOperations.DIRECTORY_MARKER) || TempFileNames.isTemporary(name);
-    if (!hidden && isAddressable(name)) {
+    // Other tools mark a directory with an empty object whose key ends in a slash.
+    if (!hidden && !(name.isEmpty() && item.sizeBytes() == 0)) {
       var tag = item.etag().isEmpty() ? null : item.etag();
       addIfAfterCursor(
           page, RemoteValues.entry(name, Kind.FILE, item.sizeBytes(), item.modified(), tag));
@@ -149,20 +150,20 @@ final class S3DirectoryLister {
 
   private void add(List<Entry> page, String prefix) {
     var name = relativize(prefix);
-    var segment = name.endsWith("/") ? name.substring(0, name.length() - 1) : "";
-    if (isAddressable(segment)) {
+    if (name.endsWith("/")) {
+      var segment = name.substring(0, name.length() - 1);
       addIfAfterCursor(page, new Entry(segment, Kind.DIRECTORY, 0, Instant.EPOCH, null));
     }
   }
 
-  /// Excludes keys such as `a/../b`, and the keys ending in a slash that other tools use as
-  /// directory markers.
+  /// Excludes keys such as `a//b` and `a/../b`.
   private boolean isAddressable(String name) {
     return PathValidator.isSegment(name)
         && directoryKey.length() + name.length() <= S3BucketOperations.MAX_KEY_BYTES;
   }
 
-  private void addIfAfterCursor(List<Entry> page, Entry entry) {
+  private void addIfAfterCursor(List<Entry> page, Entry listed) {
+    var entry = isAddressable(listed.name()) ? listed : RemoteValues.unusableName(listed.name());
     if (Utf8Order.compare(entry.key(), after) > 0) {
       page.add(entry);
     }

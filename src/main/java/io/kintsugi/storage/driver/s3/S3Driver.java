@@ -106,7 +106,9 @@ public final class S3Driver implements StorageDriver {
     for (@Nullable String after = ""; after != null; ) {
       var page = new S3DirectoryLister(bucket, directory, after, MAX_KEYS, budget).listPage();
       for (var entry : page.entries()) {
-        collector.add(entry.name());
+        if (entry.kind() != Kind.OTHER) {
+          collector.add(entry.name());
+        }
       }
       after = page.next();
     }

@@ -12,6 +12,7 @@ import io.kintsugi.storage.driver.support.RemoteValues;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.regex.Pattern;
 import org.apache.sshd.sftp.client.SftpClient;
 import org.apache.sshd.sftp.client.SftpClient.Attributes;
 import org.jspecify.annotations.Nullable;
@@ -19,9 +20,9 @@ import org.jspecify.annotations.Nullable;
 /// SFTP directory and metadata operations. Paths are server paths, not relative to the origin root.
 final class SftpDirectoryLister {
 
-  /// Marks a name that is invalid, or not UTF-8. Such a file cannot be addressed and is listed as
-  /// unreadable.
-  private static final char REPLACEMENT_CHAR = '\uFFFD';
+  /// U+FFFD marks a name that is invalid or not UTF-8, as do the escapes of local disks. Such a
+  /// file cannot be addressed and is listed as unreadable.
+  static final Pattern UNDECODABLE = Pattern.compile("[\\uFFFD\\uEF80-\\uEFFF]+");
 
   private SftpDirectoryLister() {}
 
@@ -128,7 +129,7 @@ final class SftpDirectoryLister {
   }
 
   private static Entry toEntry(String name, Attributes attributes) {
-    var kind = name.indexOf(REPLACEMENT_CHAR) >= 0 ? Kind.UNREADABLE : kind(attributes);
+    var kind = UNDECODABLE.matcher(name).find() ? Kind.UNREADABLE : kind(attributes);
     var time = attributes.getModifyTime();
     return RemoteValues.entry(
         name, kind, attributes.getSize(), time == null ? Instant.EPOCH : time.toInstant(), null);

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.driver.sftp;
 
 import io.kintsugi.contract.origin.UserFileAttributes;
+import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.SecretFileReader;
@@ -8,6 +9,7 @@ import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.AtomicFileWriter;
 import io.kintsugi.storage.driver.support.ConnectionPool;
+import io.kintsugi.storage.driver.support.FoldedNames;
 import io.kintsugi.storage.driver.support.NameCollector;
 import io.kintsugi.storage.driver.support.OperationBudget;
 import io.kintsugi.storage.driver.support.PathValidator;
@@ -17,6 +19,7 @@ import io.kintsugi.storage.driver.support.SequentialFileWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
@@ -37,6 +40,8 @@ public final class SftpDriver implements StorageDriver {
   private static final Set<OpenMode> CREATE_NEW =
       EnumSet.of(OpenMode.Create, OpenMode.Exclusive, OpenMode.Write);
 
+  private final FoldedNames foldedNames =
+      new FoldedNames(this, this::exists, /* checksParents= */ false);
   private final SftpSettings settings;
   private final SftpConnectionFactory connectionFactory;
   private final ConnectionPool<SftpConnection> pool;
@@ -87,6 +92,36 @@ public final class SftpDriver implements StorageDriver {
     PathValidator.validate(name);
     if (("/" + name + "/").replace('\\', '/').contains("/../")) {
       throw new DriverException(new DriverError.InvalidName(name, "could lead out of the root"));
+    }
+    if (SftpDirectoryLister.UNDECODABLE.matcher(name).find()) {
+      throw new DriverException(new DriverError.InvalidName(name, "stands for invalid UTF-8"));
+    }
+  }
+
+  private boolean exists(String name) throws DriverException {
+    try {
+      return callIdempotent(
+          name,
+          connection -> SftpDirectoryLister.statOrNull(connection.sftp(), path(name)) != null);
+    } catch (DriverException e) {
+      if (DirectoryWalker.isPathSpecific(e.error())) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  /// A file whose name is not UTF-8 cannot be reached, but must not appear to be absent.
+  private void requireNoUndecodableEntry(String name) throws DriverException {
+    var invalid = SftpDirectoryLister.UNDECODABLE;
+    var segment = PathValidator.fileName(name);
+    if (invalid.matcher(segment).find()) {
+      var parts = invalid.split(segment, -1);
+      var matches =
+          list(PathValidator.parent(name), other -> Arrays.equals(invalid.split(other, -1), parts));
+      if (!matches.isEmpty()) {
+        throw new DriverException(new DriverError.CaseConflict(name, matches.getFirst()));
+      }
     }
   }
 
@@ -147,14 +182,18 @@ public final class SftpDriver implements StorageDriver {
 
   @Override
   public Entry stat(String name) throws DriverException {
-    return callIdempotent(
-        name,
-        connection ->
-            SftpDirectoryLister.toStatEntry(
-                name,
-                name.isEmpty()
-                    ? connection.sftp().stat(path(""))
-                    : connection.sftp().lstat(path(name))));
+    requireNoUndecodableEntry(name);
+    var entry =
+        callIdempotent(
+            name,
+            connection ->
+                SftpDirectoryLister.toStatEntry(
+                    name,
+                    name.isEmpty()
+                        ? connection.sftp().stat(path(""))
+                        : connection.sftp().lstat(path(name))));
+    foldedNames.requireExact(name);
+    return entry;
   }
 
   @Override
@@ -185,6 +224,7 @@ public final class SftpDriver implements StorageDriver {
           SftpDirectoryLister.createDirectory(connection.sftp(), path(directory));
           return true;
         });
+    foldedNames.requireNoConflict(directory);
   }
 
   @Override
@@ -195,6 +235,7 @@ public final class SftpDriver implements StorageDriver {
           SftpDirectoryLister.createPrivateDirectory(connection, path(directory));
           return true;
         });
+    foldedNames.requireNoConflict(directory);
   }
 
   @Override
@@ -209,16 +250,23 @@ public final class SftpDriver implements StorageDriver {
     return new SequentialFileWriter(create(name));
   }
 
+  /// Fails before any data is sent if the file could not be published.
+  private String newTempName(String name) throws DriverException {
+    validate(name);
+    foldedNames.requireNoConflict(name);
+    return TempFileNames.newSibling(name);
+  }
+
   @Override
   public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
-    var tempName = TempFileNames.newSibling(name);
+    var tempName = newTempName(name);
     var file = create(tempName);
     return new AtomicFileWriter(this, tempName, file, () -> replace(tempName, name));
   }
 
   @Override
   public ReplaceHandle createPrivateReplacing(String name, long sizeBytes) throws DriverException {
-    var tempName = TempFileNames.newSibling(name);
+    var tempName = newTempName(name);
     return new AtomicFileWriter(
         this, tempName, createPrivate(tempName), () -> replace(tempName, name));
   }
@@ -247,7 +295,7 @@ public final class SftpDriver implements StorageDriver {
   @Override
   public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
-    var tempName = TempFileNames.newSibling(name);
+    var tempName = newTempName(name);
     return SftpFileAssembler.begin(
         this, name, tempName, createPrivate(tempName), base == null ? null : path(base));
   }
@@ -419,6 +467,7 @@ public final class SftpDriver implements StorageDriver {
 
   /// Atomically renames a temporary file over `name`.
   void replace(String tempName, String name) throws DriverException {
+    foldedNames.requireNoConflict(name);
     callOnce(
         name,
         connection -> {

@@ -12,6 +12,7 @@ import com.hierynomus.smbj.share.File;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.ListingPageBuilder;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.AtomicFileWriter;
@@ -36,12 +37,13 @@ import org.jspecify.annotations.Nullable;
 /// A [StorageDriver] for a directory on an SMB 3 share.
 ///
 /// SMB cannot replace a file that is open elsewhere, so publishing retries until the timeout and
-/// then fails with [DriverError.AccessDenied]. On case-insensitive servers a file is accessible
-/// only under its listed spelling, and conflicting names are rejected.
+/// then fails with [DriverError.AccessDenied]. A file is accessible only under its listed spelling,
+/// and conflicting names are rejected.
 public final class SmbDriver implements StorageDriver {
   private static final int NAME_LOCK_STRIPES = 64;
 
   private final SmbSettings settings;
+  private final SmbEntryLookup entries;
   private final ConnectionPool<SmbConnection> pool;
   private final Semaphore readAheadPermits = new Semaphore(ReadAheadBuffer.MAX_STREAMS);
 
@@ -53,6 +55,7 @@ public final class SmbDriver implements StorageDriver {
 
   public SmbDriver(SmbSettings settings) {
     this.settings = settings;
+    entries = new SmbEntryLookup(settings.root());
     pool = new ConnectionPool<>(settings.pool(), new SmbConnectionFactory(settings));
   }
 
@@ -77,8 +80,7 @@ public final class SmbDriver implements StorageDriver {
   }
 
   private FileAllInformation lookUp(String name) throws DriverException {
-    return callIdempotent(
-        name, excludingRename(name, share -> SmbEntryLookup.stat(share, path(name), name)));
+    return callIdempotent(name, excludingRename(name, share -> entries.stat(share, name)));
   }
 
   /// Runs an operation that may be retried on a new connection.
@@ -100,8 +102,8 @@ public final class SmbDriver implements StorageDriver {
     }
   }
 
-  String path(String name) throws DriverException {
-    return SmbPaths.toSharePath(settings.root(), name);
+  private String path(DiskShare share, String name) throws DriverException {
+    return entries.path(share, name);
   }
 
   @Override
@@ -109,7 +111,7 @@ public final class SmbDriver implements StorageDriver {
     return callIdempotent(
         "",
         share -> {
-          var info = share.getFileInformation(path(""));
+          var info = share.getFileInformation(path(share, ""));
           if (!info.getStandardInformation().isDirectory()) {
             throw new DriverException(new DriverError.Io("", "not a directory"));
           }
@@ -154,8 +156,7 @@ public final class SmbDriver implements StorageDriver {
         share -> {
           var budget = new OperationBudget(directory);
           var collector = new NameCollector(budget, filter);
-          SmbDirectoryLister.forEachEntry(
-              share, path(directory), directory, budget, entry -> collector.add(entry.name()));
+          entries.forEachEntry(share, directory, budget, entry -> collector.add(entry.name()));
           return collector.names();
         });
   }
@@ -164,7 +165,16 @@ public final class SmbDriver implements StorageDriver {
   public Page list(String directory, String after, int limit) throws DriverException {
     return callIdempotent(
         directory,
-        share -> SmbDirectoryLister.listPage(share, path(directory), directory, after, limit));
+        share -> {
+          var page =
+              new ListingPageBuilder<Entry>(after, limit, entry -> entry.kind() == Kind.DIRECTORY);
+          entries.forEachEntry(
+              share,
+              directory,
+              new OperationBudget(directory),
+              entry -> page.add(entry, entry.name()));
+          return page.build(entry -> entry);
+        });
   }
 
   @Override
@@ -172,12 +182,12 @@ public final class SmbDriver implements StorageDriver {
     return SmbDirectoryLister.toEntry(PathValidator.fileName(name), lookUp(name));
   }
 
-  /// Fails with [DriverError.CaseConflict] if the name differs from an existing one only in case.
+  /// Fails with [DriverError.CaseConflict] if the server takes the name for another one.
   void requireNoConflict(String name) throws DriverException {
     callIdempotent(
         name,
         share -> {
-          SmbEntryLookup.requireNoConflict(share, path(name), name);
+          entries.requireNoConflict(share, name);
           return true;
         });
   }
@@ -187,7 +197,7 @@ public final class SmbDriver implements StorageDriver {
     callIdempotent(
         directory,
         share -> {
-          SmbEntryLookup.createDirectory(share, path(directory), directory);
+          entries.createDirectory(share, directory);
           return true;
         });
   }
@@ -197,7 +207,7 @@ public final class SmbDriver implements StorageDriver {
     callIdempotent(
         directory,
         share -> {
-          share.rmdir(path(directory), false);
+          share.rmdir(path(share, directory), false);
           return true;
         });
   }
@@ -217,7 +227,8 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public @Nullable UserFileAttributes readAttributes(String name) throws DriverException {
-    return callIdempotent(name, share -> SmbFileAttributes.read(share, path(name))).orElse(null);
+    return callIdempotent(name, share -> SmbFileAttributes.read(share, path(share, name)))
+        .orElse(null);
   }
 
   @Override
@@ -225,7 +236,7 @@ public final class SmbDriver implements StorageDriver {
     callIdempotent(
         name,
         share -> {
-          SmbFileAttributes.write(share, path(name), attributes);
+          SmbFileAttributes.write(share, path(share, name), attributes);
           return true;
         });
   }
@@ -262,6 +273,7 @@ public final class SmbDriver implements StorageDriver {
   }
 
   SmbFile createFile(String name, Set<AccessMask> access) throws DriverException {
+    SmbPaths.requireCreatable(name);
     return open(
         name,
         false,
@@ -274,16 +286,16 @@ public final class SmbDriver implements StorageDriver {
                 || !(SmbErrorMapper.classify(name, e) instanceof DriverError.NotFound)) {
               throw e;
             }
-            SmbEntryLookup.createDirectory(share, path(directory), directory);
+            entries.createDirectory(share, directory);
             return openFile(share, name, access, FILE_CREATE);
           }
         });
   }
 
-  private File openFile(
+  File openFile(
       DiskShare share, String name, Set<AccessMask> access, SMB2CreateDisposition disposition)
       throws DriverException {
-    return SmbEntryLookup.open(share, path(name), name, access, disposition);
+    return entries.open(share, name, access, disposition);
   }
 
   /// Opens a file that holds its connection lease until it is closed.
@@ -334,7 +346,7 @@ public final class SmbDriver implements StorageDriver {
         share -> {
           try (var handle =
               SmbDirectoryLister.open(
-                  share, path(directory), EnumSet.of(AccessMask.FILE_ADD_FILE))) {
+                  share, path(share, directory), EnumSet.of(AccessMask.FILE_ADD_FILE))) {
             handle.flush();
           } catch (RuntimeException e) {
             var error = SmbErrorMapper.classify(directory, e);
@@ -388,12 +400,13 @@ public final class SmbDriver implements StorageDriver {
     callOnce(
         from,
         share -> {
-          var target = path(to);
+          SmbPaths.requireCreatable(to);
+          var target = path(share, to);
           var access = EnumSet.of(AccessMask.DELETE);
           try (var file = openFile(share, from, access, FILE_OPEN)) {
             var directory = PathValidator.parent(to);
             if (!directory.isEmpty()) {
-              SmbEntryLookup.createDirectory(share, path(directory), directory);
+              entries.createDirectory(share, directory);
             }
             file.rename(target, false);
           }
@@ -403,8 +416,8 @@ public final class SmbDriver implements StorageDriver {
 
   /// Atomically renames an open file over `name`, retrying while the target is open elsewhere.
   void replace(SmbFile file, String name) throws DriverException {
-    var target = path(name);
     requireNoConflict(name);
+    var target = callIdempotent(name, share -> path(share, name));
     var backoff = new BlockingBackoff(name, settings.pool().timeout());
     while (true) {
       try {
@@ -450,7 +463,7 @@ public final class SmbDriver implements StorageDriver {
     return callIdempotent(
         "",
         share -> {
-          share.getFileInformation(path(""));
+          share.getFileInformation(path(share, ""));
           var info = share.getShareInformation();
           return RemoteValues.space(info.getTotalSpace(), info.getCallerFreeSpace(), -1);
         });
@@ -463,7 +476,7 @@ public final class SmbDriver implements StorageDriver {
         share -> {
           try (var handle =
               SmbDirectoryLister.open(
-                  share, path(directory), EnumSet.of(AccessMask.FILE_ADD_FILE))) {
+                  share, path(share, directory), EnumSet.of(AccessMask.FILE_ADD_FILE))) {
             return handle != null;
           } catch (RuntimeException e) {
             return switch (SmbErrorMapper.classify(directory, e)) {

@@ -12,78 +12,120 @@ import com.hierynomus.smbj.share.DiskShare;
 import com.hierynomus.smbj.share.File;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.smb.SmbDirectoryLister.EntryConsumer;
+import io.kintsugi.storage.driver.support.NameCollector;
+import io.kintsugi.storage.driver.support.OperationBudget;
 import io.kintsugi.storage.driver.support.PathValidator;
 import java.util.EnumSet;
-import java.util.Optional;
+import java.util.HashSet;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
-/// Enforces case-sensitive names on SMB servers, most of which would open `A` when given `a`.
+/// Makes a file accessible only under the name that a listing reports. Most SMB servers would also
+/// open it under another case or normalization, and under its 8.3 alias.
 ///
-/// In all methods `path` is relative to the share and `name` is relative to the origin root.
+/// In all methods `name` is relative to the origin root.
 final class SmbEntryLookup {
-  private SmbEntryLookup() {}
+  private final SmbDirectoryLister lister = new SmbDirectoryLister();
+  private final String root;
 
-  /// Returns the stored spelling if it differs from `name` in case.
-  static Optional<String> findConflict(String name, FileAllInformation info) {
-    var path = info.getNameInformation().replace('\\', '/');
-    int from = path.length() - name.length();
-    boolean matchesIgnoringCase =
-        from >= 0 && path.regionMatches(true, from, name, 0, name.length());
-    return matchesIgnoringCase && !path.endsWith(name)
-        ? Optional.of(path.substring(from))
-        : Optional.empty();
+  SmbEntryLookup(String root) {
+    this.root = root.replace('/', '\\');
+  }
+
+  /// Returns the path within the share, with an alias for each segment that SMB forbids.
+  String path(DiskShare share, String name) throws DriverException {
+    PathValidator.validate(name);
+    var path = root;
+    for (var segment : name.isEmpty() ? new String[0] : name.split("/", -1)) {
+      boolean valid = SmbPaths.isValidSegment(segment);
+      path = SmbPaths.join(path, valid ? segment : lister.findAlias(share, path, name, segment));
+    }
+    return path;
+  }
+
+  void forEachEntry(DiskShare share, String name, OperationBudget budget, EntryConsumer consumer)
+      throws DriverException {
+    if (!name.isEmpty()) {
+      stat(share, name);
+    }
+    lister.forEachEntry(share, path(share, name), "*", budget, consumer);
+  }
+
+  /// Returns the stored spelling of the opened entry if it differs from `name`, otherwise null.
+  private @Nullable String findConflict(DiskShare share, String name, FileAllInformation info)
+      throws DriverException {
+    var stored = "/" + info.getNameInformation().replace('\\', '/');
+    var requested = name.replace('\\', '/');
+    int from = stored.length() - requested.length();
+    if (stored.regionMatches(true, from, requested, 0, requested.length())
+        && !stored.endsWith(requested)) {
+      return stored.substring(from);
+    }
+    var segment = PathValidator.fileName(name);
+    if (name.isEmpty() || stored.endsWith("/" + segment.replace('\\', '/'))) {
+      return null;
+    }
+    // Windows reports no name, and Samba may report the target of a link.
+    var matches = new HashSet<String>();
+    if (SmbPaths.isValidSegment(segment)) {
+      var directory = path(share, PathValidator.parent(name));
+      var budget = new OperationBudget(name);
+      var collector = new NameCollector(budget, _ -> true);
+      lister.forEachEntry(share, directory, segment, budget, entry -> collector.add(entry.name()));
+      matches.addAll(collector.names());
+    }
+    return matches.contains(segment)
+        ? null
+        : matches.stream().findFirst().orElse(PathValidator.fileName(stored));
   }
 
   /// Fails with [DriverError.NotFound] unless the stored spelling matches exactly.
-  static FileAllInformation requireExactCase(String name, FileAllInformation info)
+  private FileAllInformation requireExactName(DiskShare share, String name, FileAllInformation info)
       throws DriverException {
-    if (findConflict(name, info).isPresent()) {
+    if (findConflict(share, name, info) != null) {
       throw new DriverException(new DriverError.NotFound(name));
     }
     return info;
   }
 
-  static FileAllInformation stat(DiskShare share, String path, String name) throws DriverException {
-    return requireExactCase(name, share.getFileInformation(path));
+  FileAllInformation stat(DiskShare share, String name) throws DriverException {
+    return requireExactName(share, name, share.getFileInformation(path(share, name)));
   }
 
   /// Fails with [DriverError.CaseConflict] if the name or an ancestor collides with an existing
-  /// entry.
-  static void requireNoConflict(DiskShare share, String path, String name) throws DriverException {
+  /// entry, and with [DriverError.InvalidName] if it is missing and cannot be created.
+  void requireNoConflict(DiskShare share, String name) throws DriverException {
     try {
-      var conflict = findConflict(name, share.getFileInformation(path));
-      if (conflict.isPresent()) {
-        throw new DriverException(new DriverError.CaseConflict(name, conflict.get()));
+      var conflict = findConflict(share, name, share.getFileInformation(path(share, name)));
+      if (conflict != null) {
+        throw new DriverException(new DriverError.CaseConflict(name, conflict));
       }
     } catch (RuntimeException e) {
       if (!(SmbErrorMapper.classify(name, e) instanceof DriverError.NotFound)) {
         throw e;
       }
+      SmbPaths.requireCreatable(name);
       var directory = PathValidator.parent(name);
       if (!directory.isEmpty()) {
-        requireNoConflict(share, path.substring(0, path.lastIndexOf('\\')), directory);
+        requireNoConflict(share, directory);
       }
     }
   }
 
-  static void createDirectory(DiskShare share, String path, String name) throws DriverException {
-    requireNoConflict(share, path, name);
-    SmbDirectoryLister.createDirectory(share, path);
+  void createDirectory(DiskShare share, String name) throws DriverException {
+    requireNoConflict(share, name);
+    SmbDirectoryLister.createDirectory(share, path(share, name));
   }
 
   /// Opens a file. With `FILE_OPEN` the stored spelling must match exactly.
-  static File open(
-      DiskShare share,
-      String path,
-      String name,
-      Set<AccessMask> access,
-      SMB2CreateDisposition disposition)
+  File open(DiskShare share, String name, Set<AccessMask> access, SMB2CreateDisposition disposition)
       throws DriverException {
     var requestedAccess = EnumSet.of(AccessMask.FILE_READ_ATTRIBUTES);
     requestedAccess.addAll(access);
     var file =
         share.openFile(
-            path,
+            path(share, name),
             requestedAccess,
             EnumSet.of(FileAttributes.FILE_ATTRIBUTE_NORMAL),
             SMB2ShareAccess.ALL,
@@ -91,7 +133,7 @@ final class SmbEntryLookup {
             EnumSet.of(SMB2CreateOptions.FILE_NON_DIRECTORY_FILE));
     if (disposition == FILE_OPEN) {
       try {
-        requireExactCase(name, file.getFileInformation());
+        requireExactName(share, name, file.getFileInformation());
       } catch (DriverException | RuntimeException e) {
         file.closeSilently();
         throw e;

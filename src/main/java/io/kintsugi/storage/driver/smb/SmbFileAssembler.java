@@ -66,8 +66,7 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
   /// Opens the base on the same connection, which the copy requires.
   private static File openBase(SmbDriver driver, SmbFile file, String base) throws DriverException {
     var access = EnumSet.of(AccessMask.GENERIC_READ);
-    var path = driver.path(base);
-    return file.perform(_ -> SmbEntryLookup.open(file.share(), path, base, access, FILE_OPEN));
+    return file.perform(_ -> driver.openFile(file.share(), base, access, FILE_OPEN));
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.driver.support;
 
 import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.UntrustedText;
 import io.kintsugi.storage.driver.DriverError;
@@ -44,6 +45,12 @@ public final class RemoteValues {
             .replace('/', REPLACEMENT_CHAR)
             .replace('\0', REPLACEMENT_CHAR)
         + REPLACEMENT_CHAR;
+  }
+
+  /// Returns the entry that reports a name which no path can denote.
+  public static Entry unusableName(String name) {
+    var label = fileName(name + " ") + OriginFileReadContract.UNUSABLE_NAME;
+    return new Entry(label, Kind.OTHER, 0, Instant.EPOCH, null);
   }
 
   /// Returns the entry for a valid name. It is unreadable if the size is impossible.

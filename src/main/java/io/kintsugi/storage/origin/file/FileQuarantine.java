@@ -79,7 +79,10 @@ public final class FileQuarantine {
   }
 
   private static String quarantinePath(String path, String id) {
-    var fileName = path.substring(path.lastIndexOf('/') + 1);
+    // A share can hold names that it does not let a client create.
+    var fileName =
+        path.substring(path.lastIndexOf('/') + 1)
+            .replaceAll("[\\p{Cntrl}\\\\:*?\"<>|]|[. ]\\z", "_");
     while (fileName.getBytes(UTF_8).length > MAX_NAME_BYTES) {
       fileName = fileName.substring(fileName.offsetByCodePoints(0, 1));
     }

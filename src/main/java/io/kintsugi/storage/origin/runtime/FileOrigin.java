@@ -19,6 +19,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.support.FoldedNames;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.health.FileOriginProbeResult;
 import io.kintsugi.storage.origin.health.IoOperationType;
@@ -328,10 +329,10 @@ public final class FileOrigin extends AbstractOrigin {
   ///
   /// The check and the task share the path's lock. A change that passes the check therefore
   /// precedes every change by a later holder. The origin remembers no epoch, so a restart loses
-  /// nothing.
+  /// nothing. Paths that a backend may confuse share a lock, so that only one of them is created.
   public <T> Future<T> runFenced(String path, long epoch, IoTask<T> task) {
     return pathQueues.submit(
-        path,
+        FoldedNames.fold(path),
         () ->
             requireEpoch(path, epoch)
                 .compose(_ -> runCheckedWrite(task, _ -> {}))

@@ -11,6 +11,7 @@ import io.kintsugi.contract.tree.TreeContract.Tree;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.storage.tree.registry.TreePathMapper;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -133,9 +134,14 @@ public final class SourceListCursor {
       var key = scope.directory() + file.path();
       switch (scope.positionOf(key)) {
         case BEFORE -> {}
-        case WITHIN ->
+        case WITHIN -> {
+          if (TreePathMapper.isValidKey(key) || TreePathMapper.isDirectoryKey(key)) {
             items.add(
                 new SourceListEntry(source, key, file.fingerprint(), file.emptyDirectory(), null));
+          } else if (!key.isEmpty()) {
+            skipped.add(key + " " + OriginFileReadContract.UNUSABLE_NAME);
+          }
+        }
         case AFTER -> {
           exhausted = true;
           return items;

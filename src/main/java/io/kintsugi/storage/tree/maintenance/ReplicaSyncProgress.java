@@ -22,6 +22,9 @@ final class ReplicaSyncProgress {
 
   boolean aborted;
 
+  /// Paths that are missing from the mirror, but that no retry would copy.
+  private long skipped;
+
   /// The shortest backoff among the failed keys, or null if none failed.
   private @Nullable Duration retryDelay;
 
@@ -33,12 +36,17 @@ final class ReplicaSyncProgress {
 
   MirrorProgress snapshot() {
     return new MirrorProgress(
-        started, ended, keys, synced, sizeBytes, sentBytes, movedBytes, failed, reason);
+        started, ended, keys, synced, sizeBytes, sentBytes, movedBytes, failed + skipped, reason);
   }
 
   void recordFailure(String error) {
     failed++;
     reason = error;
+  }
+
+  void recordSkipped(String cause) {
+    skipped++;
+    reason = cause;
   }
 
   void retryAfter(Duration delay) {

@@ -4,6 +4,7 @@ import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.model.task.TaskSummary;
 import io.kintsugi.contract.origin.FileRateLimit;
+import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
@@ -218,10 +219,13 @@ public final class ReplicaSynchronizer {
             if (lister.hasFailedSource()) {
               return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, reason));
             }
-            pass.reason = reason;
+            pass.recordSkipped(reason);
             // Unreadable directories are safe to pass: each key is looked up again before it is
             // copied.
           }
+          page.skipped().stream()
+              .filter(key -> key.endsWith(OriginFileReadContract.UNUSABLE_NAME))
+              .forEach(key -> pass.recordSkipped("Skipped " + key + ". Rename it on its origin."));
           return Future.succeededFuture(page);
         });
   }

@@ -116,9 +116,17 @@ public final class TreeFileDeleter {
   private Future<Boolean> delete(Tree tree, DeleteEntry entry) {
     var key = entry.key();
     var guard = new TreeStallGuard(env, origins, tree, 1);
+    var lookups = new ArrayList<Future<?>>();
     return locator
-        .findReplicas(tree, key, guard::await)
+        .findReplicas(
+            tree,
+            key,
+            (id, lookup) -> {
+              lookups.add(lookup);
+              return guard.await(id, lookup);
+            })
         .compose(replicaSet -> {
+          requireAddressable(lookups);
           TreeWritePreconditions.requireCondition(entry.condition(), tree, key, replicaSet);
           if (replicaSet.replicas().isEmpty()) {
             if (replicaSet.unreachable().isEmpty()) {
@@ -164,6 +172,15 @@ public final class TreeFileDeleter {
                 return existed;
               });
         });
+  }
+
+  /// Fails if an origin has a replica that it cannot open by name, which no replay would remove.
+  private static void requireAddressable(List<Future<?>> lookups) {
+    for (var lookup : lookups) {
+      if (lookup.failed() && KintsugiException.from(lookup.cause()).is(FailureCode.CONFLICT)) {
+        throw KintsugiException.from(lookup.cause());
+      }
+    }
   }
 
   /// Returns whether a delete intent already covers every unreachable origin.

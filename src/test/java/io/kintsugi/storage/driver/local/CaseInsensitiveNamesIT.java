@@ -7,6 +7,9 @@ import io.kintsugi.common.filesystem.MountTable;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.ServerProcess;
+import io.kintsugi.storage.driver.SshServer;
+import io.kintsugi.storage.driver.sftp.SftpDriver;
+import io.kintsugi.storage.driver.support.FoldedNames;
 import io.kintsugi.storage.driver.support.PathValidator;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -89,5 +92,44 @@ class CaseInsensitiveNamesIT {
     }
     driver.createReplacing("Photos/A.jpg", 1).close();
     driver.createReplacing("Photos/2024/new.jpg", 1).close();
+  }
+
+  @Test
+  void rejectsDifferentlyCasedNamesOverSftp() throws Exception {
+    try (var server = SshServer.start(Files.createDirectory(directory.resolve("ssh")));
+        var sftp = new SftpDriver(server.settings(relativeTo(server)))) {
+      assertThat(sftp.stat("Photos/A.jpg").name()).isEqualTo("A.jpg");
+      assertThat(errorOf(() -> sftp.stat("Photos/a.jpg"))).isInstanceOf(DriverError.NotFound.class);
+      assertThat(errorOf(() -> sftp.createReplacing("Photos/a.jpg", 1)))
+          .isEqualTo(new DriverError.CaseConflict("Photos/a.jpg", "Photos/A.jpg"));
+      assertThat(errorOf(() -> sftp.createDirectory("photos")))
+          .isEqualTo(new DriverError.CaseConflict("photos", "Photos"));
+    }
+  }
+
+  private static String relativeTo(SshServer server) {
+    return server.data().relativize(mountPoint).toString();
+  }
+
+  @Test
+  void doesNotTakeAnExistingDirectoryForANewOne() {
+    assertThat(errorOf(() -> driver.createDirectory("photos")))
+        .isEqualTo(new DriverError.CaseConflict("photos", "Photos"));
+  }
+
+  @Test
+  void rejectsOtherNormalizationsAndAliases() throws Exception {
+    var root = Files.createDirectory(directory.resolve("folding"));
+    Files.writeString(root.resolve("e\u0301"), "decomposed");
+    try (var disk = new LocalDriver(root)) {
+      var names = new FoldedNames(disk, _ -> true, true);
+      names.requireExact("e\u0301");
+      for (var name : new String[] {"\u00e9", "LONGFI~1.TXT", "1."}) {
+        assertThat(errorOf(() -> names.requireExact(name)))
+            .isInstanceOf(DriverError.NotFound.class);
+        assertThat(errorOf(() -> names.requireNoConflict(name)))
+            .isInstanceOf(DriverError.CaseConflict.class);
+      }
+    }
   }
 }

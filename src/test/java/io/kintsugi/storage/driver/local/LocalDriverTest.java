@@ -133,5 +133,6 @@ class LocalDriverTest extends DriverConformance {
     assertThat(driver.readSmall("\uEFFC", 30)).asString().isEqualTo("a name like any other");
     driver.move("M\uEFFCller ä/\uEFE9", "é");
     assertThat(root.resolve("é")).hasContent("e acute");
+    assertFailsWith(DriverError.NotFound.class, () -> driver.stat("\uEFC3\uEFA9"));
   }
 }

@@ -11,6 +11,7 @@ import io.kintsugi.storage.driver.SshServer;
 import io.kintsugi.storage.driver.StackTraces;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.ConnectionPoolSettings;
+import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -68,6 +69,16 @@ class SftpDriverIT extends DriverConformance {
   @Override
   public boolean canAppend() {
     return true;
+  }
+
+  @Test
+  void nameThatIsNotUtf8IsNeitherAbsentNorCreated() throws Exception {
+    driver.createRoot();
+    Files.writeString(Path.of(URI.create(localRoot().toUri() + "caf%E9")), "x");
+    assertFailsWith(DriverError.CaseConflict.class, () -> driver.stat("caf\uEFE9"));
+    assertFailsWith(DriverError.InvalidName.class, () -> driver.stat("th\uEFE9"));
+    assertFailsWith(DriverError.InvalidName.class, () -> driver.createReplacing("caf\uEFE9", 1));
+    assertThat(driver.list("")).hasSize(1);
   }
 
   @Test

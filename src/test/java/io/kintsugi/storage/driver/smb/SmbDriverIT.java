@@ -1,5 +1,6 @@
 package io.kintsugi.storage.driver.smb;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -24,6 +25,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -134,8 +136,7 @@ class SmbDriverIT extends DriverConformance {
   void caseInsensitiveShareRequiresExactName() throws Exception {
     driver.createRoot();
     driver.createSmall("Docs/A", bytes("old").array());
-    try (var caseInsensitive =
-        new SmbDriver(server.settings("blind", root, SambaServer.PASSWORD, DEFAULT_TIMEOUT))) {
+    try (var caseInsensitive = new SmbDriver(server.settings(root))) {
       assertThat(caseInsensitive.stat("Docs/A").sizeBytes()).isEqualTo(3);
       for (var name : new String[] {"Docs/a", "docs/A"}) {
         assertFailsWith(DriverError.NotFound.class, () -> caseInsensitive.stat(name));
@@ -169,12 +170,117 @@ class SmbDriverIT extends DriverConformance {
     }
   }
 
+  private void writeOnServer(String name) throws Exception {
+    var file = localRoot().resolve(name);
+    Files.createDirectories(Objects.requireNonNull(file.getParent()));
+    Files.writeString(file, name);
+  }
+
+  private static void replace(StorageDriver driver, String name) throws Exception {
+    try (var file = driver.createReplacing(name, 3)) {
+      file.write(bytes("new"));
+      file.publish();
+    }
+  }
+
+  @Test
+  void mangledAndFoldedNamesAreServedAsStored() throws Exception {
+    var names =
+        List.of(
+            "A.txt",
+            "CON",
+            "DIR/x",
+            "REPORT~1.TXT",
+            "a.txt",
+            "a:b",
+            "back\\slash",
+            "dir/x",
+            "dirs:/in:side",
+            "dot.",
+            "e\u0301",
+            "nul.txt",
+            "space ",
+            "what?.txt",
+            "\u00e9");
+    for (var name : names) {
+      writeOnServer(name);
+    }
+    var batch = new DirectoryWalker(driver, "", "").next(100);
+    assertThat(batch.unreadable()).isEmpty();
+    assertThat(batch.entries())
+        .extracting(DirectoryWalker.WalkEntry::cursor)
+        .filteredOn(path -> !path.endsWith("/"))
+        .isEqualTo(names);
+
+    try (var withoutListing = newDriverForSameRoot()) {
+      for (var name : names) {
+        assertThat(withoutListing.readSmall(name, 100)).asString(UTF_8).isEqualTo(name);
+        replace(withoutListing, name);
+        assertThat(localRoot().resolve(name)).hasContent("new");
+        withoutListing.remove(name);
+        assertThat(localRoot().resolve(name)).doesNotExist();
+      }
+      // The aliases are still known, and must not become files.
+      assertFailsWith(DriverError.InvalidName.class, () -> replace(withoutListing, "a:b"));
+      assertFailsWith(DriverError.InvalidName.class, () -> withoutListing.createNew("a:b"));
+      assertFailsWith(DriverError.InvalidName.class, () -> withoutListing.createDirectory("a:b"));
+    }
+    assertThat(driver.list("")).containsExactlyInAnyOrder("DIR", "dir", "dirs:");
+  }
+
+  @Test
+  void aliasesDenoteNoFile() throws Exception {
+    for (var name : List.of("what?.txt", "long file name.text", "long directory/x")) {
+      writeOnServer(name);
+    }
+    for (var alias : List.of("WINC9O~A.TXT", "LKAP90~7", "LVP7XJ~Y")) {
+      assertFailsWith(DriverError.NotFound.class, () -> driver.stat(alias));
+      assertFailsWith(DriverError.CaseConflict.class, () -> replace(driver, alias));
+    }
+    assertFailsWith(DriverError.CaseConflict.class, () -> replace(driver, "LVP7XJ~Y/new"));
+    driver.remove("WINC9O~A.TXT");
+    driver.remove("LKAP90~7");
+    assertThat(driver.list("")).hasSize(3);
+  }
+
+  @Test
+  void unreachableNamesAreReportedAndNotAbsent() throws Exception {
+    writeOnServer("a:b");
+    writeOnServer("mac\uF025");
+    var settings = server.settings("unmangled", root, SambaServer.PASSWORD, DEFAULT_TIMEOUT);
+    try (var unmangled = new SmbDriver(settings)) {
+      assertThat(unmangled.list("", "", 10).entries())
+          .extracting(entry -> entry.kind() + " " + entry.name())
+          .containsExactly("UNREADABLE a:b", "OTHER mac\uF025 (unusable name)");
+      for (var name : List.of("a:b", "mac?", "mac\uF025")) {
+        assertFailsWith(DriverError.CaseConflict.class, () -> unmangled.stat(name));
+      }
+      assertFailsWith(DriverError.InvalidName.class, () -> unmangled.stat("a?b"));
+    }
+  }
+
+  @Test
+  void mistypedUserDoesNotBecomeGuest() {
+    var valid = server.settings("x");
+    assertMisconfigured(
+        new SmbSettings(
+            valid.host(),
+            valid.port(),
+            valid.share(),
+            "x",
+            "mistyped",
+            null,
+            valid.password(),
+            false,
+            valid.pool()),
+        "user name");
+  }
+
   @Test
   void publishDetectsConcurrentCaseConflict() throws Exception {
     driver.createRoot();
     driver.createDirectory("docs");
-    try (var caseInsensitive =
-        new SmbDriver(server.settings("blind", root, SambaServer.PASSWORD, DEFAULT_TIMEOUT))) {
+    try (var caseInsensitive = new SmbDriver(server.settings(root))) {
       try (var file = caseInsensitive.createReplacing("docs/a", 3)) {
         file.write(bytes("new"));
         driver.createSmall("docs/A", bytes("old").array());

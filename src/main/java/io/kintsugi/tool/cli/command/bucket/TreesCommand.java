@@ -179,7 +179,7 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
               for (var skipped : data.path("skipped")) {
                 out()
                     .println(
-                        "skipped (not a file, or a link that is not followed): "
+                        "skipped (special file, unfollowed link or unusable name): "
                             + skipped.asText());
               }
               for (var unreachable : data.path("unreachable_origins")) {
