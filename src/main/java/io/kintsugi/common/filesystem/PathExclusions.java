@@ -26,7 +26,7 @@ public final class PathExclusions {
             .noneMatch(name -> name.isEmpty() || name.equals(".") || name.equals(".."));
   }
 
-  /// @param key ends in `/` for a directory
+  /// Returns whether a key is left out. That of a directory ends in `/`.
   public static boolean isExcluded(List<String> patterns, String key) {
     var names = Arrays.asList(key.split("/"));
     for (int depth = 0; depth < names.size() && !key.isEmpty(); depth++) {

@@ -75,7 +75,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class TreeVerticleTest {
   private static final Instant LATER = FakeFileOrigins.AT.plusSeconds(60);
 
-  private static final KintsugiException PERMANENT =
+  private final KintsugiException permanentFailure =
       KintsugiException.of(FailureCode.STORAGE_ERROR, "broken");
 
   private final Vertx vertx = Vertx.vertx();
@@ -493,10 +493,10 @@ class TreeVerticleTest {
     files.origin("a").put("k", bytes, FakeFileOrigins.AT);
     files.origin("b").put("k", other, FakeFileOrigins.AT);
     files.origin("a").failAfterBytes = 300_000;
-    files.origin("a").readFailure = PERMANENT;
+    files.origin("a").readFailure = permanentFailure;
     createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
 
-    assertFails(PERMANENT.code(), () -> get("k"), "broken");
+    assertFails(permanentFailure.code(), () -> get("k"), "broken");
     assertThat(files.reads).containsExactly("a 0", "b 0");
   }
 
@@ -508,10 +508,10 @@ class TreeVerticleTest {
     a.put("k", bytes, FakeFileOrigins.AT);
     addOrigin("b").put("k", random(3, 900_000), LATER);
     a.failAfterBytes = 300_000;
-    a.readFailure = PERMANENT;
+    a.readFailure = permanentFailure;
     createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
 
-    assertFails(PERMANENT.code(), () -> get("k"), "broken");
+    assertFails(permanentFailure.code(), () -> get("k"), "broken");
     assertThat(files.reads).containsExactly("a 0");
   }
 
