@@ -51,6 +51,10 @@ final class ObjectFakeOrigin {
     NONE,
     WRITE_REFUSED,
     FULL,
+    /// Runs out of space in mid-stream.
+    FILLS_UP,
+    /// Runs out of space when it flushes.
+    FULL_AT_FLUSH,
     /// Never accepts the body.
     WRITE_HANGS,
     /// Accepts only the first buffer.
@@ -88,6 +92,10 @@ final class ObjectFakeOrigin {
   volatile Fault fault = Fault.NONE;
   volatile @Nullable String node;
   volatile boolean selectable = true;
+
+  /// The size of the largest shard that placement gives this origin.
+  volatile long roomBytes = Long.MAX_VALUE;
+
   volatile @Nullable String group;
 
   /// Whether this origin supports packs.
@@ -188,13 +196,16 @@ final class ObjectFakeOrigin {
         .withHost(node, null);
   }
 
+  private KintsugiException full() {
+    return KintsugiException.of(FailureCode.STORAGE_ERROR, id + " is full");
+  }
+
   private Future<ShardWritten> write(WriteShard write) {
     return switch (fault) {
       case WRITE_REFUSED ->
           Future.failedFuture(
               KintsugiException.of(FailureCode.UNAVAILABLE, id + " is not writable"));
-      case FULL ->
-          Future.failedFuture(KintsugiException.of(FailureCode.STORAGE_ERROR, id + " is full"));
+      case FULL -> Future.failedFuture(full());
       case WRITE_HANGS -> Promise.<ShardWritten>promise().future();
       default -> receive(write);
     };
@@ -260,14 +271,20 @@ final class ObjectFakeOrigin {
       file.appendBuffer(bytes);
       if (fault == Fault.WRITE_STALLS) {
         source.pause();
-      } else if (fault == Fault.WRITE_BREAKS && file.length() > CHUNK_BYTES) {
-        var broken = KintsugiException.of(FailureCode.UNAVAILABLE, id + " broke");
+      } else if ((fault == Fault.WRITE_BREAKS || fault == Fault.FILLS_UP)
+          && file.length() > CHUNK_BYTES) {
+        var broken =
+            fault == Fault.FILLS_UP
+                ? full()
+                : KintsugiException.of(FailureCode.UNAVAILABLE, id + " broke");
         source.cancel(broken);
         written.tryFail(broken);
       }
     });
     source.endHandler(_ -> {
-      if (fault != Fault.FLUSH_HANGS) {
+      if (fault == Fault.FULL_AT_FLUSH) {
+        written.tryFail(full());
+      } else if (fault != Fault.FLUSH_HANGS) {
         files.put(write.name(), file);
         if (shardFlushMillis == 0) {
           written.tryComplete(new ShardWritten(file.length()));

@@ -140,6 +140,7 @@ public final class ObjectFixture extends VerticleBase {
     for (int i = 0; i < origins.size() && refs.size() < count; i++) {
       var origin = origins.get((int) Math.floorMod(request.seed() + i, (long) origins.size()));
       if (origin.selectable
+          && origin.roomBytes >= request.shardBytes()
           && (useStalled || !origin.stalled)
           && !request.avoid().contains(origin.id)) {
         refs.add(origin.ref());

@@ -32,6 +32,7 @@ import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
@@ -301,6 +302,52 @@ class OriginJournalTest {
     assertThat(files.clusterId()).isEqualTo(OriginFixture.CLUSTER);
     var read = fixture.request(READ_JOURNAL.at(DISK), new ReadJournal(FIRST, 0, 4)).bytes();
     assertThat(UTF_8.decode(read.view()).toString()).isEqualTo("mine");
+  }
+
+  private void loseCatalog() throws Exception {
+    append(FIRST, 0, "mine");
+    fixture.stop(deployment);
+    fixture.rows.clear();
+    fixture.catalogFenceReason = "lost";
+  }
+
+  @Test
+  void recoveryWaitsForRemoteOriginThatIsSlowerThanTheProbeTimeout() throws Exception {
+    loseCatalog();
+    var slow = new CountDownLatch(1);
+    driver.hangOnSmall = slow;
+    fixture.vertx.executeBlocking(
+        () -> {
+          driver.awaitHanging();
+          return fixture.vertx.setTimer(200, _ -> slow.countDown());
+        },
+        false);
+
+    fixture.withoutOrigins().origin(DISK, "remoteOverride", true).with("checkTimeoutMillis", 20);
+    fixture.start(_ -> driver);
+
+    assertThat(fixture.request(LIST_JOURNAL.at(DISK), new ListJournal()).files()).hasSize(1);
+  }
+
+  @Test
+  void failedProbeDoesNotHideTheJournalFromARecovery() throws Exception {
+    loseCatalog();
+    fixture.start(_ -> driver);
+    driver.onRead = new DriverError.Disconnected("", "connection reset");
+    fixture.check(DISK);
+    driver.onRead = null;
+
+    assertThat(fixture.request(LIST_JOURNAL.at(DISK), new ListJournal()).files()).hasSize(1);
+  }
+
+  @Test
+  void originThatWasNeverReachedSaysWhy() throws Exception {
+    loseCatalog();
+    driver.onRead = new DriverError.Disconnected("", "connection refused");
+    fixture.withoutOrigins().origin(DISK, "remoteOverride", true).start(_ -> driver);
+
+    assertThatThrownBy(() -> fixture.request(LIST_JOURNAL.at(DISK), new ListJournal()))
+        .hasMessageContaining("connection refused");
   }
 
   @Test

@@ -16,6 +16,7 @@ import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.PlacementStrategy;
@@ -312,6 +313,33 @@ class OriginVerticleTest {
     driver.freeBytes = -1;
     assertThat(fixture.check("disk-1").writable()).isTrue();
     fixture.write("disk-1", SHARDS, 1);
+  }
+
+  @Test
+  void originThatOverstatesItsFreeSpaceStaysFullUntilEnoughIsDeleted() throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    fixture.origin("disk-1", "reserveBytes", 1000).start(_ -> driver);
+    fixture.write("disk-1", SHARDS, 0);
+    long shardBytes = Files.size(fixture.path(SHARDS, 0, "disk-1"));
+    driver.onWrite = new DriverError.NoSpace("x");
+    assertFails(STORAGE_ERROR, () -> fixture.write("disk-1", SHARDS, 1));
+    driver.onWrite = null;
+
+    // Each removal measures the free space again.
+    remove(2);
+    assertThat(state("disk-1").flags()).contains(OriginState.FULL);
+    remove(0);
+    assertThat(state("disk-1").writable()).isTrue();
+    assertThat(state("disk-1").freeBytes()).isEqualTo(shardBytes);
+
+    assertThat(fixture.check("disk-1").freeBytes()).isGreaterThan(shardBytes);
+  }
+
+  private void remove(int index) throws Exception {
+    var names = List.of(SHARDS.name(index).path());
+    fixture.request(
+        OriginGcContract.REMOVE_PATHS.at("disk-1"),
+        new OriginGcContract.PathBatch(fixture.incarnation("disk-1"), names, false));
   }
 
   @Test

@@ -8,6 +8,7 @@ import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.GroupLimit;
 import io.kintsugi.contract.origin.OriginContract.Placement;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -23,7 +24,7 @@ import io.kintsugi.storage.object.read.ReadPurpose;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.time.Instant;
-import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -39,8 +40,9 @@ import org.slf4j.LoggerFactory;
 /// the remaining shards. They are then read back, and the segment is written once more under a new
 /// write id, with a new placement and its full quorum. The shards of the first write are discarded.
 ///
-/// A multipart part is one segment of any size. If it is too large to be rewritten, it fails as
-/// soon as the client's retry can be placed without the origin.
+/// Some writes cannot be read back: a multipart part that is too large, one with fewer than `k`
+/// shards left, and the second write itself, because a commit records only one write as abandoned.
+/// They fail with UNAVAILABLE if the client's retry can be placed without the lost origins.
 final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
   private static final Logger LOG = LoggerFactory.getLogger(FailoverSegmentWriter.class);
   private static final int ESTIMATED_FOOTER_BYTES = 1024;
@@ -53,6 +55,11 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
   private final WriteSession.Reservation reservation;
   private final WriteMemory memory;
   private @Nullable StripedSegmentWriter writer;
+
+  /// The origins that the first write has lost. Empty until the second begins.
+  private Set<String> avoidedOrigins = Set.of();
+
+  private boolean rewriting;
   private @Nullable KintsugiException failure;
 
   /// @param target has the bucket's full layout
@@ -74,16 +81,11 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
 
   /// Completes when the segment is ready for data.
   Future<Void> open(EtagHasher etagHasher) {
-    var fallback =
-        target.segment().sizeBytes() <= context.config().maxSegmentBytes()
-            ? this
-            : WriteFallback.failingIf(this::canDoWithout);
-    return open(target.writeId(), List.of(), etagHasher, fallback);
+    return open(target.writeId(), etagHasher);
   }
 
-  private Future<Void> open(
-      WriteId writeId, List<String> avoid, EtagHasher etagHasher, WriteFallback fallback) {
-    return place(avoid)
+  private Future<Void> open(WriteId writeId, EtagHasher etagHasher) {
+    return place(avoidedOrigins, targetLayout)
         .compose(preferred -> {
           var placement =
               WriteLayoutDecision.orStalled(targetLayout, bucket.onShortage(), preferred);
@@ -100,8 +102,7 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
                   throw failure;
                 }
                 writer =
-                    new StripedSegmentWriter(
-                        context, draft, plan, reservation, etagHasher, fallback);
+                    new StripedSegmentWriter(context, draft, plan, reservation, etagHasher, this);
                 return null;
               });
         })
@@ -114,16 +115,30 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
                     : cause));
   }
 
-  private Future<Placement> place(Collection<String> avoid) {
+  /// Places shards of the size that `layout` gives them. If too few origins have room, the narrower
+  /// layout has larger shards, so the placement is repeated for those.
+  private Future<Placement> place(Set<String> avoid, ErasureLayout layout) {
     var request =
         new PlacementRequest(
                 targetLayout.shards(),
                 List.copyOf(avoid),
                 bucket.strategy(),
-                target.layout().shardFileBytes(ESTIMATED_FOOTER_BYTES),
+                draft(target.writeId(), layout).layout().shardFileBytes(ESTIMATED_FOOTER_BYTES),
                 placementSeed)
             .withGroupLimit(GroupLimit.ofNewSegment(targetLayout.m()));
-    return context.env().bus().request(OriginContract.PLACE_SHARDS, request);
+    return context
+        .env()
+        .bus()
+        .request(OriginContract.PLACE_SHARDS, request)
+        .compose(placement ->
+            decide(placement) instanceof WriteLayoutDecision.Write(var chosen, _)
+                    && chosen.k() < layout.k()
+                ? place(avoid, chosen)
+                : Future.succeededFuture(placement));
+  }
+
+  private WriteLayoutDecision decide(Placement placement) {
+    return WriteLayoutDecision.decide(targetLayout, bucket.onShortage(), placement);
   }
 
   private PartialManifest draft(WriteId writeId, ErasureLayout layout) {
@@ -146,17 +161,36 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
     return Objects.requireNonNull(writer, "The segment is not open");
   }
 
+  /// The loss of more origins than the parity covers suggests that the whole pool has filled up, so
+  /// the others are probed before their state is believed.
   @Override
   public Future<Boolean> canDoWithout(Set<String> originIds) {
-    return place(originIds)
-        .map(placement ->
-            WriteLayoutDecision.decide(targetLayout, bucket.onShortage(), placement)
-                instanceof WriteLayoutDecision.Write);
+    var avoid = new HashSet<>(originIds);
+    avoid.addAll(avoidedOrigins);
+    var placed = place(avoid, targetLayout);
+    if (avoid.size() > targetLayout.m()) {
+      placed = placed.compose(this::probe).transform(_ -> place(avoid, targetLayout));
+    }
+    return placed.map(placement -> decide(placement) instanceof WriteLayoutDecision.Write);
+  }
+
+  private Future<?> probe(Placement placement) {
+    var bus = context.env().bus();
+    return Future.join(
+        placement.origins().stream()
+            .map(origin ->
+                bus.request(OriginContract.CHECK_ORIGIN, new CheckOrigin(origin.originId())))
+            .toList());
   }
 
   @Override
   public boolean readsBack() {
-    return true;
+    return !rewriting && target.segment().sizeBytes() <= context.config().maxSegmentBytes();
+  }
+
+  @Override
+  public boolean awaitsStalledOrigins() {
+    return rewriting;
   }
 
   @Override
@@ -180,7 +214,7 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
                 : copy(segment, first.lostOrigins()).compose(_ -> writer().finish(etag, partMd5)));
   }
 
-  /// Passes the data of the segment to a new writer, which has no fallback of its own.
+  /// Passes the data of the segment to a new writer.
   private Future<Void> copy(Segment segment, Set<String> lostOrigins) {
     LOG.atWarn()
         .addKeyValue("bucket", target.bucket())
@@ -189,6 +223,8 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
             "Rewriting a segment that missed its quorum write={} without={}",
             segment.writeId(),
             lostOrigins);
+    rewriting = true;
+    avoidedOrigins = lostOrigins;
     var info = new ObjectInfo(segment.sizeBytes(), "", null, Map.of(), Map.of(), Instant.EPOCH);
     var source =
         new ObjectEntry(target.bucket(), target.key(), segment.writeId(), info, List.of(segment));
@@ -197,12 +233,7 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
     return memory
         .extend(ObjectDataReader.memoryBytes(source, segment.sizeBytes()))
         .compose(_ -> readers.origins().ensureLoaded())
-        .compose(_ ->
-            open(
-                reservation.session().nextWriteId(),
-                List.copyOf(lostOrigins),
-                noHasher,
-                WriteFallback.waiting()))
+        .compose(_ -> open(reservation.session().nextWriteId(), noHasher))
         .compose(_ ->
             readers
                 .open(source, segment.offset(), segment.sizeBytes(), ReadPurpose.RESTRIPE)

@@ -68,7 +68,10 @@ public final class PackPlacementCache {
   }
 
   void avoid(String originId) {
-    avoidedUntilNanos.put(originId, env.nanos() + AVOID_NANOS);
+    if (avoidedUntilNanos.put(originId, env.nanos() + AVOID_NANOS) == null) {
+      // Their responses may include the origin.
+      pendingRequests.clear();
+    }
     entries
         .values()
         .removeIf(entry ->
@@ -85,7 +88,7 @@ public final class PackPlacementCache {
             .onSuccess(placement -> store(key, placement, window));
     if (!response.isComplete()) {
       pendingRequests.put(key, response);
-      response.onComplete(_ -> pendingRequests.remove(key));
+      response.onComplete(_ -> pendingRequests.remove(key, response));
     }
     return response;
   }

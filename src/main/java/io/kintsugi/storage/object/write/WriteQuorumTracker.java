@@ -48,8 +48,10 @@ final class WriteQuorumTracker {
 
   private boolean allSent;
 
-  /// Whether the segment can be rewritten; null until the quorum is lost.
-  private @Nullable Future<Boolean> rewritable;
+  /// Whether a new write could do without the lost origins. Asked when `failedWhenAsked` were lost.
+  private Future<Boolean> replaceable = Future.succeededFuture(false);
+
+  private int failedWhenAsked = -1;
 
   private RuntimeEnvironment.@Nullable Timer stragglerTimer;
 
@@ -159,16 +161,17 @@ final class WriteQuorumTracker {
     } else if (!(decision instanceof WriteQuorum.Fail) && !groupQuorum.isMetBy(this::isDurable)) {
       decision = new WriteQuorum.Wait();
     }
-    if (decision instanceof WriteQuorum.Fail && canReadBack(failed)) {
-      if (rewritable == null) {
-        rewritable = fallback.canDoWithout(lostOrigins()).otherwise(false);
-        rewritable.onComplete(_ -> evaluate());
+    if (decision instanceof WriteQuorum.Fail && (canReadBack(failed) || lacksOnlySpace())) {
+      if (failedWhenAsked != failed) {
+        failedWhenAsked = failed;
+        replaceable = fallback.canDoWithout(lostOrigins()).otherwise(false);
+        replaceable.onComplete(_ -> evaluate());
         return;
       }
-      if (!rewritable.isComplete()) {
+      if (!replaceable.isComplete()) {
         return;
       }
-      if (rewritable.result()) {
+      if (replaceable.result() && canReadBack(failed)) {
         var readable =
             new WriteQuorum.ShardCounts(counts.shards(), draft.geometry().k(), durable, failed);
         decision = WriteQuorum.decide(readable, medianNanos(), graceNanos);
@@ -182,15 +185,15 @@ final class WriteQuorumTracker {
     }
   }
 
-  /// A second write would only make a shortage of space worse, unless the write would have survived
-  /// it had no shard been deferred.
   private boolean canReadBack(int failed) {
-    return fallback.readsBack()
-        && sentCount() - failed >= draft.geometry().k()
-        && (!plan.deferred().isEmpty()
-            || shards.stream()
-                .map(ShardWrite::failure)
-                .noneMatch(failure -> failure != null && failure.is(FailureCode.STORAGE_ERROR)));
+    return fallback.readsBack() && sentCount() - failed >= draft.geometry().k();
+  }
+
+  /// Returns whether shards have failed, and all of them because their origins are full.
+  private boolean lacksOnlySpace() {
+    var failures = shards.stream().map(ShardWrite::failure).filter(Objects::nonNull).toList();
+    return !failures.isEmpty()
+        && failures.stream().allMatch(failure -> failure.is(FailureCode.STORAGE_ERROR));
   }
 
   boolean hasQuorum() {
@@ -247,6 +250,9 @@ final class WriteQuorumTracker {
       shard.drop(reason);
       return Future.succeededFuture();
     }
+    if (fallback.awaitsStalledOrigins()) {
+      return Future.succeededFuture();
+    }
     var lost = lostOrigins();
     lost.add(originId);
     return fallback
@@ -286,21 +292,22 @@ final class WriteQuorumTracker {
     return (int) shards.stream().filter(shard -> shard.failure() != null).count();
   }
 
+  /// Clients do not retry after STORAGE_ERROR, so it is reported only if no other origin has room.
   private KintsugiException quorumFailure(String reason) {
-    var failedShards = shards.stream().filter(shard -> shard.failure() != null).toList();
     var causes =
-        failedShards.stream()
+        shards.stream()
+            .filter(shard -> shard.failure() != null)
             .map(shard ->
                 shard.location().originId() + ": " + Objects.requireNonNull(shard.failure()).text())
             .toList();
-    boolean allFull =
-        !failedShards.isEmpty()
-            && failedShards.stream()
-                .map(ShardWrite::failure)
-                .filter(Objects::nonNull)
-                .allMatch(failure -> failure.is(FailureCode.STORAGE_ERROR));
-    var code = allFull ? FailureCode.STORAGE_ERROR : FailureCode.UNAVAILABLE;
-    return KintsugiException.of(code, reason + " " + causes);
+    var text = reason + " " + causes;
+    if (!lacksOnlySpace()) {
+      return KintsugiException.of(FailureCode.UNAVAILABLE, text);
+    }
+    return replaceable.result()
+        ? KintsugiException.of(
+            FailureCode.UNAVAILABLE, text + ". Other origins have room. Retry the request.")
+        : KintsugiException.of(FailureCode.STORAGE_ERROR, text);
   }
 
   private void waitAtMost(long nanos) {

@@ -29,7 +29,8 @@ public record FreeSpace(long totalBytes, long freeBytes, long freeInodes, boolea
   }
 
   /// Overrides the probed value after a write ran out of space.
-  FreeSpace exhausted() {
-    return new FreeSpace(totalBytes, 0, freeInodes, true);
+  FreeSpace limitedTo(long maxBytes, long reserveBytes) {
+    return new FreeSpace(
+        totalBytes, Math.min(freeBytes, maxBytes), freeInodes, maxBytes <= reserveBytes);
   }
 }

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.origin.health;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.io.OriginIoExecutor;
 import io.kintsugi.storage.origin.marker.OriginInitializer.Ownership;
@@ -11,9 +12,16 @@ import org.jspecify.annotations.Nullable;
 /// Tracks the conditions that restrict an origin: full, read-only, misconfigured, hung or in safe
 /// mode.
 public final class OriginCapabilities {
+  private final RuntimeEnvironment env;
   private final OriginIoExecutor ioExecutor;
   private final OriginIoExecutor probeExecutor;
   private final CircuitBreakerGroup breakers;
+  private final RefusalBackoff fullBackoff = new RefusalBackoff();
+  private final RefusalBackoff readOnlyBackoff = new RefusalBackoff();
+
+  /// The bytes deleted, less those written, since a write last ran out of space.
+  private long freedBytes;
+
   private FreeSpace freeSpace = FreeSpace.UNKNOWN;
   private boolean readOnly;
   private boolean misconfigured;
@@ -25,7 +33,11 @@ public final class OriginCapabilities {
   private long lastSuccessNanos;
 
   public OriginCapabilities(
-      OriginIoExecutor ioExecutor, OriginIoExecutor probeExecutor, CircuitBreakerGroup breakers) {
+      RuntimeEnvironment env,
+      OriginIoExecutor ioExecutor,
+      OriginIoExecutor probeExecutor,
+      CircuitBreakerGroup breakers) {
+    this.env = env;
     this.ioExecutor = ioExecutor;
     this.probeExecutor = probeExecutor;
     this.breakers = breakers;
@@ -38,8 +50,11 @@ public final class OriginCapabilities {
     misconfigured = current.isMisconfigured();
     var probe = current.probe();
     if (current.reason() == null && probe != null && probe.space() != null) {
-      freeSpace = FreeSpace.of(probe.space(), reserveBytes);
-      readOnly = !probe.writable();
+      updateFreeSpace(probe.space(), reserveBytes);
+      if (!probe.writable()) {
+        readOnlyBackoff.reset();
+      }
+      readOnly = !probe.writable() || readOnlyBackoff.isActive(env.monotonicNow());
     }
   }
 
@@ -59,8 +74,15 @@ public final class OriginCapabilities {
     inconclusiveReason = reason;
   }
 
+  /// A backend that has refused a write although it reports room is credited only with what has
+  /// been deleted since. One that reports itself as full is believed again.
   public void updateFreeSpace(StorageDriver.Space space, long reserveBytes) {
     freeSpace = FreeSpace.of(space, reserveBytes);
+    if (freeSpace.full()) {
+      fullBackoff.reset();
+    } else if (fullBackoff.isActive(env.monotonicNow())) {
+      freeSpace = freeSpace.limitedTo(freedBytes, reserveBytes);
+    }
   }
 
   public FreeSpace freeSpace() {
@@ -69,18 +91,34 @@ public final class OriginCapabilities {
 
   void recordBytesWritten(long bytes) {
     freeSpace = freeSpace.minus(bytes);
+    freedBytes = Math.max(0, freedBytes - bytes);
+  }
+
+  /// Takes effect when the free space is next measured.
+  public void recordBytesDeleted(long bytes) {
+    freedBytes += bytes;
   }
 
   void recordSuccess(long nowNanos) {
     lastSuccessNanos = nowNanos;
   }
 
-  public void markFull() {
-    freeSpace = freeSpace.exhausted();
+  /// Returns whether this is news, so that the free space should be measured.
+  public boolean markFull() {
+    freedBytes = 0;
+    freeSpace = freeSpace.limitedTo(0, 0);
+    return fullBackoff.start(env.monotonicNow());
   }
 
   public void markReadOnly() {
     readOnly = true;
+    readOnlyBackoff.start(env.monotonicNow());
+  }
+
+  /// Lets the next probe alone decide whether the origin is full or read-only.
+  public void forgetRefusals() {
+    fullBackoff.reset();
+    readOnlyBackoff.reset();
   }
 
   public boolean isReadOnly() {

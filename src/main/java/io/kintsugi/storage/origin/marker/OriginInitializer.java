@@ -9,10 +9,12 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.OriginMarker;
@@ -28,8 +30,11 @@ import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.Observation;
 import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.Step;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -44,6 +49,10 @@ public final class OriginInitializer {
 
   /// Exceeds the longest valid sequence of steps.
   private static final int MAX_STEPS = 8;
+
+  /// How long a recovery waits for an origin that does not answer, once per outage. It is below the
+  /// timeout of a request to check the origin.
+  private static final Duration RECOVERY_WAIT = Duration.ofSeconds(25);
 
   private static final Observation ONLY_DATA =
       new Observation.MarkerMissing(OriginMarkerPolicy.RootContent.DATA_DIRECTORIES_ONLY);
@@ -127,6 +136,10 @@ public final class OriginInitializer {
   private final StorageDriver driver;
   private final OriginIoExecutor executor;
   private final Supplier<Duration> probeTimeout;
+  private final boolean offline;
+
+  /// When the first of the current run of unanswered probes began, or null.
+  private @Nullable Instant silentSince;
 
   public OriginInitializer(
       RuntimeEnvironment env,
@@ -142,6 +155,7 @@ public final class OriginInitializer {
     this.keyState = keyState;
     this.driver = driver;
     this.executor = executor;
+    offline = config.offline();
     probeTimeout = () -> liveConfig.probeTimeout(config.checkTimeout());
   }
 
@@ -237,24 +251,46 @@ public final class OriginInitializer {
                         /* cached= */ false)));
   }
 
+  /// A recovery would take an origin without an answer for absent, so it waits longer for one on
+  /// the network, and also for a probe that has timed out but still occupies the thread. An error
+  /// from the server is an answer and is not retried.
   private Future<ShardOriginProbeResult> probe(Attempt attempt) {
+    var now = env.monotonicNow();
+    if (silentSince == null) {
+      silentSince = now;
+    }
+    var deadline = isAwaitedByRecovery(attempt) ? silentSince.plus(RECOVERY_WAIT) : now;
+    return RetryPolicy.runWithDeadline(
+            env,
+            Duration.between(now, deadline).toMillis(),
+            () -> true,
+            () -> probeOnce(attempt, Duration.between(env.monotonicNow(), deadline)))
+        .otherwise(cause -> ShardOriginProbeResult.failed(KintsugiException.from(cause).text()))
+        .onSuccess(result -> silentSince = result.isAnswered() ? null : silentSince);
+  }
+
+  /// An ordinary start does not wait, because it compares late origins when they appear.
+  private boolean isAwaitedByRecovery(Attempt attempt) {
+    var fence = attempt.cluster().fenceCode();
+    return (liveConfig.kind().isShared() || liveConfig.remote())
+        && !attempt.cached()
+        && fence != null
+        && (offline || attempt.cluster().empty() || !fence.equals(FenceCode.CHECKING.label()));
+  }
+
+  private Future<ShardOriginProbeResult> probeOnce(Attempt attempt, Duration minTimeout) {
     var markerDecoder = markerDecoder(attempt);
-    return executor
-        .run(
-            probeTimeout.get(),
-            () -> {
-              var result =
-                  ShardOriginProbeResult.probe(
-                      driver, attempt.cluster().clusterId(), markerDecoder);
-              // The files of an encrypted origin do not show which store they belong to.
-              return result.observation().equals(ONLY_DATA) && keyState.hasForeignSpare()
-                  ? result.withObservation(new Observation.OtherStore())
-                  : result;
-            },
-            _ -> {})
-        .recover(cause ->
-            Future.succeededFuture(
-                ShardOriginProbeResult.failed(KintsugiException.from(cause).text())));
+    return executor.run(
+        Collections.max(List.of(minTimeout, probeTimeout.get())),
+        () -> {
+          var result =
+              ShardOriginProbeResult.probe(driver, attempt.cluster().clusterId(), markerDecoder);
+          // The files of an encrypted origin do not show which store they belong to.
+          return result.observation().equals(ONLY_DATA) && keyState.hasForeignSpare()
+              ? result.withObservation(new Observation.OtherStore())
+              : result;
+        },
+        _ -> {});
   }
 
   private Future<Ownership> advance(Attempt attempt, StepPolicy policy, int stepsLeft) {

@@ -42,6 +42,11 @@ public record ShardOriginProbeResult(
     return new ShardOriginProbeResult(null, observation, null, false, false, null);
   }
 
+  /// Returns whether the backend has shown its root, or that it has none.
+  public boolean isAnswered() {
+    return identity != null || !(observation instanceof Observation.Failed);
+  }
+
   /// Returns the error if the probe ran out of file descriptors, and otherwise null.
   public @Nullable String inconclusiveReason() {
     return observation instanceof Observation.OutOfDescriptors(var reason) ? reason : null;

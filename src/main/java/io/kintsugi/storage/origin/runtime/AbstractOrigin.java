@@ -58,7 +58,7 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
     var breakers = new CircuitBreakerGroup(context.owner(), env, id, thresholds.slowThreshold());
     ioExecutor = new OriginIoExecutor(env, context, id, "io", timeout, config.tuning().threads());
     probeExecutor = new OriginIoExecutor(env, context, id, "probe", timeout, 1);
-    capabilities = new OriginCapabilities(ioExecutor, probeExecutor, breakers);
+    capabilities = new OriginCapabilities(env, ioExecutor, probeExecutor, breakers);
     var monitor =
         new HealthMonitor(
             env,
@@ -143,6 +143,12 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
   /// Probes the origin. Concurrent callers share one probe.
   public Future<OriginState> check() {
     return pendingCheck != null ? pendingCheck : trackCheck(runProbe());
+  }
+
+  /// Probes the origin on request, for example after its quota has been raised.
+  public Future<OriginState> checkAfresh() {
+    capabilities.forgetRefusals();
+    return check();
   }
 
   /// Adopts the storage that is currently at the origin's location.

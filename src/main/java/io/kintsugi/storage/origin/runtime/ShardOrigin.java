@@ -80,6 +80,10 @@ public final class ShardOrigin extends AbstractOrigin {
   /// Unlike `ownership`, this includes inconclusive results.
   private Ownership lastProbeResult = Ownership.UNKNOWN;
 
+  /// The root that a probe last found. A probe without an answer leaves it, so that a recovery can
+  /// go on reading the journal of an origin that the catalog does not know yet.
+  private StorageDriver.@Nullable Identity rootIdentity;
+
   /// Shows `kintsugi recover` that the disk is in use. Null while the lock is not wanted.
   private @Nullable Future<Optional<StorageDriver.Handle>> markerLock;
 
@@ -341,9 +345,13 @@ public final class ShardOrigin extends AbstractOrigin {
         && result.incarnation() != null
         && !result.incarnation().equals(ownership.incarnation())) {
       healthTracker.forgetHistory();
+      capabilities.forgetRefusals();
     }
     capabilities.update(ownership, result, liveConfig.reserveBytes());
     ownership = result;
+    if (result.probe() != null && result.probe().isAnswered()) {
+      rootIdentity = result.identity();
+    }
     updateMarkerLock(backendChanged);
     healthTracker.recordMarker(result.markerState(), result.markerProblem());
     var probe = result.probe();
@@ -485,7 +493,8 @@ public final class ShardOrigin extends AbstractOrigin {
   }
 
   /// Measures the free space without waiting for the next probe. Never fails.
-  public Future<Void> refreshFreeSpace() {
+  public Future<Void> refreshFreeSpace(long deletedBytes) {
+    capabilities.recordBytesDeleted(deletedBytes);
     return runChecked(driver::space)
         .onSuccess(space -> {
           capabilities.updateFreeSpace(space, liveConfig.reserveBytes());
@@ -524,13 +533,14 @@ public final class ShardOrigin extends AbstractOrigin {
 
   @Override
   public <T> Future<T> runChecked(IoTask<T> task, Consumer<T> onLateResult) {
-    var identity = ownership.identity();
+    var identity = rootIdentity;
+    var reason = ownership.reason();
     return ioExecutor.run(
         () -> {
           var current = driver.identity();
           if (identity == null) {
             // The root of a new origin appears before the probe that ends its initialization.
-            throw unavailable("has not been probed successfully yet");
+            throw unavailable("has not been probed successfully: " + reason);
           }
           if (!current.equals(identity)) {
             throw new DriverException(new DriverError.Io("", "the root directory was replaced"));
@@ -575,7 +585,11 @@ public final class ShardOrigin extends AbstractOrigin {
       healthTracker.recordReadTimeout();
     }
     switch (error) {
-      case DriverError.NoSpace _ -> capabilities.markFull();
+      case DriverError.NoSpace _ -> {
+        if (capabilities.markFull()) {
+          refreshFreeSpace(0);
+        }
+      }
       case DriverError.ReadOnly _ -> capabilities.markReadOnly();
       case DriverError.NotFound _, DriverError.AlreadyExists _ -> {}
       case DriverError.TooManyOpenFiles _ -> healthTracker.recordInconclusive(failure.text());

@@ -92,7 +92,10 @@ public final class ShardRemover {
               }
               return new PathResult(name, true, found, Math.max(0, size), null);
             })
-        .compose(results -> origin.refreshFreeSpace().map(results));
+        .compose(results ->
+            origin
+                .refreshFreeSpace(results.results().stream().mapToLong(PathResult::sizeBytes).sum())
+                .map(results));
   }
 
   private static void passRemovalCrashPoints(String name) {
