@@ -253,7 +253,7 @@ components:
           items:
             type: string
             enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
-                   keys-outdated]
+                   keys-outdated, credential-refused]
           description: Conditions that restrict the origin's use, independent of its health
         traffic: {anyOf: [{$ref: "#/components/schemas/OriginTraffic"}, {type: "null"}]}
       required:
@@ -385,7 +385,7 @@ components:
           items:
             type: string
             enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
-                   keys-outdated]
+                   keys-outdated, credential-refused]
           description: Conditions that restrict the origin's use, independent of its health
         origin_type: {type: string, enum: [local, nfs, smb, s3, sftp]}
         settings: {type: object, additionalProperties: {type: string}}
@@ -688,7 +688,7 @@ components:
           items:
             type: string
             enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
-                   keys-outdated]
+                   keys-outdated, credential-refused]
           description: Conditions that restrict the origin's use, independent of its health
         reason: {type: [string, "null"]}
         consecutive_failures: {type: integer}

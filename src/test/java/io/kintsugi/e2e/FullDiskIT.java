@@ -80,7 +80,7 @@ class FullDiskIT {
   private static void assertFull(JsonNode origin) {
     assertThat(origin.path("writable").asBoolean()).as(origin.toString()).isFalse();
     assertThat(origin.path("health").asText()).isEqualTo("degraded");
-    assertThat(origin.path("reason").asText()).isEqualTo("the backend is full");
+    assertThat(origin.path("reason").asText()).startsWith("the backend is full");
   }
 
   /// Returns the disks that the node reports as full.
@@ -88,7 +88,7 @@ class FullDiskIT {
     var full = new ArrayList<Integer>();
     for (int disk = 1; disk <= DISKS; disk++) {
       var origin = origin(disk);
-      if (origin.path("reason").asText().equals("the backend is full")) {
+      if (origin.path("reason").asText().startsWith("the backend is full")) {
         assertFull(origin);
         full.add(disk);
       }

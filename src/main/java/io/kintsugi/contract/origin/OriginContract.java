@@ -32,6 +32,10 @@ public final class OriginContract {
   public static final Topic<DirectoryChanged> DIRECTORY_CHANGED =
       new Topic<>("origin.event.directory-changed.v1", DirectoryChanged.class);
 
+  /// A server has refused a credential, or has accepted it again.
+  public static final Topic<LoginAttempted> LOGIN_ATTEMPTED =
+      new Topic<>("origin.event.login-attempted.v1", LoginAttempted.class);
+
   /// Published by watched origins. Events are hints: they can be stale or lost.
   public static final Topic<FilesChanged> FILES_CHANGED =
       new Topic<>("origin.event.files-changed.v1", FilesChanged.class);
@@ -204,6 +208,9 @@ public final class OriginContract {
     public static final String DRAINING = "draining";
     public static final String DISABLED = "disabled";
 
+    /// The server has refused the credentials, and logins are paused.
+    public static final String CREDENTIAL_REFUSED = "credential-refused";
+
     /// SMART data or kernel error counters indicate that the disk is failing.
     public static final String DEVICE_FAILING = "device-failing";
 
@@ -348,7 +355,16 @@ public final class OriginContract {
 
   public record SpaceExhausted() {}
 
-  public record CheckOrigin(String originId) {}
+  /// @param fingerprint a keyed hash of the server, the user and the secret
+  /// @param refusal the server's reason, or null if it accepted the credential
+  public record LoginAttempted(String node, String fingerprint, @Nullable String refusal) {}
+
+  /// @param byOperator whether a refused credential may be tried before its pause has ended
+  public record CheckOrigin(String originId, boolean byOperator) {
+    public CheckOrigin(String originId) {
+      this(originId, false);
+    }
+  }
 
   public record StallVerdict(boolean stalled) {}
 

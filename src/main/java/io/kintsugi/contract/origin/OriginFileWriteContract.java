@@ -31,8 +31,8 @@ public final class OriginFileWriteContract {
   public static final RpcMethod<SealFile, SealedFile> SEAL_FILE =
       new RpcMethod<>("origin.call.seal-file.v1", SealFile.class, SealedFile.class, 90_000);
 
-  /// Atomically publishes a sealed file. CONFLICT, NOT_FOUND and STORAGE_ERROR guarantee that it
-  /// was not published. After any other failure it may have been published, or still may be.
+  /// Atomically publishes a sealed file. CONFLICT, NOT_FOUND and an [OriginRefusal] guarantee that
+  /// it was not published. After any other failure it may have been published, or still may be.
   public static final RpcMethod<PublishFile, FoundFile> PUBLISH_FILE =
       new RpcMethod<>("origin.call.publish-file.v1", PublishFile.class, FoundFile.class, 45_000);
 

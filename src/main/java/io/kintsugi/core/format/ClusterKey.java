@@ -39,7 +39,8 @@ public final class ClusterKey {
     OBJECT("kintsugi/object/1"),
     FILE("kintsugi/file/1"),
     NONCE("kintsugi/nonce/1"),
-    RING("kintsugi/ring/1");
+    RING("kintsugi/ring/1"),
+    LOGIN("kintsugi/login/1");
 
     private final String info;
 

@@ -17,12 +17,24 @@ public sealed interface DriverError {
   record InvalidName(String name, String message) implements DriverError {}
 
   /// Disk space, quota or inodes are exhausted.
-  record NoSpace(String name) implements DriverError {}
+  ///
+  /// @param message the server's explanation; may be empty
+  record NoSpace(String name, String message) implements DriverError {
+    public NoSpace(String name) {
+      this(name, "");
+    }
+  }
 
   /// The entire backend rejects writes.
   record ReadOnly(String name) implements DriverError {}
 
-  record AccessDenied(String name) implements DriverError {}
+  /// @param message the server's explanation; may be empty
+  /// @param inUse whether access is denied only while another program has the file open
+  record AccessDenied(String name, String message, boolean inUse) implements DriverError {
+    public AccessDenied(String name) {
+      this(name, "", false);
+    }
+  }
 
   /// This process has run out of file descriptors. The backend may be healthy.
   record TooManyOpenFiles(String name) implements DriverError {}
@@ -37,8 +49,12 @@ public sealed interface DriverError {
   /// The backend is healthy but overloaded. Retry after a delay.
   record Throttled(String name) implements DriverError {}
 
-  /// The settings are wrong, for example the password, host key or share. Retrying does not help
-  /// until an operator fixes them.
+  /// The server does not accept the password or key, or has locked the account. Further attempts
+  /// can do harm, so they pass through a [LoginGate].
+  record CredentialRefused(String name, String message) implements DriverError {}
+
+  /// The settings are wrong, for example the host key or share. Retrying does not help until an
+  /// operator fixes them.
   record Misconfigured(String name, String message) implements DriverError {}
 
   /// Any other failure. It implies nothing about the stored data.
@@ -52,30 +68,58 @@ public sealed interface DriverError {
     return UntrustedText.printable(format());
   }
 
+  /// Returns [#describe] followed by what an operator can do, if there is general advice.
+  default String explain() {
+    var remedy = remedy();
+    return remedy.isEmpty() ? describe() : describe().replaceFirst("\\.$", "") + ". " + remedy;
+  }
+
   private String format() {
     return switch (this) {
-      case NotFound(var name) -> "not found: " + name;
-      case AlreadyExists(var name) -> "already exists: " + name;
+      case NotFound _ -> join("not found", "");
+      case AlreadyExists _ -> join("already exists", "");
       case CaseConflict(var name, var other) ->
           "name conflict: the origin cannot use "
               + name
               + " because of its entry "
               + other
               + ". Rename that entry on the origin";
-      case InvalidName(var name, var message) -> "invalid name: " + detail(name, message);
-      case NoSpace(var name) -> "no space left: " + name;
-      case ReadOnly(var name) -> "read-only: " + name;
-      case AccessDenied(var name) -> "permission denied: " + name;
-      case TooManyOpenFiles(var name) -> "too many open files: " + name;
-      case Timeout(var name) -> "timed out: " + name;
-      case Disconnected(var name, var message) -> "not connected: " + detail(name, message);
-      case Throttled(var name) -> "throttled: " + name;
-      case Misconfigured(var name, var message) -> "misconfigured: " + detail(name, message);
-      case Io(var name, var message) -> "I/O error: " + detail(name, message);
+      case InvalidName(_, var message) -> join("invalid name", message);
+      case NoSpace(_, var message) -> join("no space left", message);
+      case ReadOnly _ -> join("read-only", "");
+      case AccessDenied(_, var message, var inUse) ->
+          join(inUse ? "file in use" : "permission denied", message);
+      case TooManyOpenFiles _ -> join("too many open files", "");
+      case Timeout _ -> join("timed out", "");
+      case Disconnected(_, var message) -> join("not connected", message);
+      case Throttled _ -> join("throttled", "");
+      case CredentialRefused(_, var message) -> join("login refused", message);
+      case Misconfigured(_, var message) -> join("misconfigured", message);
+      case Io(_, var message) -> join("I/O error", message);
     };
   }
 
-  private static String detail(String name, String message) {
-    return (name.isEmpty() ? "" : name + ": ") + UntrustedText.sanitize(message);
+  private String join(String summary, String message) {
+    return summary
+        + (name().isEmpty() ? "" : ": " + name())
+        + (message.isEmpty() ? "" : ": " + UntrustedText.sanitize(message));
+  }
+
+  private String remedy() {
+    return switch (this) {
+      case NotFound _, AlreadyExists _, CaseConflict _, Misconfigured _ -> "";
+      case InvalidName _ -> "Choose another name";
+      case NoSpace _ -> "Free space on the origin, or raise its quota";
+      case ReadOnly _ -> "Make the file system, share or bucket writable";
+      case AccessDenied(_, _, var inUse) ->
+          inUse ? "Close it in the other program" : "Grant the origin's user or key access";
+      case TooManyOpenFiles _ -> "Raise the limit of open files";
+      case Timeout _, Disconnected _ -> "Check that the server or disk is running and connected";
+      case Throttled _ -> "The server is overloaded or limits requests; try again later";
+      case CredentialRefused _ ->
+          "Set new credentials with `kintsugi origins set`, or correct the account on the server"
+              + " and run `kintsugi origins check`";
+      case Io _ -> "Check the log of the server or the kernel";
+    };
   }
 }

@@ -1,8 +1,10 @@
 package io.kintsugi.storage.driver;
 
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /// Reads a file that holds a credential or private key of an origin. Blocks.
@@ -25,8 +27,11 @@ public interface SecretFileReader {
 
   /// Describes a failure without its message, which a parser may have filled with the secret.
   static String describe(Exception failure) {
-    return failure instanceof FileSystemException refusal && refusal.getReason() != null
-        ? refusal.getReason()
-        : failure.getClass().getSimpleName();
+    return switch (failure) {
+      case NoSuchFileException _ -> "it does not exist";
+      case AccessDeniedException _ -> "permission denied";
+      case FileSystemException refusal when refusal.getReason() != null -> refusal.getReason();
+      default -> "it is unreadable, has the wrong format or needs another passphrase";
+    };
   }
 }

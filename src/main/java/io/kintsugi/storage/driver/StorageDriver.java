@@ -159,6 +159,19 @@ public interface StorageDriver extends AutoCloseable {
   /// Sets how a driver reads a private key whenever it connects. Call before the first operation.
   default void readKeysWith(SecretFileReader reader) {}
 
+  /// Returns the gate that this driver's logins pass, or null if it has no credentials.
+  default @Nullable LoginGate loginGate() {
+    return null;
+  }
+
+  /// Calls [LoginGate#requestRetry] if there is a gate.
+  default void requestLoginRetry() {
+    var gate = loginGate();
+    if (gate != null) {
+      gate.requestRetry();
+    }
+  }
+
   /// Makes operations on names fail with [DriverError.Disconnected] unless the root that they
   /// actually use has this identity, where the backend can tell. Also repeats the [RootCheck] at
   /// the next operation. Does not block.

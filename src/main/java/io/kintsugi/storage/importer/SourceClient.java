@@ -1,13 +1,12 @@
 package io.kintsugi.storage.importer;
 
-import static java.util.Objects.requireNonNullElse;
-
 import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ClientResponse;
 import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.common.s3client.S3HttpClient;
 import io.kintsugi.common.s3client.S3ResponseParser;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.core.ConnectionErrors;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -55,7 +54,7 @@ final class SourceClient {
   }
 
   <T> Future<T> failTransport(Throwable cause) {
-    var text = requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName());
+    var text = ConnectionErrors.describe(cause);
     return Future.failedFuture(
         ImportFailures.retryable(
             ImportIssueCode.UNREADABLE,

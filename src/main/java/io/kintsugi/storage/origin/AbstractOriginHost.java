@@ -77,7 +77,14 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends FeatureVerti
     bus.handle(
         OriginRegistryContract.GET_TRAFFIC.at(id),
         _ -> Future.succeededFuture(origin.traffic().report()));
-    bus.handle(OriginContract.CHECK_ORIGIN.at(id), _ -> origin.checkAfresh());
+    bus.handle(
+        OriginContract.CHECK_ORIGIN.at(id),
+        request -> {
+          if (request.byOperator()) {
+            driver.requestLoginRetry();
+          }
+          return origin.checkAfresh();
+        });
     bus.handle(
         OriginContract.CHECK_STALL.at(id),
         _ -> origin.healthTracker().checkWriteStall().map(StallVerdict::new));

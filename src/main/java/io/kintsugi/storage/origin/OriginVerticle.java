@@ -46,6 +46,7 @@ import io.kintsugi.storage.origin.registry.OriginRegistry;
 import io.kintsugi.storage.origin.registry.OriginRelocator;
 import io.kintsugi.storage.origin.registry.OriginRestorer;
 import io.kintsugi.storage.origin.registry.OriginViewBuilder;
+import io.kintsugi.storage.origin.registry.RefusedLoginSharing;
 import io.kintsugi.storage.origin.registry.RegistryRequestHandler;
 import io.kintsugi.storage.origin.shard.CachedStripeReader;
 import io.vertx.core.DeploymentOptions;
@@ -98,7 +99,11 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
             new DeploymentOptions()
                 .setInstances(Math.max(2, Runtime.getRuntime().availableProcessors())))
         .compose(_ -> loadKeyRing(originConfig.keyFile()))
-        .compose(keys -> start(env, originConfig, keys));
+        .compose(keys ->
+            new RefusedLoginSharing(env, context, keys, originConfig.access().dataDir())
+                .start()
+                .onSuccess(driverFactory::shareRefusals)
+                .compose(_ -> start(env, originConfig, keys)));
   }
 
   private Future<Void> start(RuntimeEnvironment env, OriginConfig originConfig, KeyRing keys) {

@@ -8,7 +8,7 @@ const TONES = {
   success: ['healthy', 'completed', 'resolved', 'verified', 'drained', 'enabled', 'active', 'up', 'passed'],
   info: ['running', 'scanning', 'healing', 'started', 'info', 'draining', 'returning'],
   warning: ['degraded', 'warning', 'paused', 'blocked', 'high', 'full', 'read-only', 'safe-mode', 'stale', 'unreachable'],
-  danger: ['unhealthy', 'critical', 'failed', 'unrecoverable', 'missing', 'corrupt', 'out', 'lost', 'hung', 'misconfigured', 'down', 'failing', 'stalled', 'device-failing'],
+  danger: ['unhealthy', 'critical', 'failed', 'unrecoverable', 'missing', 'corrupt', 'out', 'lost', 'hung', 'misconfigured', 'credential-refused', 'down', 'failing', 'stalled', 'device-failing'],
 };
 
 export function toneOf(status) {

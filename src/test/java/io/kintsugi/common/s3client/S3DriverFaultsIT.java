@@ -194,14 +194,14 @@ class S3DriverFaultsIT {
   }
 
   @Test
-  void wrongSecretIsMisconfigurationWithoutLeak() {
+  void wrongSecretIsRefusedWithoutLeak() {
     var wrong =
         ExternalS3Server.settings(server.endpoint(), root + "/")
             .withSecretKey(new Secret("NOTTHATKEY"));
     var unauthorized = new S3Driver(vertx, wrong);
     try {
       var error = errorWithinLimit(unauthorized::identity);
-      assertThat(error).isInstanceOf(DriverError.Misconfigured.class);
+      assertThat(error).isInstanceOf(DriverError.CredentialRefused.class);
       assertThat(error.describe()).doesNotContain("NOTTHATKEY");
     } finally {
       unauthorized.close();

@@ -264,8 +264,10 @@ class S3HttpClientTest {
     "403,QuotaExceeded,NoSpace",
     "507,'',NoSpace",
     "403,AccessDenied,AccessDenied",
-    "403,SignatureDoesNotMatch,Misconfigured",
-    "403,InvalidAccessKeyId,Misconfigured",
+    "403,SignatureDoesNotMatch,CredentialRefused",
+    "403,InvalidAccessKeyId,CredentialRefused",
+    "400,ExpiredToken,CredentialRefused",
+    "400,KeyTooLongError,InvalidName",
     "404,NoSuchBucket,Misconfigured",
     "405,MethodNotAllowed,ReadOnly",
     "500,InternalError,Io"

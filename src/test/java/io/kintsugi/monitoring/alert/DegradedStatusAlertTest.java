@@ -72,6 +72,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -151,18 +152,30 @@ class DegradedStatusAlertTest {
   void everyOriginFlagHasAnAlert() throws IllegalAccessException {
     record Case(HealthStatus health, @Nullable String rule) {}
     var cases =
-        Map.of(
-            OriginState.HUNG, new Case(HealthStatus.UNHEALTHY, "OriginDown"),
-            OriginState.MISCONFIGURED, new Case(HealthStatus.UNHEALTHY, "OriginDown"),
-            OriginState.FULL, new Case(HealthStatus.DEGRADED, "OriginDegraded"),
-            OriginState.READ_ONLY, new Case(HealthStatus.DEGRADED, "OriginReadOnly"),
-            OriginState.STALLED, new Case(HealthStatus.DEGRADED, "OriginStalled"),
-            OriginState.DISABLED, new Case(HealthStatus.UNKNOWN, "OriginDisabled"),
-            OriginState.DEVICE_FAILING, new Case(HealthStatus.HEALTHY, "DeviceFailing"),
-            OriginState.BUDGET_EXHAUSTED, new Case(HealthStatus.HEALTHY, "OriginBudgetExhausted"),
-            OriginState.KEYS_OUTDATED, new Case(HealthStatus.HEALTHY, "OriginDegraded"),
-            // A drain needs the operator only if it is blocked, which the healer reports.
-            OriginState.DRAINING, new Case(HealthStatus.HEALTHY, null));
+        new HashMap<>(
+            Map.of(
+                OriginState.HUNG,
+                new Case(HealthStatus.UNHEALTHY, "OriginDown"),
+                OriginState.MISCONFIGURED,
+                new Case(HealthStatus.UNHEALTHY, "OriginDown"),
+                OriginState.FULL,
+                new Case(HealthStatus.DEGRADED, "OriginDegraded"),
+                OriginState.READ_ONLY,
+                new Case(HealthStatus.DEGRADED, "OriginReadOnly"),
+                OriginState.STALLED,
+                new Case(HealthStatus.DEGRADED, "OriginStalled"),
+                OriginState.DISABLED,
+                new Case(HealthStatus.UNKNOWN, "OriginDisabled"),
+                OriginState.DEVICE_FAILING,
+                new Case(HealthStatus.HEALTHY, "DeviceFailing"),
+                OriginState.BUDGET_EXHAUSTED,
+                new Case(HealthStatus.HEALTHY, "OriginBudgetExhausted"),
+                OriginState.KEYS_OUTDATED,
+                new Case(HealthStatus.HEALTHY, "OriginDegraded"),
+                // A drain needs the operator only if it is blocked, which the healer reports.
+                OriginState.DRAINING,
+                new Case(HealthStatus.HEALTHY, null)));
+    cases.put(OriginState.CREDENTIAL_REFUSED, new Case(HealthStatus.UNHEALTHY, "OriginDown"));
     for (var field : OriginState.class.getFields()) {
       var flag = (String) field.get(null);
       assertThat(cases).as("the alert for the flag %s", flag).containsKey(flag);

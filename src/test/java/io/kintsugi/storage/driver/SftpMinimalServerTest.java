@@ -15,10 +15,12 @@ import java.security.KeyPairGenerator;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.sshd.common.config.keys.PublicKeyEntry;
 import org.apache.sshd.common.file.virtualfs.VirtualFileSystemFactory;
 import org.apache.sshd.common.keyprovider.KeyPairProvider;
 import org.apache.sshd.server.SshServer;
+import org.apache.sshd.server.auth.keyboard.UserAuthKeyboardInteractiveFactory;
 import org.apache.sshd.server.auth.password.UserAuthPasswordFactory;
 import org.apache.sshd.sftp.SftpModuleProperties;
 import org.apache.sshd.sftp.server.SftpSubsystemFactory;
@@ -88,10 +90,24 @@ class SftpMinimalServerTest {
           .isInstanceOfSatisfying(
               DriverException.class,
               e -> {
-                assertThat(e.error()).isInstanceOf(DriverError.Misconfigured.class);
+                assertThat(e.error()).isInstanceOf(DriverError.CredentialRefused.class);
                 assertThat(StackTraces.render(e)).doesNotContain("pa55word");
               });
     }
+  }
+
+  @Test
+  void wrongPasswordIsSentOnce() {
+    var attempts = new AtomicInteger();
+    server.setUserAuthFactories(
+        List.of(UserAuthPasswordFactory.INSTANCE, UserAuthKeyboardInteractiveFactory.INSTANCE));
+    server.setPasswordAuthenticator((_, _, _) -> attempts.incrementAndGet() < 0);
+    try (var refused = driver("pa55word")) {
+      for (int i = 0; i < 3; i++) {
+        assertThatThrownBy(refused::identity).hasMessageContaining("login refused");
+      }
+    }
+    assertThat(attempts).hasValue(1);
   }
 
   @Test

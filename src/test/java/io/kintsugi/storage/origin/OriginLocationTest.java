@@ -288,7 +288,7 @@ class OriginLocationTest {
     // The API now sends the credential to a server that the configuration does not name.
     change("box", Map.of("port", "1"));
     var accepted = reopen("box");
-    assertThat(accepted).containsAnyOf("Connection refused", "contains no private key");
+    assertThat(accepted).containsAnyOf("refused the connection", "contains no private key");
 
     link("secrets/a", elsewhere);
     assertThat(reopen("box")).contains("must be in one of origin_access.credential_dirs");

@@ -10,6 +10,7 @@ import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginRefusal;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
@@ -327,10 +328,30 @@ class TreeWriteTest {
   }
 
   @Test
+  void refusalReachesTheClientUnlessARetryCanSucceed() {
+    var denied = outage.withDetails(OriginRefusal.details(FailureCode.FORBIDDEN));
+    faults("a").begin = denied;
+    faults("b").begin = denied;
+    assertFails(FailureCode.FORBIDDEN, () -> put("k", "new"), "nothing was written");
+    faults("a").begin = full;
+    faults("b").begin = full;
+    assertFails(FailureCode.STORAGE_ERROR, () -> put("k", "new"), "no space left");
+    faults("a").begin = outage;
+    assertFails(FailureCode.UNAVAILABLE, () -> put("k", "new"), "unplugged");
+
+    for (var id : List.of("a", "b")) {
+      faults(id).begin = null;
+      faults(id).publish = denied;
+    }
+    assertFails(FailureCode.FORBIDDEN, () -> put("k", "new"), "nothing was written");
+    assertThat(writes.intents).isEmpty();
+  }
+
+  @Test
   @DisplayName("a partly published new key is rolled back")
   void partialCreateRollsBack() {
     faults("b").publish = full;
-    assertFails(FailureCode.UNAVAILABLE, () -> put("k", "new"), "rolled back", "no space left");
+    assertFails(FailureCode.STORAGE_ERROR, () -> put("k", "new"), "rolled back", "no space left");
     assertThat(contentAt("a", "k")).isNull();
     assertThat(writes.intents).isEmpty();
     assertThat(listKeys()).isEmpty();

@@ -12,6 +12,7 @@ import io.kintsugi.common.s3client.S3ResponseParser;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.LoginGate;
 import io.kintsugi.storage.driver.support.PathValidator;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
@@ -54,6 +55,7 @@ final class S3BucketOperations {
   private final S3DriverSettings settings;
   private final S3HttpClient client;
   private final S3ErrorMapper errorMapper;
+  private final LoginGate loginGate = new LoginGate();
 
   /// Streaming transfers hold a connection for as long as their caller takes. They are limited so
   /// that connections remain for short requests.
@@ -84,6 +86,25 @@ final class S3BucketOperations {
 
   S3HttpClient client() {
     return client;
+  }
+
+  LoginGate loginGate() {
+    return loginGate;
+  }
+
+  /// Fails while the key is refused. A wrong setting can also spoil a signature, so the refusal
+  /// applies only to origins with the same settings.
+  LoginGate.Login beginLogin() throws DriverException {
+    var token = settings.sessionToken();
+    return loginGate.begin(
+        "%s %s %s %s"
+            .formatted(
+                settings.endpoint(), settings.region(), settings.pathStyle(), settings.bucket()),
+        String.join(
+            " ",
+            settings.accessKey().reveal(),
+            settings.secretKey().reveal(),
+            token == null ? "" : token.reveal()));
   }
 
   Semaphore downloadPermits() {
@@ -167,6 +188,8 @@ final class S3BucketOperations {
 
   /// Sends a request for a page of objects or uploads.
   S3ClientResponse sendListRequest(String name, S3ClientRequest request) throws DriverException {
+    // Watchers list without checking the root first.
+    beginLogin();
     return send(name, request, S3HttpClient.MAX_LISTING_BYTES, settings.timeout());
   }
 

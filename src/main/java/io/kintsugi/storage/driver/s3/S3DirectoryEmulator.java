@@ -68,20 +68,44 @@ final class S3DirectoryEmulator {
     return identity;
   }
 
+  /// This request takes the place of a login. The refusal of any other may concern only its key.
   private void requireBucket() throws DriverException {
+    var login = bucket.beginLogin();
     var response = bucket.send("", S3ClientRequest.of(HttpMethod.HEAD, ""));
     var description = "bucket " + bucket.settings().bucket();
     switch (response.status()) {
       case 404 ->
           throw new DriverException(
-              new DriverError.Misconfigured("", description + " does not exist"));
-      case 400, 401, 403 ->
-          throw new DriverException(
               new DriverError.Misconfigured(
-                  "",
-                  "access to " + description + " was denied; check the credentials and region"));
+                  "", description + " does not exist; create it or correct its name"));
+      case 400, 401, 403 -> {
+        var denial =
+            "access to " + description + " was denied; check the key's permissions and the region";
+        throw new DriverException(
+            new DriverError.Misconfigured(
+                "", denial + login.run(bucket.settings().timeout(), this::askForCause)));
+      }
       default -> bucket.requireSuccess("", response);
     }
+    login.recordAccepted();
+  }
+
+  /// The response to HEAD has no error code, so a listing must tell whether the key is refused.
+  /// Returns any other cause as a suffix for the message.
+  private String askForCause() throws DriverException {
+    var request =
+        S3ClientRequest.of(HttpMethod.GET, "")
+            .withQuery("list-type", "2")
+            .withQuery("max-keys", "1");
+    var response = bucket.send("", request);
+    if (response.isSuccess()) {
+      return "";
+    }
+    var failure = bucket.mapErrorResponse("", response);
+    if (failure.error() instanceof DriverError.CredentialRefused) {
+      throw failure;
+    }
+    return " (" + failure.getMessage() + ")";
   }
 
   private @Nullable String fetchRootIdentity() throws DriverException {

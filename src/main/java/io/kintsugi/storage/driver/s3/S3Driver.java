@@ -9,6 +9,7 @@ import io.kintsugi.common.s3client.S3HttpClient;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.LoginGate;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.s3.S3ObjectWriter.WriteMode;
 import io.kintsugi.storage.driver.support.NameCollector;
@@ -61,6 +62,11 @@ public final class S3Driver implements StorageDriver {
   public boolean reportTrafficTo(TrafficListener listener) {
     bucket.client().reportTrafficTo(listener::onTraffic);
     return true;
+  }
+
+  @Override
+  public LoginGate loginGate() {
+    return bucket.loginGate();
   }
 
   @Override

@@ -1,8 +1,10 @@
 package io.kintsugi.storage.driver.sftp;
 
+import io.kintsugi.core.ConnectionErrors;
 import io.kintsugi.core.UntrustedText;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.LoginGate;
 import io.kintsugi.storage.driver.SecretFileReader;
 import io.kintsugi.storage.driver.support.ConnectionPool;
 import io.kintsugi.storage.driver.support.Deadline;
@@ -14,22 +16,27 @@ import java.security.KeyPair;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import org.apache.sshd.client.SshClient;
 import org.apache.sshd.client.auth.UserAuthFactory;
+import org.apache.sshd.client.auth.keyboard.UserAuthKeyboardInteractive;
 import org.apache.sshd.client.auth.keyboard.UserAuthKeyboardInteractiveFactory;
 import org.apache.sshd.client.auth.password.PasswordIdentityProvider;
+import org.apache.sshd.client.auth.password.UserAuthPassword;
 import org.apache.sshd.client.auth.password.UserAuthPasswordFactory;
 import org.apache.sshd.client.auth.pubkey.UserAuthPublicKeyFactory;
 import org.apache.sshd.client.config.hosts.HostConfigEntryResolver;
 import org.apache.sshd.client.session.ClientSession;
 import org.apache.sshd.client.session.ClientSessionImpl;
 import org.apache.sshd.client.session.SessionFactory;
+import org.apache.sshd.common.AttributeRepository.AttributeKey;
 import org.apache.sshd.common.NamedFactory;
 import org.apache.sshd.common.NamedResource;
 import org.apache.sshd.common.cipher.BuiltinCiphers;
 import org.apache.sshd.common.cipher.Cipher;
 import org.apache.sshd.common.config.keys.FilePasswordProvider;
+import org.apache.sshd.common.config.keys.KeyUtils;
 import org.apache.sshd.common.io.IoSession;
 import org.apache.sshd.common.keyprovider.KeyIdentityProvider;
 import org.apache.sshd.common.util.security.SecurityUtils;
@@ -44,6 +51,7 @@ import org.jspecify.annotations.Nullable;
 final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnection>, AutoCloseable {
   private static final Duration HEARTBEAT = Duration.ofSeconds(10);
   private static final int MAX_MISSED_HEARTBEATS = 3;
+  private static final AttributeKey<Boolean> PASSWORD_SENT = new AttributeKey<>();
   private static final int NETWORK_THREADS = 2;
 
   private static final int NETWORK_READ_BYTES = 128 << 10;
@@ -63,6 +71,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
   private final SshClient client;
 
   private final SftpClientFactory sftpClientFactory;
+  private final LoginGate loginGate = new LoginGate();
   private volatile SecretFileReader keyReader = SecretFileReader::readAny;
 
   SftpConnectionFactory(SftpSettings settings) {
@@ -75,6 +84,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
     client.setUserAuthFactories(authMethods());
     client.setCipherFactories(List.<NamedFactory<Cipher>>copyOf(CIPHERS));
     client.setServerKeyVerifier(SftpHostKeys.verifier(settings));
+    CoreModuleProperties.PASSWORD_PROMPTS.set(client, 1);
     // The server has no reason to open a channel.
     client.setChannelFactories(List.of());
     client.setSessionFactory(
@@ -105,15 +115,77 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
       methods.add(UserAuthPublicKeyFactory.INSTANCE);
     }
     if (settings.password() != null) {
-      methods.add(UserAuthPasswordFactory.INSTANCE);
-      methods.add(UserAuthKeyboardInteractiveFactory.INSTANCE);
+      methods.add(new RecordingPassword());
+      methods.add(new FallbackKeyboardInteractive());
     }
     return methods;
+  }
+
+  private static final class RecordingPassword extends UserAuthPasswordFactory {
+    @Override
+    public UserAuthPassword createUserAuth(ClientSession session) throws IOException {
+      session.setAttribute(PASSWORD_SENT, true);
+      return super.createUserAuth(session);
+    }
+  }
+
+  /// Is skipped after the password method, because the server would count a second failure.
+  private static final class FallbackKeyboardInteractive
+      extends UserAuthKeyboardInteractiveFactory {
+    @Override
+    public UserAuthKeyboardInteractive createUserAuth(ClientSession owner) {
+      return new UserAuthKeyboardInteractive() {
+        @Override
+        protected boolean sendAuthDataRequest(ClientSession session, String service)
+            throws Exception {
+          return session.getAttribute(PASSWORD_SENT) == null
+              && super.sendAuthDataRequest(session, service);
+        }
+      };
+    }
+  }
+
+  LoginGate loginGate() {
+    return loginGate;
+  }
+
+  @Override
+  public boolean isRetryDue() {
+    return loginGate.isRetryDue();
+  }
+
+  private LoginGate.Login beginLogin(List<KeyPair> keys) throws DriverException {
+    var host = settings.host().toLowerCase(Locale.ROOT);
+    var password = settings.password();
+    return loginGate.begin(
+        "sftp://%s@%s:%d".formatted(settings.user(), host, settings.port()),
+        keys.stream().map(key -> KeyUtils.getFingerPrint(key.getPublic())).toList()
+            + (password == null ? "" : password.reveal()));
+  }
+
+  private void authenticate(ClientSession session, LoginGate.Login login, Deadline deadline)
+      throws DriverException {
+    login.run(
+        deadline.remaining(),
+        () -> {
+          try {
+            return session.auth().verify(deadline.remaining());
+          } catch (IOException e) {
+            if (SftpErrorMapper.isLoginRefused(e, session.getAttribute(PASSWORD_SENT) != null)) {
+              throw new DriverException(
+                  new DriverError.CredentialRefused(
+                      "",
+                      "the server does not accept the key or password of user " + settings.user()));
+            }
+            throw connectFailure(session, e);
+          }
+        });
   }
 
   @Override
   public SftpConnection connect(Deadline deadline) throws DriverException {
     var keys = loadKeys();
+    var login = beginLogin(keys);
     ClientSession session = null;
     try {
       session =
@@ -126,7 +198,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
       if (password != null) {
         session.addPasswordIdentity(password.reveal());
       }
-      session.auth().verify(deadline.remaining());
+      authenticate(session, login, deadline);
       return SftpConnection.of(session, sftpClientFactory.createSftpClient(session));
     } catch (IOException | RuntimeException e) {
       throw connectFailure(session, e);
@@ -140,7 +212,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
     closeSession(session);
     if (!(cause instanceof IOException e)) {
       return new DriverException(
-          new DriverError.Disconnected("", cause.getClass().getSimpleName()), cause);
+          new DriverError.Disconnected("", ConnectionErrors.describe(cause)), cause);
     }
     var reason = SftpErrorMapper.describeMisconfiguration(e, settings);
     var error =

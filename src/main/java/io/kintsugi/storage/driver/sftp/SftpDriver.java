@@ -4,6 +4,7 @@ import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.LoginGate;
 import io.kintsugi.storage.driver.SecretFileReader;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileNames;
@@ -28,6 +29,7 @@ import java.util.concurrent.Semaphore;
 import java.util.function.Predicate;
 import org.apache.sshd.sftp.client.SftpClient.CloseableHandle;
 import org.apache.sshd.sftp.client.SftpClient.OpenMode;
+import org.apache.sshd.sftp.common.SftpConstants;
 import org.jspecify.annotations.Nullable;
 
 /// A [StorageDriver] for a directory on an SSH server, using SFTP version 3 and the OpenSSH
@@ -58,6 +60,11 @@ public final class SftpDriver implements StorageDriver {
     connectionFactory.readKeysWith(reader);
   }
 
+  @Override
+  public LoginGate loginGate() {
+    return connectionFactory.loginGate();
+  }
+
   private interface Operation<T> {
     T call(SftpConnection connection) throws IOException, DriverException;
   }
@@ -69,6 +76,17 @@ public final class SftpDriver implements StorageDriver {
 
   private <T> T callOnce(String name, Operation<T> operation) throws DriverException {
     return pool.run(name, false, connection -> callMapped(name, connection, operation));
+  }
+
+  /// Finds out why the server refuses an operation that changes something.
+  private <T> Operation<T> diagnosed(String name, Operation<T> change) {
+    return connection -> {
+      try {
+        return change.call(connection);
+      } catch (IOException e) {
+        throw new DriverException(diagnose(connection, name, e), e);
+      }
+    };
   }
 
   private <T> T callMapped(String name, SftpConnection connection, Operation<T> operation)
@@ -156,10 +174,12 @@ public final class SftpDriver implements StorageDriver {
   public void createRoot() throws DriverException {
     callOnce(
         "",
-        connection -> {
-          SftpDirectoryLister.createDirectories(connection.sftp(), path(""));
-          return true;
-        });
+        diagnosed(
+            "",
+            connection -> {
+              SftpDirectoryLister.createDirectories(connection.sftp(), path(""));
+              return true;
+            }));
   }
 
   @Override
@@ -220,10 +240,12 @@ public final class SftpDriver implements StorageDriver {
   public void createDirectory(String directory) throws DriverException {
     callIdempotent(
         directory,
-        connection -> {
-          SftpDirectoryLister.createDirectory(connection.sftp(), path(directory));
-          return true;
-        });
+        diagnosed(
+            directory,
+            connection -> {
+              SftpDirectoryLister.createDirectory(connection.sftp(), path(directory));
+              return true;
+            }));
     foldedNames.requireNoConflict(directory);
   }
 
@@ -231,10 +253,12 @@ public final class SftpDriver implements StorageDriver {
   public void createPrivateDirectory(String directory) throws DriverException {
     callIdempotent(
         directory,
-        connection -> {
-          SftpDirectoryLister.createPrivateDirectory(connection, path(directory));
-          return true;
-        });
+        diagnosed(
+            directory,
+            connection -> {
+              SftpDirectoryLister.createPrivateDirectory(connection, path(directory));
+              return true;
+            }));
     foldedNames.requireNoConflict(directory);
   }
 
@@ -315,7 +339,7 @@ public final class SftpDriver implements StorageDriver {
   }
 
   private SftpFile create(String name, Operation<CloseableHandle> creation) throws DriverException {
-    return open(name, false, connection -> openNew(connection, name, creation));
+    return open(name, false, diagnosed(name, connection -> openNew(connection, name, creation)));
   }
 
   /// The mode is part of the request, because a later change would not affect open descriptors.
@@ -338,7 +362,7 @@ public final class SftpDriver implements StorageDriver {
           && SftpDirectoryLister.statOrNull(connection.sftp(), path(name)) != null) {
         throw new DriverException(new DriverError.AlreadyExists(name), e);
       }
-      throw new DriverException(diagnose(connection, name, error), e);
+      throw e;
     }
   }
 
@@ -354,20 +378,33 @@ public final class SftpDriver implements StorageDriver {
                 lease,
                 callMapped(name, lease.connection(), operation),
                 settings.pool().timeout(),
-                this::diagnose));
+                this::diagnoseWrite));
   }
 
-  private DriverError diagnose(String name, DriverError error) {
+  /// OpenSSH does not report quotas, which are the usual reason for a write to fail on a disk with
+  /// free space.
+  private DriverError diagnoseWrite(String name, IOException cause) {
+    DriverError error;
     try {
-      return callIdempotent(name, connection -> diagnose(connection, name, error));
+      error = callIdempotent(name, connection -> diagnose(connection, name, cause));
     } catch (DriverException e) {
-      return error;
+      return SftpErrorMapper.classify(name, cause);
     }
+    return error instanceof DriverError.Io
+            && SftpErrorMapper.hasStatus(cause, SftpConstants.SSH_FX_FAILURE)
+        ? new DriverError.NoSpace(
+            name, "the server gives no cause, but the account is probably over its quota")
+        : error;
   }
 
-  /// Refines a generic error: OpenSSH reports both a full and a read-only disk as `Failure`.
-  private DriverError diagnose(SftpConnection connection, String name, DriverError error)
+  /// Refines a generic error: OpenSSH reports both a full and a read-only disk as `Failure`, and a
+  /// name that its file system rejects as `Bad message`.
+  private DriverError diagnose(SftpConnection connection, String name, IOException cause)
       throws IOException {
+    if (SftpErrorMapper.hasStatus(cause, SftpConstants.SSH_FX_BAD_MESSAGE)) {
+      return new DriverError.InvalidName(name, "the server does not accept it");
+    }
+    var error = SftpErrorMapper.classify(name, cause);
     if (!(error instanceof DriverError.Io)) {
       return error;
     }
@@ -422,7 +459,11 @@ public final class SftpDriver implements StorageDriver {
   @Override
   public void rewriteSmall(String name, byte[] content) throws DriverException {
     var truncate = EnumSet.of(OpenMode.Write, OpenMode.Truncate);
-    var file = open(name, false, connection -> connection.sftp().open(path(name), truncate));
+    var file =
+        open(
+            name,
+            false,
+            diagnosed(name, connection -> connection.sftp().open(path(name), truncate)));
     try (var writer = new SequentialFileWriter(file)) {
       writer.write(ByteBuffer.wrap(content));
       writer.flush();
@@ -470,22 +511,25 @@ public final class SftpDriver implements StorageDriver {
     foldedNames.requireNoConflict(name);
     callOnce(
         name,
-        connection -> {
-          var existing = SftpDirectoryLister.statOrNull(connection.sftp(), path(name));
-          if (existing != null && existing.isDirectory()) {
-            throw new DriverException(new DriverError.AlreadyExists(name));
-          }
+        diagnosed(
+            name,
+            connection -> {
+              var existing = SftpDirectoryLister.statOrNull(connection.sftp(), path(name));
+              if (existing != null && existing.isDirectory()) {
+                throw new DriverException(new DriverError.AlreadyExists(name));
+              }
 
-          if (connection.posixRename() != null) {
-            connection.posixRename().posixRename(path(tempName), path(name));
-          } else if (existing == null) {
-            connection.sftp().rename(path(tempName), path(name));
-          } else {
-            throw new DriverException(
-                new DriverError.Misconfigured(name, "the server cannot replace files atomically"));
-          }
-          return true;
-        });
+              if (connection.posixRename() != null) {
+                connection.posixRename().posixRename(path(tempName), path(name));
+              } else if (existing == null) {
+                connection.sftp().rename(path(tempName), path(name));
+              } else {
+                throw new DriverException(
+                    new DriverError.Misconfigured(
+                        name, "the server cannot replace files atomically"));
+              }
+              return true;
+            }));
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.driver.sftp;
 
+import io.kintsugi.core.ConnectionErrors;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import java.io.IOException;
@@ -30,7 +31,7 @@ final class SftpErrorMapper {
     }
     return isTimeout(cause)
         ? new DriverError.Timeout(name)
-        : new DriverError.Disconnected(name, describe(cause));
+        : new DriverError.Disconnected(name, ConnectionErrors.describe(cause));
   }
 
   static DriverError fromStatus(String name, int status, String message) {
@@ -67,16 +68,24 @@ final class SftpErrorMapper {
       return null;
     }
     return switch (e.getDisconnectCode()) {
-      case SshConstants.SSH2_DISCONNECT_NO_MORE_AUTH_METHODS_AVAILABLE ->
-          "authentication failed for user " + settings.user();
+      case SshConstants.SSH2_DISCONNECT_KEY_EXCHANGE_FAILED ->
+          "the key exchange failed; check that the server offers current SSH algorithms";
       case SshConstants.SSH2_DISCONNECT_HOST_KEY_NOT_VERIFIABLE ->
           SftpHostKeys.describeRejection(settings);
       default -> null;
     };
   }
 
-  private static String describe(IOException cause) {
-    var message = cause.getMessage();
-    return message == null ? cause.getClass().getSimpleName() : message;
+  /// Returns whether the server has rejected every key or password. Some servers disconnect
+  /// instead, which unlike a lost connection has a code.
+  static boolean isLoginRefused(IOException cause, boolean passwordSent) {
+    int code = cause instanceof SshException e ? e.getDisconnectCode() : 0;
+    return code == SshConstants.SSH2_DISCONNECT_NO_MORE_AUTH_METHODS_AVAILABLE
+        || (passwordSent && code != 0 && code != SshConstants.SSH2_DISCONNECT_TOO_MANY_CONNECTIONS)
+        || String.valueOf(cause.getMessage()).contains("Too many authentication failures");
+  }
+
+  static boolean hasStatus(@Nullable Throwable cause, int status) {
+    return cause instanceof SftpException e && e.getStatus() == status;
   }
 }

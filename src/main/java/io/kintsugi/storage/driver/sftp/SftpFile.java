@@ -27,7 +27,7 @@ final class SftpFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Integer>
 
   /// Determines the cause of a generic `Failure` status.
   interface ErrorDiagnoser {
-    DriverError diagnose(String name, DriverError error);
+    DriverError diagnose(String name, IOException cause);
   }
 
   private final String name;
@@ -142,7 +142,7 @@ final class SftpFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Integer>
   private DriverException writeFailure(IOException cause) {
     var exception = mapFailure(cause);
     return exception.error() instanceof DriverError.Io
-        ? new DriverException(diagnoser.diagnose(name, exception.error()), cause)
+        ? new DriverException(diagnoser.diagnose(name, cause), cause)
         : exception;
   }
 

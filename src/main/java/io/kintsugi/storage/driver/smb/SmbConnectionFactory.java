@@ -6,11 +6,14 @@ import com.hierynomus.mssmb2.SMBApiException;
 import com.hierynomus.smbj.SMBClient;
 import com.hierynomus.smbj.SmbConfig;
 import com.hierynomus.smbj.auth.AuthenticationContext;
+import com.hierynomus.smbj.connection.Connection;
 import com.hierynomus.smbj.paths.PathResolver;
 import com.hierynomus.smbj.session.SMB2GuestSigningRequiredException;
+import com.hierynomus.smbj.session.Session;
 import com.hierynomus.smbj.share.DiskShare;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.LoginGate;
 import io.kintsugi.storage.driver.support.Closeables;
 import io.kintsugi.storage.driver.support.ConnectionPool;
 import io.kintsugi.storage.driver.support.Deadline;
@@ -20,6 +23,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.UnknownHostException;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import javax.net.SocketFactory;
@@ -29,9 +33,11 @@ import org.jspecify.annotations.Nullable;
 /// negotiation of signing and encryption against downgrades.
 final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection> {
   private final SmbSettings settings;
+  private final LoginGate loginGate;
 
-  SmbConnectionFactory(SmbSettings settings) {
+  SmbConnectionFactory(SmbSettings settings, LoginGate loginGate) {
     this.settings = settings;
+    this.loginGate = loginGate;
   }
 
   /// Creates one client per connection, because an SMBJ client shares a single connection per host.
@@ -56,6 +62,10 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
 
   @Override
   public SmbConnection connect(Deadline deadline) throws DriverException {
+    var domain = Objects.requireNonNullElse(settings.domain(), "");
+    var account =
+        "smb://%s;%s@%s:%d".formatted(domain, settings.user(), settings.host(), settings.port());
+    var login = loginGate.begin(account.toLowerCase(Locale.ROOT), settings.password().reveal());
     var sockets = new TimeoutSocketFactory(deadline.remaining(), settings.pool().timeout());
     var validator = new SmbResponseValidator();
     var client = newClient(sockets, validator);
@@ -67,15 +77,7 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
             new DriverError.Misconfigured(
                 "", "encrypt is set, but the server does not offer encryption"));
       }
-      var session =
-          connection.authenticate(
-              new AuthenticationContext(
-                  settings.user(),
-                  settings.password().reveal().toCharArray(),
-                  settings.domain() == null ? "" : settings.domain()));
-      if (session.isGuest() || session.isAnonymous()) {
-        throw new SMB2GuestSigningRequiredException();
-      }
+      var session = login.run(deadline.remaining(), () -> authenticate(connection, domain));
       validator.onAuthenticated(session.getSessionId());
       if (session.connectShare(settings.share()) instanceof DiskShare share) {
         // The default resolver follows symbolic links, even in a loop or out of the root.
@@ -93,23 +95,44 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
     }
   }
 
+  private Session authenticate(Connection connection, String domain) throws DriverException {
+    var password = settings.password().reveal().toCharArray();
+    try {
+      var session =
+          connection.authenticate(new AuthenticationContext(settings.user(), password, domain));
+      if (session.isGuest() || session.isAnonymous()) {
+        throw new SMB2GuestSigningRequiredException();
+      }
+      return session;
+    } catch (RuntimeException e) {
+      throw connectFailure(e);
+    }
+  }
+
   /// Treats access denied during setup as misconfiguration, since a retry cannot succeed.
   private static DriverException connectFailure(Exception cause) {
     if (cause instanceof SMB2GuestSigningRequiredException) {
       return new DriverException(
-          new DriverError.Misconfigured(
+          new DriverError.CredentialRefused(
               "", "the server granted only guest access; check the user name"));
     }
     if (cause instanceof SMBApiException e && e.getStatus() == NtStatus.STATUS_NOT_SUPPORTED) {
       return new DriverException(
-          new DriverError.Misconfigured("", "the server does not support SMB 3"), cause);
+          new DriverError.Misconfigured("", "the server does not support SMB 3; enable it there"),
+          cause);
     }
     var error = SmbErrorMapper.classify("", cause);
     return new DriverException(
         error instanceof DriverError.AccessDenied
-            ? new DriverError.Misconfigured("", "the user is denied access to the share")
+            ? new DriverError.Misconfigured(
+                "", "the user is denied access to the share; grant it on the server")
             : error,
         cause);
+  }
+
+  @Override
+  public boolean isRetryDue() {
+    return loginGate.isRetryDue();
   }
 
   @Override

@@ -13,6 +13,7 @@ import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.ListingPageBuilder;
+import io.kintsugi.storage.driver.LoginGate;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.AtomicFileWriter;
@@ -44,6 +45,7 @@ public final class SmbDriver implements StorageDriver {
 
   private final SmbSettings settings;
   private final SmbEntryLookup entries;
+  private final LoginGate loginGate = new LoginGate();
   private final ConnectionPool<SmbConnection> pool;
   private final Semaphore readAheadPermits = new Semaphore(ReadAheadBuffer.MAX_STREAMS);
 
@@ -56,7 +58,12 @@ public final class SmbDriver implements StorageDriver {
   public SmbDriver(SmbSettings settings) {
     this.settings = settings;
     entries = new SmbEntryLookup(settings.root());
-    pool = new ConnectionPool<>(settings.pool(), new SmbConnectionFactory(settings));
+    pool = new ConnectionPool<>(settings.pool(), new SmbConnectionFactory(settings, loginGate));
+  }
+
+  @Override
+  public LoginGate loginGate() {
+    return loginGate;
   }
 
   private interface Operation<T> {
@@ -441,7 +448,8 @@ public final class SmbDriver implements StorageDriver {
           throw new DriverException(new DriverError.AlreadyExists(name), e);
         }
         if (!backoff.pause()) {
-          throw e;
+          throw new DriverException(
+              new DriverError.AccessDenied(name, "it is open elsewhere or protected", true), e);
         }
       }
     }

@@ -14,7 +14,6 @@ import com.hierynomus.smbj.SmbConfig;
 import com.hierynomus.smbj.transport.TransportLayerFactory;
 import com.hierynomus.smbj.transport.tcp.direct.DirectTcpTransportFactory;
 import java.io.IOException;
-import java.util.Objects;
 
 /// Passes the messages of SMBJ's TCP transport through an [SmbResponseValidator].
 ///
@@ -87,7 +86,7 @@ record ValidatingTransportFactory(SmbResponseValidator validator, Runnable close
   /// A response that was rejected or could not be parsed.
   static final class InvalidResponseException extends TransportException {
     InvalidResponseException(RuntimeException cause) {
-      super(Objects.requireNonNullElse(cause.getMessage(), "invalid SMB response"), cause);
+      super("invalid SMB response", cause);
     }
   }
 }

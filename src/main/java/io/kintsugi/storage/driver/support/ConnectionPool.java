@@ -21,6 +21,11 @@ public final class ConnectionPool<C extends Closeable> {
 
     /// Checks a connection without contacting the server.
     boolean isUsable(C connection);
+
+    /// Returns whether to repeat a refused login now, although earlier connections still work.
+    default boolean isRetryDue() {
+      return false;
+    }
   }
 
   public interface Operation<C, T> {
@@ -203,7 +208,8 @@ public final class ConnectionPool<C extends Closeable> {
         var candidate = leastUsed();
         boolean canGrow =
             active.size() + connecting < settings.maxConnections() && !isGrowthPaused();
-        if (candidate != null && (candidate.borrowers == 0 || !canGrow)) {
+        boolean wantsMore = candidate == null || candidate.borrowers > 0 || factory.isRetryDue();
+        if (candidate != null && !(wantsMore && canGrow)) {
           return newLease(candidate);
         }
         if (canGrow) {
@@ -228,7 +234,7 @@ public final class ConnectionPool<C extends Closeable> {
 
   /// Falls back to an existing connection, or returns null. The server may have reached its
   /// connection limit, which some signal by not responding.
-  private @Nullable Lease shareAfterConnectFailure() {
+  private @Nullable Lease shareAfterConnectFailure(DriverError error) {
     lock.lock();
     try {
       prune();
@@ -236,7 +242,10 @@ public final class ConnectionPool<C extends Closeable> {
       if (candidate == null) {
         return null;
       }
-      growthPausedUntilNanos = System.nanoTime() + settings.idleTimeout().toNanos();
+      // The login gate sets the pause after a refusal.
+      if (!(error instanceof DriverError.CredentialRefused)) {
+        growthPausedUntilNanos = System.nanoTime() + settings.idleTimeout().toNanos();
+      }
       return newLease(candidate);
     } finally {
       lock.unlock();
@@ -249,7 +258,9 @@ public final class ConnectionPool<C extends Closeable> {
       connection = factory.connect(deadline);
     } catch (DriverException e) {
       var shared =
-          e.error() instanceof DriverError.Misconfigured ? null : shareAfterConnectFailure();
+          e.error() instanceof DriverError.Misconfigured
+              ? null
+              : shareAfterConnectFailure(e.error());
       if (shared == null) {
         throw e;
       }

@@ -5,6 +5,7 @@ import io.kintsugi.storage.driver.DriverException;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
@@ -73,7 +74,10 @@ public final class ErrnoMapper {
 
   private static String describe(IOException cause) {
     var message = cause instanceof FileSystemException e ? e.getReason() : cause.getMessage();
-    return message == null ? cause.getClass().getSimpleName() : message;
+    if (message != null) {
+      return message;
+    }
+    return cause instanceof DirectoryNotEmptyException ? "Directory not empty" : "Unknown error";
   }
 
   public static DriverError fromMessage(String name, String message) {

@@ -6,6 +6,7 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.storage.driver.RefusedLogins;
 import io.kintsugi.storage.driver.SecretFileReader;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.config.OriginLocationGuard.Backend;
@@ -45,6 +46,7 @@ public final class DriverFactory {
 
   private final Map<OriginKind, DriverProvider> providers = new HashMap<>();
   private final Environment environment;
+  private volatile @Nullable RefusedLogins refusedLogins;
 
   DriverFactory() {
     this(System::getenv);
@@ -57,6 +59,11 @@ public final class DriverFactory {
   public DriverFactory register(OriginKind kind, DriverProvider provider) {
     providers.put(kind, provider);
     return this;
+  }
+
+  /// Makes the drivers that are opened from now on count their refused logins together.
+  public void shareRefusals(RefusedLogins logins) {
+    refusedLogins = logins;
   }
 
   /// Creates a factory that supports only local origins.
@@ -93,6 +100,10 @@ public final class DriverFactory {
     try {
       var driver = provider.open(definition, new OriginCredentials(values));
       driver.readKeysWith(files);
+      var gate = driver.loginGate();
+      if (gate != null && refusedLogins != null) {
+        gate.shareRefusals(refusedLogins);
+      }
       return driver;
     } catch (IllegalArgumentException e) {
       throw invalidDefinition(definition, String.valueOf(e.getMessage()));

@@ -26,8 +26,8 @@ public sealed interface FileOriginProbeResult {
     } catch (DriverException e) {
       return switch (e.error()) {
         case DriverError.NotFound _ -> new RootMissing();
-        case DriverError.TooManyOpenFiles error -> new OutOfDescriptors(error.describe());
-        default -> new Failed(e.error().describe());
+        case DriverError.TooManyOpenFiles error -> new OutOfDescriptors(error.explain());
+        default -> new Failed(e.error().explain());
       };
     }
   }

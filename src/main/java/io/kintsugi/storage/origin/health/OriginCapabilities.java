@@ -2,6 +2,8 @@ package io.kintsugi.storage.origin.health;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.LoginGate;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.io.OriginIoExecutor;
 import io.kintsugi.storage.origin.marker.OriginInitializer.Ownership;
@@ -25,6 +27,11 @@ public final class OriginCapabilities {
   private FreeSpace freeSpace = FreeSpace.UNKNOWN;
   private boolean readOnly;
   private boolean misconfigured;
+  private @Nullable LoginGate loginGate;
+
+  /// The server's answer to the last write that it refused, or null.
+  private @Nullable DriverError writeRefusal;
+
   private @Nullable String safeModeReason;
 
   /// A problem outside the backend that has prevented access since the last probe, or null.
@@ -121,6 +128,19 @@ public final class OriginCapabilities {
     readOnlyBackoff.reset();
   }
 
+  /// Sets the explanation for a server that is marked as full or read-only.
+  public void recordWriteRefusal(DriverError refusal) {
+    writeRefusal = refusal;
+  }
+
+  public void setLoginGate(@Nullable LoginGate gate) {
+    loginGate = gate;
+  }
+
+  private @Nullable DriverError loginRefusal() {
+    return loginGate == null ? null : loginGate.refusal();
+  }
+
   public boolean isReadOnly() {
     return readOnly;
   }
@@ -159,6 +179,9 @@ public final class OriginCapabilities {
     if (misconfigured) {
       flags.add(OriginState.MISCONFIGURED);
     }
+    if (loginRefusal() != null) {
+      flags.add(OriginState.CREDENTIAL_REFUSED);
+    }
     return flags;
   }
 
@@ -173,12 +196,20 @@ public final class OriginCapabilities {
     if (safeModeReason != null) {
       return "in safe mode: " + safeModeReason;
     }
+    var loginRefusal = loginRefusal();
+    if (loginRefusal != null) {
+      return loginRefusal.explain();
+    }
+    if (writeRefusal != null
+        && (writeRefusal instanceof DriverError.NoSpace ? freeSpace.full() : readOnly)) {
+      return "the server refuses writes, but reads continue: " + writeRefusal.explain();
+    }
     if (readOnly) {
-      return "the backend is read-only";
+      return "the backend is read-only. Make it writable for the origin's user";
     }
     if (freeSpace.full()) {
       return FreeSpace.hasCapacity(0, freeSpace.freeInodes(), 0)
-          ? "the backend is full"
+          ? "the backend is full. Free space on it, or add an origin"
           : "the backend has no free inodes";
     }
     return inconclusiveReason == null ? breakers.openReason() : inconclusiveReason;

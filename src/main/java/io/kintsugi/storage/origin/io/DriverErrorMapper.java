@@ -1,11 +1,13 @@
 package io.kintsugi.storage.origin.io;
 
+import io.kintsugi.contract.origin.OriginRefusal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Maps driver errors to the failure codes of the bus API.
@@ -35,12 +37,24 @@ public final class DriverErrorMapper {
               DriverError.TooManyOpenFiles _,
               DriverError.Disconnected _,
               DriverError.Throttled _,
+              DriverError.CredentialRefused _,
               DriverError.Misconfigured _,
               DriverError.Io _ ->
               FailureCode.UNAVAILABLE;
         };
     var subject = code == FailureCode.NOT_FOUND ? FailureReason.SHARD : FailureReason.ORIGIN;
-    return KintsugiException.of(code, "Origin " + originId + ": " + error.describe(), subject)
+    return KintsugiException.of(code, "Origin " + originId + ": " + error.explain(), subject)
+        .withDetails(refusalDetails(error))
         .withCause(cause);
+  }
+
+  private static Map<String, String> refusalDetails(DriverError error) {
+    return switch (error) {
+      case DriverError.InvalidName _ -> OriginRefusal.details(FailureCode.INVALID_REQUEST);
+      case DriverError.ReadOnly _ -> OriginRefusal.details(FailureCode.FORBIDDEN);
+      case DriverError.AccessDenied denied when !denied.inUse() ->
+          OriginRefusal.details(FailureCode.FORBIDDEN);
+      default -> Map.of();
+    };
   }
 }

@@ -333,7 +333,7 @@ public final class OriginInitializer {
     var error = DriverErrorMapper.driverError(cause);
     return error == null
         ? Future.failedFuture(cause)
-        : Future.succeededFuture(attempt.toOwnership(MarkerState.NEW, error.describe(), probe));
+        : Future.succeededFuture(attempt.toOwnership(MarkerState.NEW, error.explain(), probe));
   }
 
   private Future<Attempt> execute(Attempt attempt, Step step, StepPolicy policy) {

@@ -85,10 +85,10 @@ public record ShardOriginProbeResult(
       return switch (e.error()) {
         case DriverError.NotFound _ -> withoutRoot(new Observation.RootMissing());
         case DriverError.TooManyOpenFiles error ->
-            withoutRoot(new Observation.OutOfDescriptors(error.describe()));
+            withoutRoot(new Observation.OutOfDescriptors(error.explain()));
         case DriverError.Misconfigured error ->
-            withoutRoot(new Observation.Failed(error.describe(), true));
-        default -> failed(e.error().describe());
+            withoutRoot(new Observation.Failed(error.explain(), true));
+        default -> failed(e.error().explain());
       };
     }
   }

@@ -28,7 +28,9 @@ public final class CredentialReloader {
   private static final Duration RETRY_INTERVAL = Duration.ofMinutes(5);
 
   /// The fingerprints of an origin's files when it was last opened.
-  private record OpenAttempt(Map<String, String> fingerprints, long atNanos) {}
+  ///
+  /// @param assumed whether they were taken later, so that they may already be those of new files
+  private record OpenAttempt(Map<String, String> fingerprints, long atNanos, boolean assumed) {}
 
   private final RuntimeEnvironment env;
   private final Vertx vertx;
@@ -93,19 +95,22 @@ public final class CredentialReloader {
     var previous = lastAttempts.get(id);
     if (previous == null || !previous.fingerprints().keySet().equals(fingerprints.keySet())) {
       // A new definition, which was opened with these files.
-      previous = new OpenAttempt(fingerprints, now);
+      previous = new OpenAttempt(fingerprints, now, !fingerprints.isEmpty());
       lastAttempts.put(id, previous);
     }
     var state = entry.effectiveState();
-    boolean changed = !fingerprints.equals(previous.fingerprints());
+    boolean refused = state.flags().contains(OriginState.CREDENTIAL_REFUSED);
+    boolean down = state.health() == HealthStatus.UNHEALTHY;
+    boolean changed =
+        !fingerprints.equals(previous.fingerprints()) || (previous.assumed() && refused && down);
     boolean openFailed = !entry.isDeployed() && state.flags().contains(OriginState.MISCONFIGURED);
     boolean retryDue =
         openFailed && (requested || now - previous.atNanos() > RETRY_INTERVAL.toNanos());
-    boolean failing = openFailed || state.health() == HealthStatus.UNHEALTHY;
+    boolean failing = openFailed || refused || down;
     if (!retryDue && !(changed && (requested || failing))) {
       return;
     }
-    lastAttempts.put(id, new OpenAttempt(fingerprints, now));
+    lastAttempts.put(id, new OpenAttempt(fingerprints, now, false));
     LOG.info(
         "Reopening origin origin={} reason={}",
         id,

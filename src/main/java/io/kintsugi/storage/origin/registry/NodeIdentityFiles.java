@@ -33,6 +33,7 @@ final class NodeIdentityFiles {
   private static final Logger LOG = LoggerFactory.getLogger(NodeIdentityFiles.class);
   private static final String NAME_FILE = "origin-owner";
   private static final String FILE_ORIGINS_FILE = "file-origins";
+  private static final String REFUSED_LOGINS_FILE = "refused-logins";
   private static final String STAMP_FILE = "journal/move";
   private static final Pattern STAMP = Pattern.compile("([0-9]{1,18}) ([0-9a-f]{16})\\n");
   private static final long MARKER_TIMEOUT_SECONDS = 10;
@@ -77,6 +78,14 @@ final class NodeIdentityFiles {
 
   Future<?> writeFileOrigins(Set<String> ids) {
     return write(FILE_ORIGINS_FILE, String.join("\n", ids));
+  }
+
+  Future<Optional<String>> readRefusedLogins() {
+    return read(REFUSED_LOGINS_FILE);
+  }
+
+  Future<?> writeRefusedLogins(String json) {
+    return write(REFUSED_LOGINS_FILE, json);
   }
 
   private Future<Optional<String>> read(String name) {

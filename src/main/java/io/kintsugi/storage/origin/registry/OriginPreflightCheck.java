@@ -61,6 +61,7 @@ public final class OriginPreflightCheck {
   /// unsuitable. Also stores the identity of a file origin's root, the only one that later probes
   /// accept.
   Future<Void> check(OriginDefinition definition, StorageDriver driver) {
+    driver.requestLoginRetry();
     return definition.holdsFiles()
         ? checkFileOrigin(definition, driver)
             .compose(root -> env.bus().request(SAVE_FILE_ROOT, root))
@@ -84,6 +85,7 @@ public final class OriginPreflightCheck {
   ///
   /// @param moved whether the origin had another location, so that its root must be the known one
   Future<Void> checkAndClose(OriginDefinition definition, StorageDriver driver, boolean moved) {
+    driver.requestLoginRetry();
     Future<?> checked =
         definition.holdsFiles()
             ? checkFileOrigin(definition, driver)

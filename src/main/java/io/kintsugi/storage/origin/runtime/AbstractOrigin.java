@@ -59,6 +59,7 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
     ioExecutor = new OriginIoExecutor(env, context, id, "io", timeout, config.tuning().threads());
     probeExecutor = new OriginIoExecutor(env, context, id, "probe", timeout, 1);
     capabilities = new OriginCapabilities(env, ioExecutor, probeExecutor, breakers);
+    capabilities.setLoginGate(driver.loginGate());
     var monitor =
         new HealthMonitor(
             env,

@@ -459,6 +459,7 @@ public final class FileOrigin extends AbstractOrigin {
       case DriverError.Throttled _,
           DriverError.Timeout _,
           DriverError.Disconnected _,
+          DriverError.CredentialRefused _,
           DriverError.Misconfigured _ ->
           healthTracker.recordFailure(operation, failure);
       case null -> {
@@ -474,7 +475,7 @@ public final class FileOrigin extends AbstractOrigin {
             .withDetails(
                 error instanceof DriverError.Io
                     ? Map.of(OriginFileReadContract.IO_ERROR, "true")
-                    : Map.of())
+                    : failure.details())
             .withCause(cause)
         : failure;
   }

@@ -422,7 +422,7 @@ public final class JournalFileStore {
                 origin.id(),
                 names,
                 request.reason()))
-        .recover(this::recordFailure);
+        .recover(cause -> Future.failedFuture(origin.recordRemovalFailure(cause)));
   }
 
   private <T> Future<T> recordFailure(Throwable cause) {

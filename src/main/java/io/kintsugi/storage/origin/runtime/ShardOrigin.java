@@ -5,6 +5,7 @@ import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.contract.origin.OriginRefusal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -581,6 +582,14 @@ public final class ShardOrigin extends AbstractOrigin {
   public KintsugiException recordFailure(IoOperationType operation, Throwable cause) {
     var failure = DriverErrorMapper.toFailure(id(), cause);
     var error = DriverErrorMapper.driverError(cause);
+    // A local disk that denies a write is more likely damaged than configured to do so.
+    boolean refusedByServer =
+        operation == IoOperationType.WRITE
+            && driver.loginGate() != null
+            && OriginRefusal.clientCode(failure) != FailureCode.UNAVAILABLE;
+    if (refusedByServer && error != null) {
+      capabilities.recordWriteRefusal(error);
+    }
     if (operation == IoOperationType.READ && failure.is(FailureCode.TIMEOUT)) {
       healthTracker.recordReadTimeout();
     }
@@ -591,6 +600,7 @@ public final class ShardOrigin extends AbstractOrigin {
         }
       }
       case DriverError.ReadOnly _ -> capabilities.markReadOnly();
+      case DriverError.AccessDenied _ when refusedByServer -> capabilities.markReadOnly();
       case DriverError.NotFound _, DriverError.AlreadyExists _ -> {}
       case DriverError.TooManyOpenFiles _ -> healthTracker.recordInconclusive(failure.text());
       case null -> {
@@ -602,6 +612,14 @@ public final class ShardOrigin extends AbstractOrigin {
     }
     healthTracker.publishState();
     return failure;
+  }
+
+  /// A denied deletion, as under Object Lock, says nothing about reads or writes.
+  public KintsugiException recordRemovalFailure(Throwable cause) {
+    return DriverErrorMapper.driverError(cause) instanceof DriverError.AccessDenied
+            && driver.loginGate() != null
+        ? recordIsolatedFailure(IoOperationType.WRITE, cause)
+        : recordFailure(IoOperationType.WRITE, cause);
   }
 
   /// Records a failure to create a shard file. A missing parent directory suggests an unmounted

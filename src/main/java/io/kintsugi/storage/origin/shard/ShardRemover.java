@@ -270,7 +270,7 @@ public final class ShardRemover {
     return origin
         .runChecked(() -> action.apply(origin.driver(), name))
         .recover(cause -> {
-          var failure = origin.recordFailure(IoOperationType.WRITE, cause);
+          var failure = origin.recordRemovalFailure(cause);
           // A driver error fails only this path. A timeout or shutdown fails the batch.
           return DriverErrorMapper.driverError(cause) == null
               ? Future.failedFuture(failure)

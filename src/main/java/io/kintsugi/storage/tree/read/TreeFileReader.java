@@ -22,6 +22,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.tree.lookup.FileContentVersion;
 import io.kintsugi.storage.tree.lookup.FileLocator;
 import io.kintsugi.storage.tree.lookup.FileReplica;
+import io.kintsugi.storage.tree.lookup.OriginRejections;
 import io.kintsugi.storage.tree.maintenance.BackgroundFileHasher;
 import io.kintsugi.storage.tree.read.FailoverContentSource.Replicas;
 import io.kintsugi.storage.tree.read.FailoverContentSource.StallTimeout;
@@ -34,7 +35,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -154,7 +154,7 @@ public final class TreeFileReader {
                         + ": the file is corrupt and no intact replica exists",
                     FailureReason.KEY));
           }
-          return open(tree, request, found, planAttempts(found.version()), new TreeMap<>());
+          return open(tree, request, found, planAttempts(found.version()), new OriginRejections());
         });
   }
 
@@ -180,11 +180,10 @@ public final class TreeFileReader {
       TreeDownload request,
       FileLocator.LocatedFile found,
       List<Attempt> attempts,
-      Map<String, String> failed) {
+      OriginRejections failed) {
     if (attempts.isEmpty()) {
       return Future.failedFuture(
-          FileLocator.originsUnavailable(
-              tree, "No replica of " + request.key() + " is readable", failed));
+          failed.toFailure(tree, "No replica of " + request.key() + " is readable", 1));
     }
     var attempt = attempts.getFirst();
     var version = attempt.version();
@@ -192,9 +191,10 @@ public final class TreeFileReader {
     var entry = version.toEntry(found.key(), found.entry().conflictOf());
     return send(attempt, entry, slice, request)
         .map(_ -> {
-          failed.remove(attempt.first().originId());
+          var failures = failed.reasons();
+          failures.remove(attempt.first().originId());
           var unreachable = new TreeMap<>(found.unreachable());
-          unreachable.putAll(failed);
+          unreachable.putAll(failures);
           return new OpenedEntry(
               entry,
               slice.offset(),
@@ -209,7 +209,7 @@ public final class TreeFileReader {
           if (isChangedOrDeleted(failure) || failure.is(FailureReason.SLOW_DOWN)) {
             return Future.failedFuture(cause);
           }
-          failed.put(attempt.first().originId(), failure.text());
+          failed.add(attempt.first().originId(), failure);
           return open(tree, request, found, remainingAttempts(attempts, failure), failed);
         });
   }

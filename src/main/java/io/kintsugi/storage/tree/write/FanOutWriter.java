@@ -6,6 +6,7 @@ import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.common.transfer.UploadTarget;
 import io.kintsugi.contract.origin.OriginFileReadContract.FileHash;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
+import io.kintsugi.contract.origin.OriginRefusal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -218,13 +219,11 @@ final class FanOutWriter implements UploadTarget {
     }
   }
 
-  /// Preserves STORAGE_ERROR, so that clients can distinguish a full disk from an outage.
+  /// Preserves a refusal, so that clients can distinguish a full disk from an outage.
   private KintsugiException insufficientOrigins(KintsugiException lastFailure) {
 
     return KintsugiException.of(
-            lastFailure.is(FailureCode.STORAGE_ERROR)
-                ? FailureCode.STORAGE_ERROR
-                : FailureCode.UNAVAILABLE,
+            OriginRefusal.clientCode(lastFailure),
             "Too few origins accepted the write: " + TreeFileWriter.formatReasons(failed),
             FailureReason.TOO_FEW_ORIGINS)
         .withDetails(failed);

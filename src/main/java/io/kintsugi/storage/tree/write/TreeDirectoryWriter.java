@@ -25,6 +25,7 @@ import io.kintsugi.storage.tree.lookup.DirectoryMarkers;
 import io.kintsugi.storage.tree.lookup.FileContentVersion;
 import io.kintsugi.storage.tree.lookup.FileLocator;
 import io.kintsugi.storage.tree.lookup.FileLocator.DirectoryState;
+import io.kintsugi.storage.tree.lookup.OriginRejections;
 import io.kintsugi.storage.tree.lookup.SourceListEntry;
 import io.kintsugi.storage.tree.registry.FileOriginStateCache;
 import io.kintsugi.storage.tree.registry.TreePathMapper;
@@ -33,11 +34,9 @@ import io.vertx.core.Promise;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -119,7 +118,8 @@ public final class TreeDirectoryWriter {
             tree, origins::state, Set.copyOf(state.sources()), state.unreachable(), 0);
     var candidates = new ArrayDeque<>(targets.required());
     candidates.addAll(targets.spare());
-    var rejected = new TreeMap<>(targets.rejected());
+    var rejected = new OriginRejections();
+    targets.rejected().forEach((id, reason) -> rejected.add(id, reason, targets.rejectionCode(id)));
     var info =
         FileContentVersion.withContent(
             request.info(), 0, DirectoryMarkers.ETAG, env.clock().instant());
@@ -151,7 +151,7 @@ public final class TreeDirectoryWriter {
       PathAttributes counterpart,
       Queue<Source> candidates,
       List<SourceListEntry> created,
-      Map<String, String> rejected) {
+      OriginRejections rejected) {
     int originCount =
         (int) created.stream().map(item -> item.source().originId()).distinct().count();
     if (originCount >= tree.replicationFactor()) {
@@ -160,14 +160,16 @@ public final class TreeDirectoryWriter {
     var source = candidates.poll();
     if (source == null) {
       return Future.failedFuture(
-          FileLocator.originsUnavailable(
-              tree, "Too few origins created the directory " + key, rejected));
+          rejected.toFailure(
+              tree,
+              "Too few origins created the directory " + key,
+              tree.replicationFactor() - originCount));
     }
     var request = new CreateDirectory(toPath(source, key), source.path(), counterpart, env.epoch());
     var response =
         env.bus().request(OriginFileWriteContract.CREATE_DIRECTORY.at(source.originId()), request);
     return new TreeStallGuard(env, origins, tree, tree.replicationFactor())
-        .await(source.originId(), response, id -> !rejected.containsKey(id))
+        .await(source.originId(), response, id -> !rejected.contains(id))
         .transform(result -> {
           if (result.succeeded()) {
             created.add(new SourceListEntry(source, key, null));
@@ -177,7 +179,7 @@ public final class TreeDirectoryWriter {
                 || failure.is(FailureCode.INVALID_REQUEST)) {
               throw failure;
             }
-            rejected.put(source.originId(), failure.text());
+            rejected.add(source.originId(), failure);
           }
           return createOnEnoughOrigins(tree, key, counterpart, candidates, created, rejected);
         });

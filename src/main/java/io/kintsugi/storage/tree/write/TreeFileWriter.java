@@ -14,6 +14,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
+import io.kintsugi.contract.origin.OriginRefusal;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.tree.CatalogTreeObjectContract.TreeObject;
@@ -34,6 +35,7 @@ import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.storage.tree.lookup.FileContentVersion;
 import io.kintsugi.storage.tree.lookup.FileLocator;
 import io.kintsugi.storage.tree.lookup.FileReplica;
+import io.kintsugi.storage.tree.lookup.OriginRejections;
 import io.kintsugi.storage.tree.registry.FileOriginStateCache;
 import io.vertx.core.Future;
 import java.util.ArrayDeque;
@@ -45,7 +47,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.StringJoiner;
-import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -207,12 +208,12 @@ public final class TreeFileWriter {
   }
 
   private static KintsugiException insufficientOrigins(
-      Tree tree, int available, Map<String, String> reasons) {
-    return FileLocator.originsUnavailable(
+      Tree tree, int available, OriginRejections rejections) {
+    return rejections.toFailure(
         tree,
         "Too few origins, nothing was written: %s requires %d replicas but %d origins are writable"
             .formatted(tree.name(), tree.replicationFactor(), available),
-        reasons);
+        tree.replicationFactor() - available);
   }
 
   /// Opens a staged replica on each target, substituting spare origins for those that fail.
@@ -223,10 +224,10 @@ public final class TreeFileWriter {
     private final List<Source> required = new ArrayList<>();
     private final Deque<Source> spare;
     private final PathAttributes counterpart;
-    private final Map<String, String> rejected;
+    private final OriginRejections rejected = new OriginRejections();
     private final List<StagedReplica> stagedReplicas = new ArrayList<>();
 
-    /// Throws UNAVAILABLE if too few origins are writable.
+    /// Throws if too few origins are writable.
     Stager(
         Tree tree,
         PutEntry request,
@@ -244,7 +245,9 @@ public final class TreeFileWriter {
               tree, origins::state, sourcesWithKey, replicaSet.unreachable(), request.sizeBytes());
       required.addAll(targets.required());
       spare = new ArrayDeque<>(targets.spare());
-      rejected = new TreeMap<>(targets.rejected());
+      targets
+          .rejected()
+          .forEach((id, reason) -> rejected.add(id, reason, targets.rejectionCode(id)));
       if (countOrigins(required) + spare.size() < tree.replicationFactor()) {
         throw insufficientOrigins(tree, countOrigins(required) + spare.size(), rejected);
       }
@@ -277,7 +280,7 @@ public final class TreeFileWriter {
                 stagedReplicas.add(attempts.get(i).result());
               } else {
                 var failure = KintsugiException.from(attempts.get(i).cause());
-                rejected.put(batch.get(i).originId(), failure.text());
+                rejected.add(batch.get(i).originId(), failure);
                 boolean invalidPath =
                     failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.INVALID_REQUEST);
                 fatal = invalidPath ? failure : fatal;
@@ -291,7 +294,7 @@ public final class TreeFileWriter {
       var begun =
           StagedReplica.begin(env, source, request.key(), request.sizeBytes(), null, counterpart);
       return guard
-          .await(source.originId(), begun, id -> !rejected.containsKey(id))
+          .await(source.originId(), begun, id -> !rejected.contains(id))
           .onFailure(cause -> begun.onSuccess(late -> late.discard(KintsugiException.from(cause))));
     }
 
@@ -316,7 +319,7 @@ public final class TreeFileWriter {
     private final FanOutWriter.Result upload;
     private final List<StagedReplica> stagedReplicas;
     private final Map<StagedReplica, Fingerprint> publishedFingerprints = new LinkedHashMap<>();
-    private final Map<String, String> failed;
+    private final OriginRejections failed = new OriginRejections();
     private final ObjectInfo info;
     private boolean outcomeUnknown;
 
@@ -331,7 +334,7 @@ public final class TreeFileWriter {
       this.guard = guard;
       this.upload = upload;
       stagedReplicas = new ArrayList<>(upload.sealed());
-      failed = new TreeMap<>(upload.failed());
+      upload.failed().forEach((id, reason) -> failed.add(id, reason, FailureCode.UNAVAILABLE));
       var metadata = request.info();
       var etag = metadata == null || metadata.etag().isEmpty() ? upload.md5() : metadata.etag();
       info =
@@ -394,7 +397,7 @@ public final class TreeFileWriter {
         var reason = unreachable.get(staged.originId());
         if (reason != null) {
           stagedReplicas.remove(staged);
-          failed.put(staged.originId(), reason);
+          failed.add(staged.originId(), reason, FailureCode.UNAVAILABLE);
           staged.discard(KintsugiException.of(FailureCode.UNAVAILABLE, reason));
         }
       }
@@ -420,11 +423,11 @@ public final class TreeFileWriter {
     }
 
     private void recordFailure(StagedReplica staged, KintsugiException failure) {
-      failed.put(staged.originId(), failure.text());
+      failed.add(staged.originId(), failure);
       outcomeUnknown |=
           !(failure.is(FailureCode.CONFLICT)
               || failure.is(FailureCode.NOT_FOUND)
-              || failure.is(FailureCode.STORAGE_ERROR));
+              || OriginRefusal.clientCode(failure) != FailureCode.UNAVAILABLE);
     }
 
     private Future<StoredEntry> commitOrRollBack(
@@ -438,10 +441,10 @@ public final class TreeFileWriter {
           request.key(),
           publishedFingerprints.size(),
           tree.replicationFactor(),
-          formatReasons(failed));
+          formatReasons(failed.reasons()));
       if (publishedFingerprints.isEmpty()) {
         return outcomeUnknown
-            ? failWrite("the outcome is not known yet and will be resolved in the background")
+            ? failUndecided("the outcome is not known yet and will be resolved in the background")
             : intents.undo(intent).transform(_ -> failWrite("nothing was written"));
       }
       return replicaSet.replicas().isEmpty() && !outcomeUnknown
@@ -456,7 +459,7 @@ public final class TreeFileWriter {
     private Future<StoredEntry> rollForward(WriteIntent intent) {
       return recordProgress(intent)
           .transform(_ ->
-              failWrite(
+              failUndecided(
                   "the new content was published on "
                       + publishedFingerprints.size()
                       + " origins and will replace the remaining old replicas"));
@@ -464,7 +467,15 @@ public final class TreeFileWriter {
 
     private Future<StoredEntry> failWrite(String outcome) {
       var message = "Too few origins stored " + request.key() + "; " + outcome;
-      return Future.failedFuture(FileLocator.originsUnavailable(tree, message, failed));
+      int missing =
+          tree.replicationFactor() - StagedReplica.countOrigins(publishedFingerprints.keySet());
+      return Future.failedFuture(failed.toFailure(tree, message, missing));
+    }
+
+    /// The write may still take effect, so the client must not take it for refused.
+    private Future<StoredEntry> failUndecided(String outcome) {
+      var message = "Too few origins stored " + request.key() + "; " + outcome;
+      return Future.failedFuture(FileLocator.originsUnavailable(tree, message, failed.reasons()));
     }
 
     private Future<?> removePublished() {
@@ -522,7 +533,7 @@ public final class TreeFileWriter {
               .withObjects(List.of(object))
               .toEntry(request.key(), null);
       var missing = new LinkedHashMap<>(replicaSet.unreachable());
-      missing.putAll(failed);
+      missing.putAll(failed.reasons());
       intents.publishChange(tree.name(), request.key(), EntryChange.WRITTEN);
       boolean created = replicaSet.overlay().visible().isEmpty();
       return new StoredEntry(

@@ -4,6 +4,7 @@ import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.tree.TreeContract.Source;
 import io.kintsugi.contract.tree.TreeContract.Tree;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -22,8 +23,10 @@ import org.jspecify.annotations.Nullable;
 /// @param required sources that have the key and must be overwritten to avoid stale replicas
 /// @param spare further candidates, one per origin, ordered by priority and then health
 /// @param rejected the reason why each unusable origin was excluded, by origin id
+/// @param full the origins that were excluded only for lack of space
 @Pure
-record WriteTargets(List<Source> required, List<Source> spare, Map<String, String> rejected) {
+record WriteTargets(
+    List<Source> required, List<Source> spare, Map<String, String> rejected, Set<String> full) {
   WriteTargets {
     required = List.copyOf(required);
     spare = List.copyOf(spare);
@@ -43,6 +46,7 @@ record WriteTargets(List<Source> required, List<Source> spare, Map<String, Strin
     var required = new ArrayList<Source>();
     var spare = new ArrayList<Source>();
     var rejected = new LinkedHashMap<String, String>();
+    var full = new HashSet<String>();
     var used = new HashSet<String>();
     sourcesWithKey.forEach(source -> used.add(source.originId()));
     var responsive =
@@ -53,6 +57,9 @@ record WriteTargets(List<Source> required, List<Source> spare, Map<String, Strin
     for (var source : sorted) {
       var id = source.originId();
       var reason = rejectionReason(states.apply(id), unreachable.get(id), sizeBytes);
+      if (reason != null && rejectionReason(states.apply(id), unreachable.get(id), 0) == null) {
+        full.add(id);
+      }
       if (reason == null
           && !responsive.contains(id)
           && responsive.size() >= tree.replicationFactor()) {
@@ -66,7 +73,11 @@ record WriteTargets(List<Source> required, List<Source> spare, Map<String, Strin
         spare.add(source);
       }
     }
-    return new WriteTargets(required, spare, rejected);
+    return new WriteTargets(required, spare, rejected, full);
+  }
+
+  FailureCode rejectionCode(String originId) {
+    return full.contains(originId) ? FailureCode.STORAGE_ERROR : FailureCode.UNAVAILABLE;
   }
 
   /// Returns whether the origin can take the file and has not stalled.

@@ -111,10 +111,17 @@ class SftpDriverIT extends DriverConformance {
   }
 
   @Test
-  void badCredentialsAreMisconfiguration() throws Exception {
-    assertMisconfigured(
-        server.withFiles("x", server.file("other"), server.file("known_hosts")), SshServer.USER);
-    assertMisconfigured(server.withPassword("x", "s3cr3t-wrong"), SshServer.USER);
+  void wrongCredentialsAreRefused() throws Exception {
+    var otherKey = server.withFiles("x", server.file("other"), server.file("known_hosts"));
+    assertLoginFails(DriverError.CredentialRefused.class, otherKey, SshServer.USER);
+    assertLoginFails(
+        DriverError.CredentialRefused.class,
+        server.withPassword("x", "s3cr3t-wrong"),
+        SshServer.USER);
+  }
+
+  @Test
+  void unusableKeyFileIsMisconfiguration() throws Exception {
     assertMisconfigured(
         server.withFiles("x", server.file("nothing"), server.file("known_hosts")), "nothing");
     assertMisconfigured(
@@ -123,13 +130,18 @@ class SftpDriverIT extends DriverConformance {
   }
 
   private static void assertMisconfigured(SftpSettings settings, String expectedMessage) {
+    assertLoginFails(DriverError.Misconfigured.class, settings, expectedMessage);
+  }
+
+  private static void assertLoginFails(
+      Class<? extends DriverError> error, SftpSettings settings, String expectedMessage) {
     long startNanos = System.nanoTime();
     try (var refused = new SftpDriver(settings)) {
       assertThatThrownBy(refused::identity)
           .isInstanceOfSatisfying(
               DriverException.class,
               e -> {
-                assertThat(e.error()).isInstanceOf(DriverError.Misconfigured.class);
+                assertThat(e.error()).isInstanceOf(error);
                 assertThat(e).hasMessageContaining(expectedMessage);
                 assertThat(StackTraces.render(e)).doesNotContain("s3cr3t");
               });

@@ -340,20 +340,28 @@ class SmbDriverIT extends DriverConformance {
   }
 
   @Test
-  void wrongPasswordOrShareIsMisconfiguration() {
-    assertMisconfigured(server.settings("data", "x", "s3cr3t-wrong", DEFAULT_TIMEOUT), "password");
+  void wrongPasswordIsRefusedAndWrongShareIsMisconfiguration() {
+    assertLoginFails(
+        DriverError.CredentialRefused.class,
+        server.settings("data", "x", "s3cr3t-wrong", DEFAULT_TIMEOUT),
+        "password");
     assertMisconfigured(
         server.settings("nothing", "x", SambaServer.PASSWORD, DEFAULT_TIMEOUT), "share");
   }
 
   private static void assertMisconfigured(SmbSettings settings, String expectedMessage) {
+    assertLoginFails(DriverError.Misconfigured.class, settings, expectedMessage);
+  }
+
+  private static void assertLoginFails(
+      Class<? extends DriverError> error, SmbSettings settings, String expectedMessage) {
     long startNanos = System.nanoTime();
     try (var refused = new SmbDriver(settings)) {
       assertThatThrownBy(refused::identity)
           .isInstanceOfSatisfying(
               DriverException.class,
               e -> {
-                assertThat(e.error()).isInstanceOf(DriverError.Misconfigured.class);
+                assertThat(e.error()).isInstanceOf(error);
                 assertThat(e).hasMessageContaining(expectedMessage);
                 assertThat(StackTraces.render(e)).doesNotContain("s3cr3t", "correct horse");
               });

@@ -42,7 +42,7 @@ class CredentialReloaderIT {
         fixture.origin(id, "kind", "smb", "path", id, "settings", settings);
       }
       fixture.start();
-      assertThat(fixture.state("old").flags()).contains(OriginState.MISCONFIGURED);
+      assertThat(fixture.state("old").flags()).contains(OriginState.CREDENTIAL_REFUSED);
       assertThat(fixture.state("none").reason()).contains("cannot be read");
       Files.writeString(old, SambaServer.PASSWORD);
       Files.writeString(none, SambaServer.PASSWORD);

@@ -150,7 +150,7 @@ public final class OriginResource {
   private Future<RestResponse> check(RestRequest httpRequest) {
     var id = httpRequest.pathParam("id");
     return env.bus()
-        .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(id))
+        .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(id, /* byOperator= */ true))
         .compose(origin ->
             origin.safeModeReason() == null
                 ? respondWithRole(origin)
