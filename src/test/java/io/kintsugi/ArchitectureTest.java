@@ -146,6 +146,7 @@ class ArchitectureTest {
           "PoolTopology.FLAT",
           "RestRequestPipeline.BADLY_ENCODED",
           "S3RequestMetrics.BUCKETS",
+          "SftpConnectionFactory.PASSWORD_SENT",
           "SftpDriver.CREATE_NEW",
           "ShardHeader.MAGIC",
           "ShardHeader.ZEROS",
