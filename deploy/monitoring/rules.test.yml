@@ -524,6 +524,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'kintsugi_origin_retention_conflict{job="kintsugi",instance="a",origin="nas"}'
+        values: 1x89 0x30
+    alert_rule_test:
+      - {alertname: KintsugiOriginRetentionConflict, eval_time: 0m}
+      - alertname: KintsugiOriginRetentionConflict
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, origin: nas}
+            exp_annotations:
+              summary: Origin nas may keep deleted data or expire live data
+              description: See the cause with kintsugi origins check.
+      - {alertname: KintsugiOriginRetentionConflict, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
       - series: 'kintsugi_origin_device_failing{job="kintsugi",instance="a",origin="nas"}'
         values: 1x89 0x30
     alert_rule_test:

@@ -280,6 +280,14 @@ groups:
           summary: Origin {{ $labels.origin }} has used up its monthly budget
           description: Raise the budget with kintsugi origins set.
 
+      - alert: KintsugiOriginRetentionConflict
+        expr: max by (job, origin) (kintsugi_origin_retention_conflict) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Origin {{ $labels.origin }} may keep deleted data or expire live data
+          description: See the cause with kintsugi origins check.
+
       - alert: KintsugiDeviceFailing
         expr: max by (job, origin) (kintsugi_origin_device_failing) == 1
         for: 1m

@@ -253,7 +253,7 @@ components:
           items:
             type: string
             enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
-                   keys-outdated, credential-refused]
+                   keys-outdated, credential-refused, retention-conflict]
           description: Conditions that restrict the origin's use, independent of its health
         traffic: {anyOf: [{$ref: "#/components/schemas/OriginTraffic"}, {type: "null"}]}
       required:
@@ -385,7 +385,7 @@ components:
           items:
             type: string
             enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
-                   keys-outdated, credential-refused]
+                   keys-outdated, credential-refused, retention-conflict]
           description: Conditions that restrict the origin's use, independent of its health
         origin_type: {type: string, enum: [local, nfs, smb, s3, sftp]}
         settings: {type: object, additionalProperties: {type: string}}
@@ -413,7 +413,16 @@ components:
         drain: {anyOf: [{$ref: "#/components/schemas/Drain"}, {type: "null"}]}
         warning:
           type: [string, "null"]
-          description: Only when the origin is added; what may be wrong with its location
+          description: Only when the origin is added; the texts of the checks that are not `ok`
+        checks:
+          type: array
+          description: Only when the origin is added; what a short check of its server found
+          items:
+            type: object
+            properties:
+              status: {type: string, enum: [ok, warning, unknown, problem]}
+              text: {type: string}
+            required: [status, text]
         note:
           type: string
           description: Only when the origin is added; what will be stored on it, and who can read that
@@ -688,7 +697,7 @@ components:
           items:
             type: string
             enum: [hung, full, read-only, misconfigured, draining, disabled, device-failing, budget-exhausted, stalled,
-                   keys-outdated, credential-refused]
+                   keys-outdated, credential-refused, retention-conflict]
           description: Conditions that restrict the origin's use, independent of its health
         reason: {type: [string, "null"]}
         consecutive_failures: {type: integer}

@@ -236,6 +236,9 @@ class DashboardOverviewIT extends DashboardFixture {
     browser.type("[name=path]", first.toString());
     browser.assertAccessible();
     browser.click("Test and add");
+    browser.awaitText("#origin-checks", "The root can be reached");
+    browser.assertAccessible();
+    browser.click("Done");
     browser.awaitAbsent("dialog");
     browser.awaitText("#origins", "Plain files of trees");
 

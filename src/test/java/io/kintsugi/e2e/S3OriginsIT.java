@@ -179,6 +179,8 @@ class S3OriginsIT {
     assertThat(created.path("marker").asText()).as(created.toString()).isEqualTo("ours");
     assertThat(created.path("note").asText())
         .contains("Existing data will move", "It is encrypted");
+    assertThat(created.path("checks").toString())
+        .contains("written in", "case-sensitive", "versioning", "lifecycle");
     assertWarnsOnlyAboutUnencryptedOrigin();
     var missingBucket = s3Definition("cloud-4", "nowhere");
     assertThat(node.rest().expectError("POST", "/api/v1/origins", missingBucket, 503))

@@ -2,6 +2,7 @@ package io.kintsugi.common.s3client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.key.Utf8Order;
 import io.vertx.core.buffer.Buffer;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -14,7 +15,9 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Set;
+import java.util.TreeMap;
 import javax.xml.stream.XMLInputFactory;
 import javax.xml.stream.XMLStreamConstants;
 import javax.xml.stream.XMLStreamException;
@@ -38,15 +41,6 @@ public final class S3ResponseParser {
 
   private static final Set<String> OBJECT_FIELDS =
       Set.of("Contents/Key", "Contents/Size", "Contents/LastModified", "Contents/ETag");
-  private static final Set<String> UPLOAD_FIELDS =
-      Set.of(
-          "IsTruncated",
-          "NextKeyMarker",
-          "NextUploadIdMarker",
-          "Upload/Key",
-          "Upload/UploadId",
-          "Upload/Initiated");
-
   private static final XMLInputFactory FACTORY = newFactory();
 
   public record ObjectSummary(String key, long sizeBytes, Instant modified, String etag) {}
@@ -64,6 +58,14 @@ public final class S3ResponseParser {
   /// @param nextKey the key marker for the next page; empty on the last
   public record UploadListing(
       List<PendingUpload> uploads, boolean isTruncated, String nextKey, String nextUploadId) {}
+
+  /// A version or delete marker.
+  ///
+  /// @param latest true unless the server says otherwise
+  public record Version(String id, boolean deleteMarker, boolean latest, Instant modified) {}
+
+  /// One page of ListObjectVersions, by key.
+  public record VersionListing(NavigableMap<String, List<Version>> keys, boolean isTruncated) {}
 
   /// An S3 error body. Absent fields are empty.
   public record ErrorDocument(String code, String message, String region, String endpoint) {
@@ -185,32 +187,73 @@ public final class S3ResponseParser {
   }
 
   public static UploadListing parseUploads(Buffer body) throws IOException {
-    var roots = new ArrayList<String>();
-    var values = new HashMap<String, String>();
-    var uploads = new ArrayList<PendingUpload>();
-    parse(
-        body,
-        (path, text) -> {
-          if (UPLOAD_FIELDS.contains(path)) {
-            values.put(path, text);
-          } else if (path.equals("Upload")) {
-            uploads.add(
+    var groups = parseGroups(body, "ListMultipartUploadsResult", Set.of("Upload"));
+    var values = groups.removeLast();
+    var uploads =
+        groups.stream()
+            .map(fields ->
                 new PendingUpload(
-                    values.getOrDefault("Upload/Key", ""),
-                    values.getOrDefault("Upload/UploadId", ""),
-                    parseInstant(values.getOrDefault("Upload/Initiated", ""))));
-            values.keySet().removeIf(name -> name.startsWith("Upload/"));
-          }
-        },
-        roots);
-    require(
-        roots.getFirst().equals("ListMultipartUploadsResult"),
-        "expected ListMultipartUploadsResult");
+                    fields.getOrDefault("Key", ""),
+                    fields.getOrDefault("UploadId", ""),
+                    parseInstant(fields.getOrDefault("Initiated", ""))))
+            .toList();
     return new UploadListing(
         uploads,
         values.getOrDefault("IsTruncated", "false").equals("true"),
         values.getOrDefault("NextKeyMarker", ""),
         values.getOrDefault("NextUploadIdMarker", ""));
+  }
+
+  public static VersionListing parseVersions(Buffer body) throws IOException {
+    var document = parseGroups(body, "ListVersionsResult", Set.of("Version", "DeleteMarker"));
+    var top = document.removeLast();
+    var keys = new TreeMap<String, List<Version>>(Utf8Order.COMPARATOR);
+    for (var fields : document) {
+      var id = fields.getOrDefault("VersionId", "");
+      require(!id.isEmpty() && id.length() <= MAX_ID_CHARS, "a version has an invalid id");
+      var version =
+          new Version(
+              id,
+              "DeleteMarker".equals(fields.get("")),
+              !"false".equals(fields.get("IsLatest")),
+              parseInstant(fields.getOrDefault("LastModified", "")));
+      try {
+        var key = decode(fields.getOrDefault("Key", ""), "url".equals(top.get("EncodingType")));
+        keys.computeIfAbsent(key, _ -> new ArrayList<>()).add(version);
+      } catch (IllegalArgumentException e) {
+        throw new IOException("the listing contains an invalid key", e);
+      }
+    }
+    return new VersionListing(keys, "true".equals(top.get("IsTruncated")));
+  }
+
+  /// Returns a map for each child of the root that has one of the given names, and a last one for
+  /// all other elements. The keys are relative paths; that of a child's own name is `""`.
+  public static List<Map<String, String>> parseGroups(Buffer body, String root, Set<String> names)
+      throws IOException {
+    var groups = new ArrayList<Map<String, String>>();
+    var fields = new HashMap<String, String>();
+    var others = new HashMap<String, String>();
+    ElementHandler handler =
+        (path, text) -> {
+          int slash = path.indexOf('/');
+          if (path.length() > MAX_NAME_CHARS) {
+            // No known path is this long, and retaining it would multiply the document's size.
+            return;
+          }
+          if (names.contains(path)) {
+            fields.put("", path);
+            groups.add(Map.copyOf(fields));
+            fields.clear();
+          } else if (slash >= 0 && names.contains(path.substring(0, slash))) {
+            fields.put(path.substring(slash + 1), text);
+          } else {
+            others.put(path, text);
+          }
+        };
+    require(parse(body, handler).equals(root), "expected " + root);
+    groups.add(others);
+    return groups;
   }
 
   private static Instant parseInstant(String text) {

@@ -223,6 +223,9 @@ public final class OriginContract {
     /// The marker has an earlier version of the key ring.
     public static final String KEYS_OUTDATED = "keys-outdated";
 
+    /// The server keeps deleted files or expires live ones, or does not reveal whether it does.
+    public static final String RETENTION_CONFLICT = "retention-conflict";
+
     public OriginState {
       flags = List.copyOf(flags);
       // Holds for the reports of other nodes too.
@@ -359,7 +362,8 @@ public final class OriginContract {
   /// @param refusal the server's reason, or null if it accepted the credential
   public record LoginAttempted(String node, String fingerprint, @Nullable String refusal) {}
 
-  /// @param byOperator whether a refused credential may be tried before its pause has ended
+  /// @param byOperator whether a refused credential may be tried before its pause has ended, and
+  ///   the server's retention settings are checked too
   public record CheckOrigin(String originId, boolean byOperator) {
     public CheckOrigin(String originId) {
       this(originId, false);

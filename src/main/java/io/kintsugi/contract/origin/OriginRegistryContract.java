@@ -229,8 +229,9 @@ public final class OriginRegistryContract {
       IoCounters ioCounters,
       SpaceUsage usage,
       @Nullable DrainView drain,
-      @Nullable String warning) {
+      List<OriginFinding> checks) {
     public OriginView {
+      checks = List.copyOf(checks);
       credentials = List.copyOf(credentials);
     }
 
@@ -242,12 +243,12 @@ public final class OriginRegistryContract {
         IoCounters ioCounters,
         SpaceUsage usage,
         @Nullable DrainView drain) {
-      this(definition, state, source, credentials, ioCounters, usage, drain, null);
+      this(definition, state, source, credentials, ioCounters, usage, drain, List.of());
     }
 
-    /// Adds advice for whoever has just added the origin.
-    public OriginView withWarning(String text) {
-      return new OriginView(definition, state, source, credentials, ioCounters, usage, drain, text);
+    /// Adds what was found when the origin was added.
+    public OriginView withChecks(List<OriginFinding> all) {
+      return new OriginView(definition, state, source, credentials, ioCounters, usage, drain, all);
     }
   }
 

@@ -363,6 +363,8 @@ final class ConditionCollector {
       sink.accept(ConditionGauge.ORIGIN_BUDGET_EXHAUSTED, labels, origin.budgetExhausted() ? 1 : 0);
       sink.accept(ConditionGauge.ORIGIN_STALLED, labels, origin.stalled() ? 1 : 0);
       sink.accept(ConditionGauge.ORIGIN_DEVICE_FAILING, labels, origin.deviceFailing() ? 1 : 0);
+      boolean conflict = origin.flags().contains(OriginState.RETENTION_CONFLICT);
+      sink.accept(ConditionGauge.ORIGIN_RETENTION_CONFLICT, labels, conflict ? 1 : 0);
       collectImpairments(origin, labels, sink);
       if (origin.online()) {
         // A missing value would keep an alert firing after the origin's limit was lifted.

@@ -6,6 +6,7 @@ import java.util.Locale;
 enum ConditionGauge {
   ORIGIN_UP("1 if the origin responds and its marker is valid"),
   ORIGIN_STALLED("1 while writes to the origin make no progress"),
+  ORIGIN_RETENTION_CONFLICT("1 if the server may keep deleted files or expire live ones"),
   ORIGIN_BUDGET_EXHAUSTED("1 if scans and repairs have used up the origin's monthly budget"),
   ORIGIN_DEGRADED("1 if the origin responds but is not healthy"),
   ORIGIN_READ_ONLY("1 if the storage of the shard origin refuses writes"),

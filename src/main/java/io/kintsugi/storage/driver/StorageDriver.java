@@ -1,5 +1,6 @@
 package io.kintsugi.storage.driver;
 
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -410,11 +411,25 @@ public interface StorageDriver extends AutoCloseable {
   }
 
   /// Aborts incomplete uploads that a crashed process left on the backend, if they started before
-  /// `before` and their name matches `isOwned`.
+  /// `before` and their name matches `isOwned`. After [#purgeRemovedFiles], also deletes the old
+  /// versions that earlier removals have left.
   ///
-  /// @return the number of aborted uploads
+  /// @return the number of aborted uploads and deleted versions
   default int abortStaleUploads(Instant before, Predicate<String> isOwned) throws DriverException {
     return 0;
+  }
+
+  /// Declares the root to be a shard origin. The driver then frees the space of the
+  /// [ShardOriginFiles] that it removes or replaces, even on a server that would keep them.
+  ///
+  /// @param onRefusal runs on any thread when the server starts to refuse that
+  default void purgeRemovedFiles(Runnable onRefusal) {}
+
+  /// Finds out whether the server of a shard origin keeps removed files or removes live ones.
+  ///
+  /// @param mayWrite whether a temporary file may be written
+  default List<OriginFinding> inspectRetention(boolean mayWrite) throws DriverException {
+    return List.of();
   }
 
   /// Describes, for operators, the guarantees of this interface that the backend cannot provide.

@@ -84,26 +84,14 @@ final class SourceDocuments {
   }
 
   static ListingPage listing(Buffer body, boolean withVersions) {
-    var top = new HashMap<String, String>();
-    var entries = new ArrayList<Map<String, String>>();
-    var fields = new HashMap<String, String>();
-    var root =
-        parse(
-            body,
-            (path, text) -> {
-              int slash = path.indexOf('/');
-              if (ENTRIES.contains(path)) {
-                fields.put("", path);
-                entries.add(Map.copyOf(fields));
-                fields.clear();
-              } else if (slash < 0) {
-                top.put(path, text);
-              } else if (ENTRIES.contains(path.substring(0, slash))) {
-                fields.put(path.substring(slash + 1), text);
-              }
-            });
-    require(
-        root.equals(withVersions ? "ListVersionsResult" : "ListBucketResult"), "it is no listing");
+    List<Map<String, String>> entries;
+    try {
+      var root = withVersions ? "ListVersionsResult" : "ListBucketResult";
+      entries = S3ResponseParser.parseGroups(body, root, ENTRIES);
+    } catch (IOException e) {
+      throw invalid("it is no listing").withCause(e);
+    }
+    var top = entries.removeLast();
     boolean encoded = "url".equals(top.get("EncodingType"));
     try {
       return new ListingPage(

@@ -82,6 +82,7 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends FeatureVerti
         request -> {
           if (request.byOperator()) {
             driver.requestLoginRetry();
+            return origin.inspect();
           }
           return origin.checkAfresh();
         });

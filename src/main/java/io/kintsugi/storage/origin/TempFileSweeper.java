@@ -7,6 +7,7 @@ import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.ShardOriginFiles;
 import io.kintsugi.storage.driver.TempFileCleanup;
 import io.kintsugi.storage.driver.TempFileCleanup.SweepResult;
 import io.kintsugi.storage.origin.runtime.AbstractOrigin;
@@ -74,7 +75,7 @@ public final class TempFileSweeper {
     return new TempFileSweeper(
         origin,
         EXCLUDED_DIRECTORIES,
-        path -> StoragePaths.parse(path).isPresent(),
+        ShardOriginFiles::matches,
         () -> origin.state().writable(),
         () -> true);
   }

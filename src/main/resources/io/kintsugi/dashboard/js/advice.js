@@ -83,6 +83,7 @@ export const ALERT_ADVICE = new Map(Object.entries({
   VerificationBandwidthTooLow: ['Raise the bandwidth limit or the maximum verification age, or widen the scan windows.', 'policies'],
   HealStalled: ['Check whether healing is stopped or blocked, and that an origin has free space.', 'tasks'],
   OriginBudgetExhausted: ['Check its traffic, and raise its monthly budget.', 'origins'],
+  OriginRetentionConflict: ['See what was found, and change that setting on the server.', 'origins'],
   DeviceFailing: ['Drain the origin to move its data elsewhere.', 'origins'],
   OriginReadOnly: ['Read the kernel log, check the file system and mount it writable. If the disk is failing, drain it.', 'origins'],
   OriginInSafeMode: ['Replace the disk, or fix its cable or controller. Then start a deep scan and check the origin.', 'origins', 'scan'],

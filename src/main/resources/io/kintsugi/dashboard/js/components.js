@@ -5,10 +5,10 @@ import * as format from './format.js';
 const TOAST_MILLIS = 6_000;
 
 const TONES = {
-  success: ['healthy', 'completed', 'resolved', 'verified', 'drained', 'enabled', 'active', 'up', 'passed'],
+  success: ['healthy', 'completed', 'resolved', 'verified', 'drained', 'enabled', 'active', 'up', 'passed', 'ok'],
   info: ['running', 'scanning', 'healing', 'started', 'info', 'draining', 'returning'],
-  warning: ['degraded', 'warning', 'paused', 'blocked', 'high', 'full', 'read-only', 'safe-mode', 'stale', 'unreachable'],
-  danger: ['unhealthy', 'critical', 'failed', 'unrecoverable', 'missing', 'corrupt', 'out', 'lost', 'hung', 'misconfigured', 'credential-refused', 'down', 'failing', 'stalled', 'device-failing'],
+  warning: ['degraded', 'warning', 'paused', 'blocked', 'high', 'full', 'read-only', 'safe-mode', 'stale', 'unreachable', 'retention-conflict'],
+  danger: ['unhealthy', 'critical', 'failed', 'unrecoverable', 'missing', 'corrupt', 'out', 'lost', 'hung', 'misconfigured', 'credential-refused', 'down', 'failing', 'stalled', 'device-failing', 'problem'],
 };
 
 export function toneOf(status) {

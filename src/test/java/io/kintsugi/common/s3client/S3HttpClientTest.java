@@ -123,10 +123,7 @@ class S3HttpClientTest {
           return false;
         };
     write("objects/0a1/x", SMALL);
-    assertThat(driver.detectedLimitations())
-        .singleElement()
-        .asString()
-        .contains("conditional writes");
+    assertThat(driver.limitations()).singleElement().asString().contains("conditional writes");
     server.requests.clear();
     assertThat(errorOf(() -> driver.createNew("objects/0a1/x", 1)))
         .isEqualTo(new DriverError.AlreadyExists("objects/0a1/x"));

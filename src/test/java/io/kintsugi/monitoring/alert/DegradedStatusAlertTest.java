@@ -176,6 +176,8 @@ class DegradedStatusAlertTest {
                 OriginState.DRAINING,
                 new Case(HealthStatus.HEALTHY, null)));
     cases.put(OriginState.CREDENTIAL_REFUSED, new Case(HealthStatus.UNHEALTHY, "OriginDown"));
+    cases.put(
+        OriginState.RETENTION_CONFLICT, new Case(HealthStatus.HEALTHY, "OriginRetentionConflict"));
     for (var field : OriginState.class.getFields()) {
       var flag = (String) field.get(null);
       assertThat(cases).as("the alert for the flag %s", flag).containsKey(flag);

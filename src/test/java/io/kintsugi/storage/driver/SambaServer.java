@@ -57,6 +57,10 @@ public final class SambaServer implements AutoCloseable {
             [unmangled]
             copy = data
             mangled names = no
+            [recycling]
+            copy = data
+            vfs objects = recycle
+            recycle:keeptree = yes
             [guarded]
             copy = data
             force user = nobody

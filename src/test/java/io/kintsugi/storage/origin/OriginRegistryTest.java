@@ -42,8 +42,8 @@ import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.OriginMarker;
+import io.kintsugi.storage.driver.ShardOriginFiles;
 import io.kintsugi.storage.origin.config.CredentialCipher;
-import io.kintsugi.storage.origin.marker.ShardOriginProbeResult;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
@@ -683,7 +683,7 @@ class OriginRegistryTest {
   void originCanBeAddedAfterCrashDuringWriteTest() throws Exception {
     fixture.origin("disk-1").start();
     var root = Files.createDirectories(fixture.root("disk-2"));
-    var leftover = Files.createFile(root.resolve(ShardOriginProbeResult.WRITE_TEST_FILE));
+    var leftover = Files.createFile(root.resolve(ShardOriginFiles.WRITE_TEST));
     assertThat(create(local("disk-2")).state().writable()).isTrue();
     assertThat(leftover).doesNotExist();
   }

@@ -1,12 +1,16 @@
 package io.kintsugi.storage.driver.local;
 
 import io.kintsugi.common.filesystem.MountTable;
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.support.ErrnoMapper;
+import io.kintsugi.storage.driver.support.RecycleBinSearch;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -82,6 +86,15 @@ public final class MountedDriver extends LocalDriver {
     return serverCopies
         ? LocalFileAssembler.RANGE_COPY
         : new RangeCopySupport.Unsupported("server-side range copies require an NFS 4.2 mount");
+  }
+
+  @Override
+  public List<OriginFinding> inspectRetention(boolean mayWrite) throws DriverException {
+    requireMounted("");
+    return RecycleBinSearch.inspect(
+        root().toString(),
+        false,
+        path -> ErrnoMapper.callIo("", () -> Files.getLastModifiedTime(Path.of(path))));
   }
 
   /// Some servers report times in whole seconds.

@@ -9,6 +9,7 @@ import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.common.s3client.S3HttpClient;
 import io.kintsugi.common.s3client.S3RequestBody;
 import io.kintsugi.common.s3client.S3ResponseParser;
+import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
@@ -66,6 +67,9 @@ final class S3BucketOperations {
   /// Assumed until the server rejects a range copy.
   private volatile boolean rangeCopySupported = true;
 
+  private volatile boolean regionRequested;
+  private volatile boolean seaweedFs;
+
   /// Multipart uploads whose abort failed: upload id to file name.
   private final Map<String, String> pendingAborts = new ConcurrentHashMap<>();
 
@@ -115,6 +119,12 @@ final class S3BucketOperations {
     return lastNotFoundNanos - nanos <= 0;
   }
 
+  /// Returns whether the last listing came from SeaweedFS, which has real directories. It sorts
+  /// them without their trailing slash, and keeps an empty one for a while.
+  boolean hasRealDirectories() {
+    return seaweedFs;
+  }
+
   boolean supportsRangeCopy() {
     return rangeCopySupported;
   }
@@ -150,7 +160,14 @@ final class S3BucketOperations {
 
   /// Sends a request and returns the response, whatever its status.
   S3ClientResponse send(String name, S3ClientRequest request) throws DriverException {
-    return send(name, request, S3HttpClient.MAX_RESPONSE_BYTES, settings.timeout());
+    var response = send(name, request, S3HttpClient.MAX_RESPONSE_BYTES, settings.timeout());
+    if (response.status() != 400 || !request.method().equals(HttpMethod.HEAD) || regionRequested) {
+      return response;
+    }
+    // Garage names its region only in an error's body, from which the client adopts it.
+    send(name, S3ClientRequest.get("").withQuery("location", ""));
+    regionRequested = true;
+    return send(name, request);
   }
 
   S3ClientResponse send(String name, S3ClientRequest request, int maxBytes, Duration timeout)
@@ -214,6 +231,23 @@ final class S3BucketOperations {
     return send(name, request, S3HttpClient.MAX_RESPONSE_BYTES, timeout);
   }
 
+  /// Copies from `source` with a PUT request, unless it no longer has this ETag (status 412).
+  S3ClientResponse sendCopy(
+      String name, S3ClientRequest put, String source, String etag, long sizeBytes)
+      throws DriverException {
+    var path = "/" + settings.bucket() + "/" + SigV4.uriEncode(key(source), true);
+    var request = put.withHeader("x-amz-copy-source", path);
+    var conditional =
+        etag.isEmpty() ? request : request.withHeader("x-amz-copy-source-if-match", etag);
+    var response = sendLongRunning(name, conditional, sizeBytes);
+    if (response.status() != 412 || !etag.equals(head(source).etag())) {
+      return response;
+    }
+    // SeaweedFS compares with another ETag than it reports for some multipart objects.
+    var unconditional = sendLongRunning(name, request, sizeBytes);
+    return etag.equals(head(source).etag()) ? unconditional : response;
+  }
+
   S3ClientResponse requireSuccess(String name, S3ClientResponse response) throws DriverException {
     if (!response.isSuccess()) {
       throw mapErrorResponse(name, response);
@@ -275,11 +309,9 @@ final class S3BucketOperations {
   }
 
   /// Sends a DELETE request, for which 404 also counts as success.
-  void delete(String name, S3ClientRequest request) throws DriverException {
+  S3ClientResponse delete(String name, S3ClientRequest request) throws DriverException {
     var response = send(name, request);
-    if (!response.isNotFound()) {
-      requireSuccess(name, response);
-    }
+    return response.isNotFound() ? response : requireSuccess(name, response);
   }
 
   boolean isFile(String name) throws DriverException {
@@ -305,6 +337,7 @@ final class S3BucketOperations {
             .withQuery("encoding-type", "url")
             .withQuery(params);
     var response = requireSuccess(directory, sendListRequest(directory, request));
+    seaweedFs = response.header("server").startsWith("SeaweedFS");
     var listing = parse(directory, response, S3ResponseParser::parseListing);
     if (listing.token() != null && listing.token().equals(params.get("continuation-token"))) {
       throw new DriverException(

@@ -6,8 +6,9 @@ import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ClientResponse;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.TempFileNames;
+import io.kintsugi.storage.driver.support.BlockingBackoff;
 import io.vertx.core.http.HttpMethod;
-import java.util.ArrayList;
+import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -19,10 +20,12 @@ final class S3ConditionalWriteProbe {
   private static final Logger LOG = LoggerFactory.getLogger(S3ConditionalWriteProbe.class);
 
   private final S3BucketOperations bucket;
+  private final S3VersionCleaner versions;
   private volatile @Nullable Boolean supported;
 
-  S3ConditionalWriteProbe(S3BucketOperations bucket) {
+  S3ConditionalWriteProbe(S3BucketOperations bucket, S3VersionCleaner versions) {
     this.bucket = bucket;
+    this.versions = versions;
   }
 
   boolean isSupported() throws DriverException {
@@ -43,7 +46,11 @@ final class S3ConditionalWriteProbe {
     try {
       enforced = acceptsFirstWrite(name) && rejectsSecondWrite(name);
     } finally {
-      bucket.send(name, S3ClientRequest.of(HttpMethod.DELETE, bucket.key(name)));
+      try {
+        versions.remove(name);
+      } catch (DriverException e) {
+        LOG.debug("Failed to remove a temporary file error={}", e.error().describe());
+      }
     }
     if (!enforced) {
       LOG.warn("S3 server limitation bucket={} detail={}", bucket.settings().bucket(), LIMITATION);
@@ -67,6 +74,11 @@ final class S3ConditionalWriteProbe {
 
   private boolean rejectsSecondWrite(String name) throws DriverException {
     var response = put(name);
+    // Cloudflare R2 allows one write per second to a key.
+    var backoff = new BlockingBackoff(name, Duration.ofSeconds(2));
+    while (response.status() == 429 && backoff.pause()) {
+      response = put(name);
+    }
     if (response.status() == 412) {
       return true;
     }
@@ -83,11 +95,6 @@ final class S3ConditionalWriteProbe {
   }
 
   List<String> limitations() {
-    var limitations = new ArrayList<String>();
-    var cached = supported;
-    if (cached != null && !cached) {
-      limitations.add(LIMITATION);
-    }
-    return limitations;
+    return Boolean.FALSE.equals(supported) ? List.of(LIMITATION) : List.of();
   }
 }

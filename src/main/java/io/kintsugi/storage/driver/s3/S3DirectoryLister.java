@@ -68,13 +68,39 @@ final class S3DirectoryLister {
       var listing = fetch(token, after, Math.min(MAX_KEYS, limit + 1 + HIDDEN_KEY_ALLOWANCE));
       add(listing);
       token = listing.token();
-    } while (token != null && entries.size() <= limit);
+    } while (token != null && countSettled() <= limit);
+    if (bucket.hasRealDirectories()) {
+      addDirectoriesBeforeCursor();
+    }
     requireDirectoryExists();
     if (!entries.keySet().stream().allMatch(S3DirectoryLister::hasPortableOrder)) {
       return pageFromFullListing();
     }
     var page = entries.values().stream().limit(limit).toList();
     return new Page(page, entries.size() > limit ? page.getLast().key() : null);
+  }
+
+  /// Returns the number of entries before which no further response can insert any. A server that
+  /// sorts by name returns `a/` before `a.txt`.
+  private int countSettled() {
+    if (!bucket.hasRealDirectories()) {
+      return entries.size();
+    }
+    var lastName = entries.values().stream().map(Entry::name).max(Utf8Order.COMPARATOR);
+    return entries.headMap(lastName.orElse(""), true).size();
+  }
+
+  /// Such a server omits `a/` when it is asked to start after `a.txt`.
+  private void addDirectoriesBeforeCursor() throws DriverException {
+    var cursor = after.endsWith("/") ? after.substring(0, after.length() - 1) : after;
+    for (int end = 1; end <= cursor.length(); end++) {
+      var name = cursor.substring(0, end);
+      if (Utf8Order.compare(name + "/", after) > 0
+          && isAddressable(name)
+          && bucket.hasKeys(directory.isEmpty() ? name : directory + "/" + name)) {
+        entries.put(name + "/", new Entry(name, Kind.DIRECTORY, 0, Instant.EPOCH, null));
+      }
+    }
   }
 
   private void requireDirectoryExists() throws DriverException {

@@ -6,6 +6,7 @@ import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ClientResponse;
 import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.common.s3client.S3HttpClient;
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
@@ -44,6 +45,7 @@ public final class S3Driver implements StorageDriver {
   private final S3UsageTracker usage;
   private final S3ObjectMover mover;
   private final S3FlatListing flatListing;
+  private final S3VersionCleaner versions;
 
   public S3Driver(Vertx vertx, S3DriverSettings settings) {
     this(vertx, settings, Clock.systemUTC());
@@ -52,7 +54,8 @@ public final class S3Driver implements StorageDriver {
   public S3Driver(Vertx vertx, S3DriverSettings settings, Clock clock) {
     bucket = new S3BucketOperations(settings, new S3HttpClient(vertx, settings, clock));
     directories = new S3DirectoryEmulator(bucket);
-    probe = new S3ConditionalWriteProbe(bucket);
+    versions = new S3VersionCleaner(bucket, clock);
+    probe = new S3ConditionalWriteProbe(bucket, versions);
     usage = new S3UsageTracker(bucket);
     mover = new S3ObjectMover(bucket);
     flatListing = new S3FlatListing(bucket);
@@ -74,9 +77,19 @@ public final class S3Driver implements StorageDriver {
     return flatListing;
   }
 
-  /// Describes the server's deviations from S3 that have been detected so far.
-  public List<String> detectedLimitations() {
+  @Override
+  public List<String> limitations() {
     return probe.limitations();
+  }
+
+  @Override
+  public void purgeRemovedFiles(Runnable onRefusal) {
+    versions.enable(onRefusal);
+  }
+
+  @Override
+  public List<OriginFinding> inspectRetention(boolean mayWrite) throws DriverException {
+    return new S3RetentionInspector(bucket, versions).inspect(mayWrite);
   }
 
   @Override
@@ -165,6 +178,10 @@ public final class S3Driver implements StorageDriver {
     }
     if (directories.evict(directory)) {
       bucket.send(directory, S3ClientRequest.of(HttpMethod.DELETE, bucket.markerKey(directory)));
+      if (bucket.hasRealDirectories()) {
+        bucket.send(
+            directory, S3ClientRequest.of(HttpMethod.DELETE, bucket.directoryKey(directory)));
+      }
     }
   }
 
@@ -239,6 +256,9 @@ public final class S3Driver implements StorageDriver {
           usage.recordWrite(bytes);
           bucket.client().recordUpload(bytes);
           flatListing.recordWrite(name, etag);
+          if (mode == WriteMode.ON_PUBLISH) {
+            versions.purgeOld(name);
+          }
         });
   }
 
@@ -310,6 +330,7 @@ public final class S3Driver implements StorageDriver {
     requireWritable(name);
     flushFile(name);
     write(newWriter(name, content.length, WriteMode.UNCONDITIONAL), content);
+    versions.purgeOld(name);
   }
 
   private static void write(WriteHandle file, byte[] content) throws DriverException {
@@ -322,8 +343,7 @@ public final class S3Driver implements StorageDriver {
   @Override
   public void remove(String name) throws DriverException {
     requireWritable(name);
-    var request = S3ClientRequest.of(HttpMethod.DELETE, bucket.key(name));
-    bucket.delete(name, request);
+    versions.remove(name);
     usage.recordRemoval();
   }
 
@@ -336,14 +356,15 @@ public final class S3Driver implements StorageDriver {
     if (bucket.isFile(to)) {
       throw new DriverException(new DriverError.AlreadyExists(to));
     }
-    mover.move(from, to, source);
+    mover.copy(from, to, source);
+    versions.remove(from);
   }
 
   @Override
   public int abortStaleUploads(Instant before, Predicate<String> isOwned) throws DriverException {
     return bucket.settings().readOnly()
         ? 0
-        : new S3StaleUploadCleaner(bucket).abortStale(before, isOwned);
+        : new S3StaleUploadCleaner(bucket).abortStale(before, isOwned) + versions.sweep();
   }
 
   @Override

@@ -1,7 +1,7 @@
 package io.kintsugi.storage.driver.s3;
 
 import io.kintsugi.common.s3client.S3ClientRequest;
-import io.kintsugi.common.sigv4.SigV4;
+import io.kintsugi.common.s3client.S3ResponseParser;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.vertx.core.http.HttpMethod;
@@ -26,7 +26,7 @@ final class S3MultipartUpload {
   private final S3BucketOperations bucket;
   private final String name;
   private final String key;
-  private final String sourcePath;
+  private final String base;
   private final String sourceEtag;
   private final long sizeBytes;
   private final int partBytes;
@@ -46,7 +46,7 @@ final class S3MultipartUpload {
             bucket.settings().partBytes());
     key = bucket.key(name);
     sourceEtag = bucket.requireSuccess(base, bucket.head(base)).etag();
-    sourcePath = "/" + bucket.settings().bucket() + "/" + SigV4.uriEncode(bucket.key(base), true);
+    this.base = base;
   }
 
   void setMetadata(Map<String, String> headers) {
@@ -90,12 +90,8 @@ final class S3MultipartUpload {
       long from = position + copiedBytes;
       var part =
           nextPartRequest()
-              .withHeader("x-amz-copy-source", sourcePath)
               .withHeader("x-amz-copy-source-range", "bytes=" + from + "-" + (from + length - 1));
-      if (!sourceEtag.isEmpty()) {
-        part = part.withHeader("x-amz-copy-source-if-match", sourceEtag);
-      }
-      var response = bucket.sendLongRunning(name, part, length);
+      var response = bucket.sendCopy(name, part, base, sourceEtag, length);
       if (response.status() == 412) {
         throw new DriverException(
             new DriverError.Io(name, "the source object was replaced during the copy"));
@@ -113,7 +109,12 @@ final class S3MultipartUpload {
       uploadPart(new byte[0]);
     }
     var request = S3ClientRequest.completeUpload(key, String.valueOf(uploadId), partEtags);
-    var etag = bucket.parseCompletedEtag(name, bucket.sendLongRunning(name, request, sizeBytes));
+    var response = bucket.sendLongRunning(name, request, sizeBytes);
+    if (S3ResponseParser.parseError(response.body()).code().equals("InvalidPart")) {
+      // Cloudflare R2 requires parts of equal size, which copied ranges do not have.
+      bucket.disableRangeCopy();
+    }
+    var etag = bucket.parseCompletedEtag(name, response);
     uploadId = null;
     return etag;
   }

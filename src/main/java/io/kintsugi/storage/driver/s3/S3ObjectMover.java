@@ -2,14 +2,13 @@ package io.kintsugi.storage.driver.s3;
 
 import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ClientResponse;
-import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
 
-/// Renames an object by copying it server-side, checking the copy's length and deleting the source.
-/// A crash in between leaves both objects.
+/// Does the first half of a rename: copies an object server-side and checks the copy's length. A
+/// crash before the source is deleted leaves both objects.
 final class S3ObjectMover {
   /// Larger objects are copied in parts so that no single request takes long.
   private static final long PART_BYTES = 512L << 20;
@@ -20,13 +19,14 @@ final class S3ObjectMover {
     this.bucket = bucket;
   }
 
-  void move(String from, String to, S3ClientResponse source) throws DriverException {
+  void copy(String from, String to, S3ClientResponse source) throws DriverException {
     long size = source.contentLength();
     if (size > S3ObjectWriter.MAX_PARTS * PART_BYTES) {
       throw new DriverException(new DriverError.Io(from, "the object is too large to copy"));
     }
     if (size <= PART_BYTES) {
-      bucket.requireSuccess(to, bucket.sendLongRunning(to, copyRequest(from, to, source), size));
+      var request = S3ClientRequest.of(HttpMethod.PUT, bucket.key(to));
+      bucket.requireSuccess(to, bucket.sendCopy(to, request, from, source.etag(), size));
     } else {
       copyInParts(from, to, source, size);
     }
@@ -35,17 +35,6 @@ final class S3ObjectMover {
       throw new DriverException(
           new DriverError.Io(to, "the copy's length differs from the source's"));
     }
-    bucket.delete(from, S3ClientRequest.of(HttpMethod.DELETE, bucket.key(from)));
-  }
-
-  private S3ClientRequest copyRequest(String from, String to, S3ClientResponse source)
-      throws DriverException {
-    var path = "/" + bucket.settings().bucket() + "/" + SigV4.uriEncode(bucket.key(from), true);
-    var request =
-        S3ClientRequest.of(HttpMethod.PUT, bucket.key(to)).withHeader("x-amz-copy-source", path);
-    return source.etag().isEmpty()
-        ? request
-        : request.withHeader("x-amz-copy-source-if-match", source.etag());
   }
 
   private void copyInParts(String from, String to, S3ClientResponse source, long size)
@@ -58,15 +47,12 @@ final class S3ObjectMover {
       for (long pos = 0; pos < size; pos += PART_BYTES) {
         long end = Math.min(size, pos + PART_BYTES);
         var part =
-            copyRequest(from, to, source)
+            S3ClientRequest.of(HttpMethod.PUT, bucket.key(to))
                 .withHeader("x-amz-copy-source-range", "bytes=" + pos + "-" + (end - 1))
                 .withQuery("partNumber", Integer.toString(partEtags.size() + 1))
                 .withQuery("uploadId", uploadId);
-        partEtags.add(
-            bucket.parseElement(
-                to,
-                bucket.requireSuccess(to, bucket.sendLongRunning(to, part, end - pos)),
-                "ETag"));
+        var copied = bucket.sendCopy(to, part, from, source.etag(), end - pos);
+        partEtags.add(bucket.parseElement(to, bucket.requireSuccess(to, copied), "ETag"));
       }
       var completeRequest = S3ClientRequest.completeUpload(bucket.key(to), uploadId, partEtags);
       bucket.requireSuccess(to, bucket.sendLongRunning(to, completeRequest, size));

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.driver.sftp;
 
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverError;
@@ -15,6 +16,7 @@ import io.kintsugi.storage.driver.support.NameCollector;
 import io.kintsugi.storage.driver.support.OperationBudget;
 import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.driver.support.ReadAheadBuffer;
+import io.kintsugi.storage.driver.support.RecycleBinSearch;
 import io.kintsugi.storage.driver.support.RemoteValues;
 import io.kintsugi.storage.driver.support.SequentialFileWriter;
 import java.io.IOException;
@@ -545,6 +547,13 @@ public final class SftpDriver implements StorageDriver {
           var existing = SftpDirectoryLister.statOrNull(connection.sftp(), path(directory));
           return existing != null && existing.isDirectory() && !diskSpace(connection).isReadOnly();
         });
+  }
+
+  @Override
+  public List<OriginFinding> inspectRetention(boolean mayWrite) throws DriverException {
+    var root = callIdempotent("", connection -> connection.sftp().canonicalPath(path("")));
+    return RecycleBinSearch.inspect(
+        root, false, path -> callIdempotent("", connection -> connection.sftp().lstat(path)));
   }
 
   @Override

@@ -6,14 +6,19 @@ import static com.hierynomus.mssmb2.SMB2CreateDisposition.FILE_OVERWRITE;
 
 import com.hierynomus.msdtyp.AccessMask;
 import com.hierynomus.msfscc.fileinformation.FileAllInformation;
+import com.hierynomus.msfscc.fileinformation.FileStandardInformation;
 import com.hierynomus.mssmb2.SMB2CreateDisposition;
+import com.hierynomus.mssmb2.SMB2ShareAccess;
+import com.hierynomus.mssmb2.SMBApiException;
 import com.hierynomus.smbj.share.DiskShare;
 import com.hierynomus.smbj.share.File;
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.ListingPageBuilder;
 import io.kintsugi.storage.driver.LoginGate;
+import io.kintsugi.storage.driver.ShardOriginFiles;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.driver.support.AtomicFileWriter;
@@ -23,6 +28,7 @@ import io.kintsugi.storage.driver.support.NameCollector;
 import io.kintsugi.storage.driver.support.OperationBudget;
 import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.driver.support.ReadAheadBuffer;
+import io.kintsugi.storage.driver.support.RecycleBinSearch;
 import io.kintsugi.storage.driver.support.RemoteValues;
 import io.kintsugi.storage.driver.support.SequentialFileWriter;
 import java.nio.ByteBuffer;
@@ -54,6 +60,8 @@ public final class SmbDriver implements StorageDriver {
   /// connection lease.
   private final List<ReentrantReadWriteLock> nameLocks =
       Stream.generate(ReentrantReadWriteLock::new).limit(NAME_LOCK_STRIPES).toList();
+
+  private volatile boolean purging;
 
   public SmbDriver(SmbSettings settings) {
     this.settings = settings;
@@ -387,10 +395,47 @@ public final class SmbDriver implements StorageDriver {
   }
 
   @Override
+  public void purgeRemovedFiles(Runnable onRefusal) {
+    purging = true;
+  }
+
+  @Override
+  public List<OriginFinding> inspectRetention(boolean mayWrite) throws DriverException {
+    return RecycleBinSearch.inspect(
+        settings.root(),
+        true,
+        path -> callIdempotent("", share -> share.getFileInformation(path.replace('/', '\\'))));
+  }
+
+  /// Truncates a file as it is deleted, so that it takes no space in a recycle bin, which clients
+  /// may be unable to see. Returns false if it is open elsewhere, has other links or is missing.
+  private static boolean removeEmptied(DiskShare share, String path) {
+    var access =
+        EnumSet.of(AccessMask.DELETE, AccessMask.FILE_WRITE_DATA, AccessMask.FILE_READ_ATTRIBUTES);
+    var exclusive = EnumSet.noneOf(SMB2ShareAccess.class);
+    try (var file = share.openFile(path, access, null, exclusive, FILE_OPEN, null)) {
+      if (file.getFileInformation(FileStandardInformation.class).getNumberOfLinks() > 1) {
+        return false;
+      }
+      // In this order, a lost connection cannot leave an empty file under the name.
+      file.deleteOnClose();
+      file.setLength(0);
+      return true;
+    } catch (SMBApiException _) {
+      return false;
+    }
+  }
+
+  @Override
   public void remove(String name) throws DriverException {
     callIdempotent(
         name,
         share -> {
+          if (purging
+              && ShardOriginFiles.matches(name)
+              && removeEmptied(share, path(share, name))) {
+            return true;
+          }
           try (var file = openFile(share, name, EnumSet.of(AccessMask.DELETE), FILE_OPEN)) {
             file.deleteOnClose();
           } catch (RuntimeException | DriverException e) {

@@ -104,6 +104,9 @@ public final class DriverFactory {
       if (gate != null && refusedLogins != null) {
         gate.shareRefusals(refusedLogins);
       }
+      if (!definition.holdsFiles()) {
+        driver.purgeRemovedFiles(() -> {});
+      }
       return driver;
     } catch (IllegalArgumentException e) {
       throw invalidDefinition(definition, String.valueOf(e.getMessage()));

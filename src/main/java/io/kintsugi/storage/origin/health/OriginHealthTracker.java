@@ -35,6 +35,7 @@ public final class OriginHealthTracker {
   private final ReadStallDetector readStall = new ReadStallDetector();
   private final WriteStallDetector writeStall;
   private final Runnable listener;
+  private @Nullable String retentionConflict;
   private DeviceHealth deviceHealth = DeviceHealth.UNKNOWN;
   private @Nullable Long badSectorNanos;
   private boolean publishScheduled;
@@ -73,7 +74,8 @@ public final class OriginHealthTracker {
 
   /// Explains why the origin is not healthy, or returns null.
   public @Nullable String reason() {
-    return monitor.reason(degradedReason());
+    var reason = monitor.reason(degradedReason());
+    return reason == null ? retentionConflict : reason;
   }
 
   private @Nullable String degradedReason() {
@@ -226,6 +228,12 @@ public final class OriginHealthTracker {
     }
   }
 
+  /// Sets or clears the explanation for [OriginState#RETENTION_CONFLICT].
+  public void recordRetentionConflict(@Nullable String conflict) {
+    retentionConflict = conflict;
+    publishState();
+  }
+
   /// Ends or averts a stall.
   public void recordDurableWrite() {
     writeStall.recordDurableWrite();
@@ -253,6 +261,9 @@ public final class OriginHealthTracker {
     var freeSpace = capabilities.freeSpace();
     var flags = capabilities.flags();
     flags.addAll(extraFlags);
+    if (retentionConflict != null) {
+      flags.add(OriginState.RETENTION_CONFLICT);
+    }
     if (writeStall.isStalled()) {
       flags.add(OriginState.STALLED);
     }

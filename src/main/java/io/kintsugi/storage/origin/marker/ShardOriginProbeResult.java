@@ -6,7 +6,9 @@ import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.ShardOriginFiles;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.TempFileNames;
 import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.Observation;
 import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.RootContent;
 import java.util.Comparator;
@@ -30,9 +32,6 @@ public record ShardOriginProbeResult(
     @Nullable String device) {
   private static final Set<String> DATA_DIRECTORIES =
       Set.of(StoragePaths.OBJECTS, PackName.DIRECTORY, "journal");
-
-  /// Written and removed before an origin is added. A crash can leave it behind.
-  public static final String WRITE_TEST_FILE = "kintsugi-write-test";
 
   public static ShardOriginProbeResult failed(String reason) {
     return withoutRoot(new Observation.Failed(reason, false));
@@ -109,7 +108,8 @@ public record ShardOriginProbeResult(
   private static Observation classifyContent(List<String> names) {
     var relevant =
         names.stream()
-            .filter(name -> !name.equals(WRITE_TEST_FILE) && !HousekeepingNames.matches(name))
+            .filter(name -> !name.equals(ShardOriginFiles.WRITE_TEST))
+            .filter(name -> !TempFileNames.isTemporary(name) && !HousekeepingNames.matches(name))
             .toList();
     if (relevant.isEmpty()) {
       return new Observation.MarkerMissing(RootContent.EMPTY);

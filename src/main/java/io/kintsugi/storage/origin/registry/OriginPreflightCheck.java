@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.tree.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetFileRoot;
@@ -18,7 +19,9 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.OriginMarker;
+import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.ShardOriginFiles;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.config.DriverFactory;
 import io.kintsugi.storage.origin.health.FileOriginProbeResult;
@@ -34,13 +37,15 @@ import io.kintsugi.storage.origin.marker.ShardOriginProbeResult;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Probes a backend before an origin is added or its connection settings change. The only write is
-/// a test file on a new shard origin whose location is known to be empty.
+/// Probes a backend before an origin is added or its connection settings change. It writes only
+/// test files, to a shard origin whose location is known to be empty or its own.
 public final class OriginPreflightCheck {
   private static final Logger LOG = LoggerFactory.getLogger(OriginPreflightCheck.class);
 
@@ -67,6 +72,19 @@ public final class OriginPreflightCheck {
             .compose(root -> env.bus().request(SAVE_FILE_ROOT, root))
             .mapEmpty()
         : checkShardOrigin(definition, driver);
+  }
+
+  /// Runs an [OriginSurvey] after a successful [#check]. Never fails.
+  Future<List<OriginFinding>> survey(OriginDefinition definition, StorageDriver driver) {
+    var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
+    return executor
+        .run(() -> OriginSurvey.run(definition, driver, env::nanos))
+        .otherwise(cause ->
+            List.of(
+                OriginFinding.unknown(
+                    "The check of the server did not finish: "
+                        + DriverErrorMapper.toFailure(definition.id(), cause).text())))
+        .onComplete(_ -> executor.close());
   }
 
   /// Runs a check that may hang on the origin's mount, with the deadline of an operation.
@@ -172,9 +190,15 @@ public final class OriginPreflightCheck {
             if (probe.observation() instanceof Observation.RootMissing) {
               driver.createRoot();
             }
-            driver.remove(ShardOriginProbeResult.WRITE_TEST_FILE);
-            driver.createSmall(ShardOriginProbeResult.WRITE_TEST_FILE, new byte[1]);
-            driver.remove(ShardOriginProbeResult.WRITE_TEST_FILE);
+            var name = ShardOriginFiles.WRITE_TEST;
+            byte[] content = {1};
+            driver.remove(name);
+            driver.createSmall(name, content);
+            boolean intact = Arrays.equals(driver.readSmall(name, content.length), content);
+            driver.remove(name);
+            if (!intact) {
+              throw new DriverException(new DriverError.Io(name, "it reads back differently"));
+            }
             return true;
           } catch (DriverException e) {
             throw rejection(

@@ -15,6 +15,7 @@ import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.AttachOrigins;
@@ -38,6 +39,7 @@ import io.kintsugi.storage.origin.config.DriverFactory;
 import io.kintsugi.storage.origin.config.OriginDefinitionMerger;
 import io.kintsugi.storage.origin.config.OriginLocationGuard.Backend;
 import io.vertx.core.Future;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -167,6 +169,7 @@ public final class RegistryRequestHandler {
       throw conflict("Origin " + id + " already exists", "Choose another id.");
     }
     requireNoOverlap(definition);
+    var findings = new ArrayList<OriginFinding>();
     return registry
         .runExclusive(
             id,
@@ -176,6 +179,8 @@ public final class RegistryRequestHandler {
                     .compose(driver ->
                         preflightCheck
                             .check(definition, driver)
+                            .compose(_ -> preflightCheck.survey(definition, driver))
+                            .onSuccess(findings::addAll)
                             .compose(_ -> registry.save(definition, request.credentials(), 0))
                             .onFailure(_ -> preflightCheck.closeQuietly(driver))
                             .compose(version -> {
@@ -195,8 +200,9 @@ public final class RegistryRequestHandler {
                             })))
         .compose(_ -> awaitJournal(definition))
         .compose(_ -> registry.findMountWarning(id))
-        .compose(
-            warning -> views.build(id).map(view -> warning.map(view::withWarning).orElse(view)));
+        .onSuccess(warning -> warning.map(OriginFinding::warning).ifPresent(findings::add))
+        .compose(_ -> views.build(id))
+        .map(view -> view.withChecks(findings));
   }
 
   /// Waits until a rebuild would find a remote origin's address and credentials. It runs after the

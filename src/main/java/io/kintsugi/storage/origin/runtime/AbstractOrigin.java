@@ -146,6 +146,11 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
     return pendingCheck != null ? pendingCheck : trackCheck(runProbe());
   }
 
+  /// Like [#checkAfresh], but also looks at the server's settings where they matter.
+  public Future<OriginState> inspect() {
+    return checkAfresh();
+  }
+
   /// Probes the origin on request, for example after its quota has been raised.
   public Future<OriginState> checkAfresh() {
     capabilities.forgetRefusals();

@@ -61,6 +61,7 @@ public final class ShardOrigin extends AbstractOrigin {
   private final BackgroundThrottle throttle;
   private final @Nullable ListingCache listings;
   private final DeviceMonitor deviceMonitor;
+  private final RetentionMonitor retention;
   private DirectorySyncBatcher directorySync;
 
   /// Incremented whenever directory entries may have been lost, by a failed directory fsync or a
@@ -112,6 +113,8 @@ public final class ShardOrigin extends AbstractOrigin {
     listings = flatListing == null ? null : new ListingCache(context, this, flatListing);
     throttle.start();
     deviceMonitor = new DeviceMonitor(context, env, healthTracker::recordDeviceHealth);
+    retention = new RetentionMonitor(this);
+    driver.purgeRemovedFiles(() -> context.runOnContext(_ -> retention.inspect()));
   }
 
   public BackgroundThrottle throttle() {
@@ -291,6 +294,16 @@ public final class ShardOrigin extends AbstractOrigin {
         });
   }
 
+  @Override
+  public Future<OriginState> inspect() {
+    return checkAfresh()
+        .compose(_ ->
+            retention
+                .inspect()
+                .timeout(INSPECTION_WAIT.toMillis(), TimeUnit.MILLISECONDS)
+                .transform(_ -> Future.succeededFuture(state())));
+  }
+
   /// Probes the origin and inspects its disk.
   public Future<DeviceCheck> checkDevice() {
     return check()
@@ -323,6 +336,7 @@ public final class ShardOrigin extends AbstractOrigin {
       return;
     }
     healthTracker.recordProbe(result.failureReason(), nanos);
+    retention.inspectIfDue();
   }
 
   private void updateOwnership(Ownership result) {

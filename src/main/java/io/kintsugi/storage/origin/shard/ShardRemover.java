@@ -12,6 +12,7 @@ import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.ShardOriginFiles;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
@@ -38,7 +39,7 @@ import org.slf4j.LoggerFactory;
 /// A batch processes its files, syncs their directories and rereads the marker before it responds.
 /// A file reported as not found is therefore really absent, and not on an unmounted disk.
 public final class ShardRemover {
-  public static final String QUARANTINE = "quarantine";
+  public static final String QUARANTINE = ShardOriginFiles.QUARANTINE;
 
   private static final Logger LOG = LoggerFactory.getLogger(ShardRemover.class);
   private static final int MAX_NAMES = 256;

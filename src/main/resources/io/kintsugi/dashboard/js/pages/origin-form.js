@@ -1,7 +1,7 @@
 // The forms that add and edit an origin. Secrets are only ever sent, and only if they were typed.
 import { html, useState } from '../lib.js';
 import { request, url, useResource } from '../api.js';
-import { Field, FormDialog, toast } from '../components.js';
+import { closeDialog, Dialog, Field, FormDialog, showDialog, Status } from '../components.js';
 import * as format from '../format.js';
 
 export const KINDS = { local: 'Local directory', nfs: 'NFS mount', smb: 'SMB share', sftp: 'SFTP server', s3: 'S3 bucket' };
@@ -107,6 +107,14 @@ function clearedValue({ name, cleared, flag, size, placeholder }, origin) {
   return cleared ?? (size ? 0 : '');
 }
 
+const ChecksDialog = ({ origin }) => html`
+  <${Dialog} title="Origin ${origin.id} added">
+    <table class="table" id="origin-checks" aria-label="What the check of the server found"><tbody>
+      ${origin.checks.map(({ status, text }) => html`<tr><td><${Status} value=${status} /></td><td class="text-wrap">${text}</td></tr>`)}
+    </tbody></table>
+    <footer><button type="button" class="btn btn-primary" onClick=${closeDialog}>Done</button></footer>
+  <//>`;
+
 export function AddOriginDialog() {
   const [kind, setKind] = useState('local');
   const [role, setRole] = useState('shards');
@@ -117,10 +125,10 @@ export function AddOriginDialog() {
     const settings = changedSettings([...fields, ...generalFields(role)], values);
     const added = await request('POST', '/api/v1/origins', { id: values.id, kind, role, node: values.node, ...settings,
       encrypt_at_rest: values.encrypt_at_rest === (kind === 'local') ? values.encrypt_at_rest : undefined });
-    if (added.warning) toast(added.warning, 'warning');
+    showDialog(html`<${ChecksDialog} origin=${added} />`);
   }
   return html`
-    <${FormDialog} title="Add an origin" submitLabel="Test and add" done="Origin added" onSubmit=${add}>
+    <${FormDialog} title="Add an origin" submitLabel="Test and add" onSubmit=${add}>
       <${Field} name="id" label="Name" required half placeholder="disk9" pattern="[a-z0-9\\-]{1,63}" help="Lower-case letters, digits and hyphens." />
       <${Field} name="kind" label="Kind" options=${Object.entries(KINDS)} half onChange=${(event) => setKind(event.target.value)} />
       <${Field} name="role" label="Use" options=${ROLES} onChange=${(event) => setRole(event.target.value)} />

@@ -3,6 +3,7 @@ package io.kintsugi.storage.driver.sftp;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.storage.driver.DriverConformance;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
@@ -85,6 +86,15 @@ class SftpDriverIT extends DriverConformance {
   void openSshLacksOnlyDirectoryFlush() throws Exception {
     driver.createRoot();
     assertThat(driver.limitations()).containsExactly("SFTP cannot flush directories");
+  }
+
+  @Test
+  void reportsRecycleBinThatHoldsOurFiles() throws Exception {
+    driver.createRoot();
+    driver.createDirectory("#recycle");
+    assertThat(driver.inspectRetention(true)).noneMatch(OriginFinding::raisesAlert);
+    driver.createDirectory("#recycle/objects");
+    assertThat(driver.inspectRetention(true)).singleElement().matches(OriginFinding::raisesAlert);
     assertThat(driver.watch("", _ -> {})).isNull();
   }
 

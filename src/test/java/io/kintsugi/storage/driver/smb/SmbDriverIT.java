@@ -90,6 +90,25 @@ class SmbDriverIT extends DriverConformance {
   }
 
   @Test
+  void onlyShardOriginsKeepTheirDataOutOfTheRecycleBin() throws Exception {
+    var bin = server.data().resolve(".recycle").resolve(root);
+    var settings = server.settings("recycling", root, SambaServer.PASSWORD, MAX_ELAPSED);
+    try (var recycling = new SmbDriver(settings)) {
+      recycling.createRoot();
+      assertThat(recycling.inspectRetention(true).getFirst().text()).startsWith("No deleted");
+      for (int packNumber = 1; packNumber <= 2; packNumber++) {
+        recycling.createSmall("packs/0123456789abcdef-" + packNumber, new byte[100]);
+        recycling.remove("packs/0123456789abcdef-" + packNumber);
+        recycling.purgeRemovedFiles(() -> {});
+      }
+      assertThat(recycling.list("packs")).isEmpty();
+      assertThat(bin.resolve("packs/0123456789abcdef-1")).hasSize(100);
+      assertThat(bin.resolve("packs/0123456789abcdef-2")).isEmptyFile();
+      assertThat(recycling.inspectRetention(true).getFirst().text()).contains("bin .recycle");
+    }
+  }
+
+  @Test
   void doesNotSupportWatch() throws Exception {
     driver.createRoot();
     assertThat(driver.watch("", _ -> {})).isNull();

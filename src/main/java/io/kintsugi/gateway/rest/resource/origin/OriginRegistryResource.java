@@ -6,6 +6,7 @@ import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
@@ -30,11 +31,13 @@ import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to add, update, drain, rebalance and remove origins at runtime, and to configure
@@ -110,13 +113,22 @@ public final class OriginRegistryResource {
     var request = httpRequest.body(OriginRegistryResource::readCreate);
     return env.bus()
         .request(OriginRegistryContract.CREATE_ORIGIN, request)
-        .map(view ->
-            new RestResponse.Data(
-                RestResponse.CREATED,
-                PoolJsonMapper.toJson(view)
-                    .put("warning", view.warning())
-                    .put("note", OriginTrustWarnings.forNewOrigin(view.definition())),
-                Map.of()));
+        .map(view -> new RestResponse.Data(RestResponse.CREATED, describeNew(view), Map.of()));
+  }
+
+  private static JsonObject describeNew(OriginView view) {
+    var checks =
+        view.checks().stream()
+            .map(check -> JsonObject.of("status", check.status().label(), "text", check.text()));
+    var warning =
+        view.checks().stream()
+            .filter(check -> check.status() != OriginFinding.Status.OK)
+            .map(OriginFinding::text)
+            .collect(Collectors.joining(" "));
+    return PoolJsonMapper.toJson(view)
+        .put("checks", new JsonArray(checks.toList()))
+        .put("warning", warning.isEmpty() ? null : warning)
+        .put("note", OriginTrustWarnings.forNewOrigin(view.definition()));
   }
 
   private static CreateOrigin readCreate(JsonFieldReader body) {

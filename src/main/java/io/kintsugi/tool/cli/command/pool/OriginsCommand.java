@@ -190,8 +190,9 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     if (origin.hasNonNull("note")) {
       err().println("kintsugi: " + origin.path("note").asText());
     }
-    if (origin.hasNonNull("warning")) {
-      err().println("kintsugi: warning: " + origin.path("warning").asText());
+    for (var check : origin.path("checks")) {
+      err()
+          .printf("kintsugi: %s: %s%n", check.path("status").asText(), check.path("text").asText());
     }
     return exitCode;
   }

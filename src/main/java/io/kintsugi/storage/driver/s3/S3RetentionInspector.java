@@ -1,0 +1,129 @@
+package io.kintsugi.storage.driver.s3;
+
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3ResponseParser;
+import io.kintsugi.contract.origin.OriginFinding;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.ShardOriginFiles;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/// Judges a bucket's versioning, Object Lock and lifecycle rules for a shard origin.
+final class S3RetentionInspector {
+  /// Objects in these classes can be read without being restored.
+  private static final Set<String> ONLINE_CLASSES =
+      Set.of("STANDARD_IA", "ONEZONE_IA", "GLACIER_IR", "INTELLIGENT_TIERING");
+
+  private static final String TRANSITION = "Transition/StorageClass";
+
+  private final S3BucketOperations bucket;
+  private final S3VersionCleaner versions;
+
+  /// A part of the bucket's configuration.
+  ///
+  /// @param groups its rules, followed by its other fields; empty if the server did not reveal it
+  private record Setting(int status, List<Map<String, String>> groups) {
+    String field(String path) {
+      return groups.isEmpty() ? "" : groups.getLast().getOrDefault(path, "");
+    }
+  }
+
+  S3RetentionInspector(S3BucketOperations bucket, S3VersionCleaner versions) {
+    this.bucket = bucket;
+    this.versions = versions;
+  }
+
+  List<OriginFinding> inspect(boolean mayWrite) throws DriverException {
+    return List.of(inspectDeletion(mayWrite), inspectLifecycle());
+  }
+
+  private Setting read(String resource, String root) throws DriverException {
+    var response = bucket.sendListRequest("", S3ClientRequest.get("").withQuery(resource, ""));
+    int status = response.status();
+    if (S3VersionCleaner.isRefusal(response)) {
+      return new Setting(status, List.of());
+    }
+    if (response.isNotFound() || bucket.requireSuccess("", response).body().length() == 0) {
+      return new Setting(status, List.of(Map.of()));
+    }
+    try {
+      return new Setting(
+          status, S3ResponseParser.parseGroups(response.body(), root, Set.of("Rule")));
+    } catch (IOException _) {
+      // A server that does not know the request lists the bucket instead.
+      return new Setting(S3BucketOperations.NOT_IMPLEMENTED, List.of());
+    }
+  }
+
+  /// Unless the configuration rules it out, a test shows what happens to a deleted file.
+  private OriginFinding inspectDeletion(boolean mayWrite) throws DriverException {
+    var versioning = read("versioning", "VersioningConfiguration");
+    versions.recordStatus(versioning.field("Status"));
+    boolean excluded = !versioning.groups().isEmpty() && !versions.isVersioned();
+    if (!excluded
+        && read("object-lock", "ObjectLockConfiguration").groups().stream()
+            .anyMatch(rule -> !rule.getOrDefault("DefaultRetention/Mode", "").isEmpty())) {
+      return OriginFinding.problem(
+          "The bucket has Object Lock with a default retention, so deleted data is billed as old"
+              + " versions until that ends. Remove the default retention.");
+    }
+    if (!excluded && versions.keepsDeletedData(mayWrite)) {
+      return OriginFinding.problem(
+          "The bucket has versioning and refuses to delete old versions, so deleted data is still"
+              + " billed. Allow the key s3:ListBucketVersions and s3:DeleteObjectVersion, and check"
+              + " for Object Lock.");
+    }
+    if (versions.isVersioned()) {
+      return OriginFinding.ok("The bucket has versioning. Kintsugi deletes its own old versions.");
+    }
+    return excluded || mayWrite
+        ? OriginFinding.ok("The bucket has neither versioning nor Object Lock.")
+        : OriginFinding.warning("Versioning cannot be tested while the origin is not writable.");
+  }
+
+  private OriginFinding inspectLifecycle() throws DriverException {
+    var lifecycle = read("lifecycle", "LifecycleConfiguration");
+    if (lifecycle.status() == 403) {
+      return OriginFinding.unknown(
+          "The key may not read the bucket's lifecycle rules, which could expire or archive"
+              + " shards. Allow it s3:GetLifecycleConfiguration.");
+    }
+    if (lifecycle.groups().isEmpty()) {
+      return OriginFinding.warning(
+          "The server does not report lifecycle rules. Make sure that none expires files.");
+    }
+    for (var rule : lifecycle.groups()) {
+      boolean expires = rule.containsKey("Expiration/Days") || rule.containsKey("Expiration/Date");
+      boolean archives =
+          rule.containsKey(TRANSITION) && !ONLINE_CLASSES.contains(rule.get(TRANSITION));
+      if ((expires || archives) && coversOurFiles(rule)) {
+        return OriginFinding.problem(
+            "The bucket's lifecycle rule \"%s\" %s files of this origin, which loses their shards."
+                    .formatted(
+                        bucket.settings().sanitize(rule.getOrDefault("ID", "")),
+                        expires ? "expires" : "archives")
+                + " Remove the rule, or limit it to another prefix.");
+      }
+    }
+    return OriginFinding.ok("No lifecycle rule expires or archives files of this origin.");
+  }
+
+  /// Our files have no tags.
+  private boolean coversOurFiles(Map<String, String> rule) {
+    var prefix = join(rule, "Prefix", "Filter/Prefix", "Filter/And/Prefix");
+    return "Enabled".equals(rule.get("Status"))
+        && join(rule, "Filter/Tag/Key", "Filter/And/Tag/Key").isEmpty()
+        && ShardOriginFiles.TOP_LEVEL.stream()
+            .map(name -> bucket.settings().prefix() + name)
+            .anyMatch(key -> key.startsWith(prefix) || prefix.startsWith(key));
+  }
+
+  /// Returns the text of whichever of these alternative elements the rule has.
+  private static String join(Map<String, String> rule, String... paths) {
+    return Stream.of(paths).map(path -> rule.getOrDefault(path, "")).collect(Collectors.joining());
+  }
+}
