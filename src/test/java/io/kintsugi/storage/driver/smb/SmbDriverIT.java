@@ -281,7 +281,8 @@ class SmbDriverIT extends DriverConformance {
   @Test
   void mistypedUserDoesNotBecomeGuest() {
     var valid = server.settings("x");
-    assertMisconfigured(
+    assertLoginFails(
+        DriverError.CredentialRefused.class,
         new SmbSettings(
             valid.host(),
             valid.port(),
