@@ -520,8 +520,16 @@ components:
             access_key: {type: string, writeOnly: true}
             secret_key: {type: string, writeOnly: true}
             session_token: {type: string, writeOnly: true}
-            private_key: {type: string, writeOnly: true, description: In place of key_file}
-            host_keys: {type: string, writeOnly: true, description: In place of known_hosts}
+            private_key:
+              type: string
+              writeOnly: true
+              description: In place of key_file, optionally followed by its certificate
+            host_keys:
+              type: string
+              writeOnly: true
+              description: >-
+                In place of known_hosts. The error for an unknown or changed key has the details
+                host_key_fingerprint and host_keys; to trust the key, send the latter here
             ca_certificates: {type: string, writeOnly: true, description: In place of ca_file}
           additionalProperties: false
           description: Write-only credentials
@@ -618,8 +626,16 @@ components:
             access_key: {type: string, writeOnly: true}
             secret_key: {type: string, writeOnly: true}
             session_token: {type: string, writeOnly: true}
-            private_key: {type: string, writeOnly: true, description: In place of key_file}
-            host_keys: {type: string, writeOnly: true, description: In place of known_hosts}
+            private_key:
+              type: string
+              writeOnly: true
+              description: In place of key_file, optionally followed by its certificate
+            host_keys:
+              type: string
+              writeOnly: true
+              description: >-
+                In place of known_hosts. The error for an unknown or changed key has the details
+                host_key_fingerprint and host_keys; to trust the key, send the latter here
             ca_certificates: {type: string, writeOnly: true, description: In place of ca_file}
           additionalProperties: false
           description: Write-only credentials

@@ -148,6 +148,7 @@ class ArchitectureTest {
           "S3RequestMetrics.BUCKETS",
           "SftpConnectionFactory.PASSWORD_SENT",
           "SftpDriver.CREATE_NEW",
+          "SftpHostKeyCheck.ATTRIBUTE",
           "ShardHeader.MAGIC",
           "ShardHeader.ZEROS",
           "ShardVerifier.EMPTY",

@@ -6,12 +6,15 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.storage.driver.SambaServer;
 import io.kintsugi.storage.driver.SshServer;
+import io.kintsugi.tool.cli.CliResult;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import org.apache.sshd.common.config.keys.KeyUtils;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -39,7 +42,11 @@ class NetworkSharesIT {
       Files.createDirectory(samba.data().resolve("kintsugi"));
       try (var node = RunningNode.start(data, "--origins", "2", "--config", ssh.writeNodeConfig());
           var store = new NodeS3Client(node.s3Url())) {
-        add(node, sftpDefinition(ssh));
+        var addBox =
+            "origins add box sftp host=127.0.0.1 port=%d user=%s path=%s key_file=%s"
+                .formatted(
+                    ssh.port(), SshServer.USER, ssh.data().resolve("kintsugi"), ssh.file("user"));
+        trustHostKey(node, addBox, ssh.file("host.pub"), "is unknown");
         add(node, smbDefinition(samba));
         node.rest().put("/api/v1/buckets/" + BUCKET, "{\"layout\":{\"k\":2,\"m\":2}}");
         for (int i = 0; i < OBJECTS; i++) {
@@ -61,6 +68,9 @@ class NetworkSharesIT {
         await("SFTP origin recovered")
             .atMost(TIMEOUT)
             .until(() -> health(node, "box").equals("healthy"));
+        ssh.kill();
+        ssh.restartWithHostKey("other");
+        trustHostKey(node, "origins set box", ssh.file("other.pub"), "has changed");
         assertThat(node.rest().deepScanIssues()).isEmpty();
         assertPasswordNotLeaked(node);
         assertTreeCopesWithItsShare(node, store, samba);
@@ -68,9 +78,10 @@ class NetworkSharesIT {
       // Origins added at runtime, and their credentials, survive a restart.
       try (var node = RunningNode.start(data, "--origins", "2");
           var store = new NodeS3Client(node.s3Url())) {
-        await("SMB origin healthy")
+        await("both shares healthy")
             .atMost(TIMEOUT)
-            .until(() -> health(node, "nas").equals("healthy"));
+            .until(() ->
+                health(node, "nas").equals("healthy") && health(node, "box").equals("healthy"));
         assertAllReadable(store);
         assertThat(node.rest().deepScanIssues()).isEmpty();
         assertPasswordNotLeaked(node);
@@ -145,17 +156,22 @@ class NetworkSharesIT {
     assertThat(created.toString()).doesNotContain(SambaServer.PASSWORD);
   }
 
-  private static String sftpDefinition(SshServer server) {
-    return """
-    {"id": "box", "origin_type": "sftp", "host": "127.0.0.1", "port": %d, "user": "%s",
-     "path": "%s", "key_file": "%s", "known_hosts": "%s"}
-    """
-        .formatted(
-            server.port(),
-            SshServer.USER,
-            server.data().resolve("kintsugi"),
-            server.file("user"),
-            server.file("known_hosts"));
+  /// The command must fail until it names the fingerprint of the server's key.
+  private static void trustHostKey(RunningNode node, String command, Path key, String problem)
+      throws Exception {
+    var fingerprint = KeyUtils.getFingerPrint(KeyUtils.loadPublicKey(key));
+    var option = " --trust-host-key ";
+    var refused = cli(node, command);
+    assertThat(refused.code()).isNotZero();
+    assertThat(refused.err()).contains(problem, option + fingerprint);
+    assertThat(cli(node, command + option + "SHA256:other").err()).contains("is not the key");
+    var trusted = cli(node, command + option + fingerprint);
+    assertThat(trusted.code()).as(trusted.err()).isZero();
+    assertThat(trusted.out()).contains("ours");
+  }
+
+  private static CliResult cli(RunningNode node, String command) {
+    return CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), command.split(" ", -1));
   }
 
   private static String smbDefinition(SambaServer server) {

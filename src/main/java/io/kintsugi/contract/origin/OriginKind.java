@@ -36,6 +36,10 @@ public enum OriginKind implements LabeledEnum {
   /// The credential that takes the place of the file in `known_hosts`.
   public static final String HOST_KEYS = "host_keys";
 
+  /// The detail of a failure that names an untrusted key. The detail [#HOST_KEYS] then has the
+  /// credential that trusts it.
+  public static final String HOST_KEY_FINGERPRINT = "host_key_fingerprint";
+
   /// The credential that takes the place of the file in `ca_file`.
   public static final String CA_CERTIFICATES = "ca_certificates";
 

@@ -173,6 +173,11 @@ public interface StorageDriver extends AutoCloseable {
     }
   }
 
+  /// Returns the key for which the last connection was refused, or null.
+  default @Nullable UntrustedHostKey untrustedHostKey() {
+    return null;
+  }
+
   /// Makes operations on names fail with [DriverError.Disconnected] unless the root that they
   /// actually use has this identity, where the backend can tell. Also repeats the [RootCheck] at
   /// the next operation. Does not block.

@@ -19,6 +19,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.sshd.common.config.keys.PublicKeyEntry;
 import org.apache.sshd.common.file.virtualfs.VirtualFileSystemFactory;
 import org.apache.sshd.common.keyprovider.KeyPairProvider;
+import org.apache.sshd.core.CoreModuleProperties;
 import org.apache.sshd.server.SshServer;
 import org.apache.sshd.server.auth.keyboard.UserAuthKeyboardInteractiveFactory;
 import org.apache.sshd.server.auth.password.UserAuthPasswordFactory;
@@ -76,6 +77,16 @@ class SftpMinimalServerTest {
             null,
             directory.resolve("known_hosts"),
             ConnectionPoolSettings.DEFAULT));
+  }
+
+  @Test
+  void answersKeyboardInteractivePromptInAnyLanguage() throws Exception {
+    server.setUserAuthFactories(List.of(UserAuthKeyboardInteractiveFactory.INSTANCE));
+    CoreModuleProperties.KB_SERVER_INTERACTIVE_PROMPT.set(server, "Passwort: ");
+    try (var driver = driver(PASSWORD)) {
+      driver.createRoot();
+      assertThat(driver.list("")).isEmpty();
+    }
   }
 
   @Test

@@ -7,10 +7,14 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Runs OpenSSH on loopback with all its state in one directory.
+/// Runs OpenSSH on loopback with Debian's shipped configuration and all its state in one directory.
+/// It has the three usual host keys, and `known_hosts` lists the Ed25519 one, as after a first
+/// `ssh`.
 public final class SshServer implements AutoCloseable {
   public static final String USER = System.getProperty("user.name");
 
@@ -23,7 +27,7 @@ public final class SshServer implements AutoCloseable {
     this.port = port;
   }
 
-  public static SshServer start(Path directory) throws Exception {
+  public static SshServer start(Path directory, String... options) throws Exception {
     Files.createDirectories(directory.resolve("data"));
     if (USER.equals("root")) {
       // As root, sshd requires its privilege separation directory.
@@ -31,30 +35,54 @@ public final class SshServer implements AutoCloseable {
     }
     var server = new SshServer(directory, ServerProcess.freePort());
     for (var key : new String[] {"host", "user", "other"}) {
-      ServerProcess.run(
-          "", "/usr/bin/ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", directory + "/" + key);
+      generateKey(directory.resolve(key), "-t", "ed25519");
     }
+    generateKey(directory.resolve("host_ecdsa"), "-t", "ecdsa");
+    generateKey(directory.resolve("host_rsa"), "-t", "rsa", "-b", "2048");
     Files.copy(directory.resolve("user.pub"), directory.resolve("authorized_keys"));
     Files.writeString(directory.resolve("known_hosts"), server.knownHost("host.pub"));
     Files.writeString(directory.resolve("wrong_hosts"), server.knownHost("other.pub"));
-    Files.writeString(
-        directory.resolve("sshd_config"),
-        """
-        Port %d
-        ListenAddress 127.0.0.1
-        HostKey %s/host
-        AuthorizedKeysFile %s/authorized_keys
-        PidFile %s/sshd.pid
-        StrictModes no
-        UsePAM no
-        PasswordAuthentication yes
-        PermitRootLogin yes
-        MaxStartups 100
-        Subsystem sftp internal-sftp
-        """
-            .formatted(server.port, directory, directory, directory));
+    server.configure(options);
     server.restart();
     return server;
+  }
+
+  /// Writes an unencrypted key, unless the options include `-N`.
+  public static void generateKey(Path file, String... options) throws Exception {
+    var command = new ArrayList<>(List.of("/usr/bin/ssh-keygen", "-q", "-N", "", "-f", "" + file));
+    command.addAll(List.of(options));
+    ServerProcess.run("", command.toArray(String[]::new));
+  }
+
+  /// Takes effect with the next [#restart]. The user's keys come from a command, because
+  /// `StrictModes` refuses a file below `/tmp`. `HOME` keeps the shell that starts the SFTP server
+  /// from reading the user's own scripts. Only root can use PAM.
+  ///
+  /// @param options lines of `sshd_config` that take precedence over the shipped ones
+  public void configure(String... options) throws IOException {
+    Files.writeString(
+        file("sshd_config"),
+        """
+        Port %1$d
+        ListenAddress 127.0.0.1
+        HostKey %2$s/host
+        HostKey %2$s/host_ecdsa
+        HostKey %2$s/host_rsa
+        PidFile %2$s/sshd.pid
+        SetEnv HOME=%2$s
+        AuthorizedKeysFile none
+        AuthorizedKeysCommand /bin/cat %2$s/authorized_keys
+        AuthorizedKeysCommandUser %3$s
+        %4$s
+        %5$s
+        Include /usr/share/openssh/sshd_config
+        """
+            .formatted(
+                port,
+                directory,
+                USER,
+                USER.equals("root") ? "" : "UsePAM no",
+                String.join("\n", options)));
   }
 
   private String knownHost(String publicKey) throws IOException {

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.sshd.client.ClientFactoryManager;
 import org.apache.sshd.client.session.ClientSessionImpl;
+import org.apache.sshd.common.FactoryManager;
 import org.apache.sshd.common.io.IoSession;
 import org.apache.sshd.common.io.IoWriteFuture;
 import org.apache.sshd.common.util.buffer.Buffer;
@@ -20,6 +21,14 @@ final class BoundedClientSession extends ClientSessionImpl {
     // Assigned first, because the superclass constructor already sends packets.
     queuedPackets = new AtomicInteger();
     super(client, socket);
+  }
+
+  /// Ignores the session's own list, which Apache SSHD reorders for the login. A later key exchange
+  /// would then ask for another host key.
+  @Override
+  protected String resolveAvailableSignaturesProposal(FactoryManager client) {
+    var algorithms = client.getSignatureFactoriesNames();
+    return String.join(",", SftpHostKeyCheck.of(this).sortAlgorithms(algorithms));
   }
 
   @Override

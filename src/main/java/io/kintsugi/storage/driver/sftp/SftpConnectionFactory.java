@@ -6,22 +6,20 @@ import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.LoginGate;
 import io.kintsugi.storage.driver.SecretFileReader;
+import io.kintsugi.storage.driver.UntrustedHostKey;
 import io.kintsugi.storage.driver.support.ConnectionPool;
 import io.kintsugi.storage.driver.support.Deadline;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
 import org.apache.sshd.client.SshClient;
 import org.apache.sshd.client.auth.UserAuthFactory;
 import org.apache.sshd.client.auth.keyboard.UserAuthKeyboardInteractive;
 import org.apache.sshd.client.auth.keyboard.UserAuthKeyboardInteractiveFactory;
+import org.apache.sshd.client.auth.keyboard.UserInteraction;
 import org.apache.sshd.client.auth.password.PasswordIdentityProvider;
 import org.apache.sshd.client.auth.password.UserAuthPassword;
 import org.apache.sshd.client.auth.password.UserAuthPasswordFactory;
@@ -30,16 +28,15 @@ import org.apache.sshd.client.config.hosts.HostConfigEntryResolver;
 import org.apache.sshd.client.session.ClientSession;
 import org.apache.sshd.client.session.ClientSessionImpl;
 import org.apache.sshd.client.session.SessionFactory;
+import org.apache.sshd.common.AttributeRepository;
 import org.apache.sshd.common.AttributeRepository.AttributeKey;
 import org.apache.sshd.common.NamedFactory;
-import org.apache.sshd.common.NamedResource;
 import org.apache.sshd.common.cipher.BuiltinCiphers;
 import org.apache.sshd.common.cipher.Cipher;
 import org.apache.sshd.common.config.keys.FilePasswordProvider;
 import org.apache.sshd.common.config.keys.KeyUtils;
 import org.apache.sshd.common.io.IoSession;
 import org.apache.sshd.common.keyprovider.KeyIdentityProvider;
-import org.apache.sshd.common.util.security.SecurityUtils;
 import org.apache.sshd.core.CoreModuleProperties;
 import org.apache.sshd.sftp.SftpModuleProperties;
 import org.apache.sshd.sftp.client.SftpClientFactory;
@@ -62,6 +59,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
           BuiltinCiphers.aes128gcm,
           BuiltinCiphers.aes256gcm,
           BuiltinCiphers.aes128ctr,
+          BuiltinCiphers.aes192ctr,
           BuiltinCiphers.aes256ctr,
           BuiltinCiphers.cc20p1305_openssh);
 
@@ -72,10 +70,13 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
 
   private final SftpClientFactory sftpClientFactory;
   private final LoginGate loginGate = new LoginGate();
+  private final SftpUserKeys userKeys;
   private volatile SecretFileReader keyReader = SecretFileReader::readAny;
+  private volatile @Nullable UntrustedHostKey untrustedHostKey;
 
   SftpConnectionFactory(SftpSettings settings) {
     this.settings = settings;
+    userKeys = new SftpUserKeys(settings);
     client = SshClient.setUpDefaultClient();
     client.setHostConfigEntryResolver(HostConfigEntryResolver.EMPTY);
     client.setKeyIdentityProvider(KeyIdentityProvider.EMPTY_KEYS_PROVIDER);
@@ -83,7 +84,14 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
     client.setFilePasswordProvider(FilePasswordProvider.EMPTY);
     client.setUserAuthFactories(authMethods());
     client.setCipherFactories(List.<NamedFactory<Cipher>>copyOf(CIPHERS));
-    client.setServerKeyVerifier(SftpHostKeys.verifier(settings));
+    client.setServerKeyVerifier(
+        (session, _, key) -> SftpHostKeyCheck.of(session).verify(session, key));
+    // An invalid certificate counts as the plain key in it, which may be listed too.
+    CoreModuleProperties.ABORT_ON_INVALID_CERTIFICATE.set(client, false);
+    // As in OpenSSH before 10.3, such a certificate is valid for all hosts of its authority.
+    CoreModuleProperties.ALLOW_EMPTY_CERTIFICATE_PRINCIPALS.set(client, true);
+    // Answers a hidden prompt in any language, not only one that contains "password".
+    client.getProperties().put(UserInteraction.INTERACTIVE_PASSWORD_PROMPT, ":");
     CoreModuleProperties.PASSWORD_PROMPTS.set(client, 1);
     // The server has no reason to open a channel.
     client.setChannelFactories(List.of());
@@ -184,13 +192,18 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
 
   @Override
   public SftpConnection connect(Deadline deadline) throws DriverException {
-    var keys = loadKeys();
+    var keys = userKeys.load(keyReader);
+    var hostKeyCheck = new SftpHostKeyCheck(settings);
+    var context = AttributeRepository.ofKeyValuePair(SftpHostKeyCheck.ATTRIBUTE, hostKeyCheck);
+    // The principals of a host certificate are compared with this name.
+    var host = settings.host().toLowerCase(Locale.ROOT);
+    untrustedHostKey = null;
     var login = beginLogin(keys);
     ClientSession session = null;
     try {
       session =
           client
-              .connect(settings.user(), settings.host(), settings.port())
+              .connect(settings.user(), host, settings.port(), context)
               .verify(deadline.remaining())
               .getClientSession();
       keys.forEach(session::addPublicKeyIdentity);
@@ -210,11 +223,16 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
 
   private DriverException connectFailure(@Nullable ClientSession session, Exception cause) {
     closeSession(session);
+    var rejection = session == null ? null : SftpHostKeyCheck.of(session).rejection();
+    if (rejection != null) {
+      untrustedHostKey = rejection.offer();
+      return new DriverException(new DriverError.Misconfigured("", rejection.reason()));
+    }
     if (!(cause instanceof IOException e)) {
       return new DriverException(
           new DriverError.Disconnected("", ConnectionErrors.describe(cause)), cause);
     }
-    var reason = SftpErrorMapper.describeMisconfiguration(e, settings);
+    var reason = SftpErrorMapper.describeMisconfiguration(e);
     var error =
         reason == null
             ? SftpErrorMapper.classify("", e)
@@ -237,42 +255,8 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
     keyReader = reader;
   }
 
-  private List<KeyPair> loadKeys() throws DriverException {
-    var file = settings.keyFile();
-    var stored = settings.privateKey();
-    if (file == null && stored == null) {
-      return List.of();
-    }
-    var source = stored == null ? String.valueOf(file) : "the credential private_key";
-    var passphrase = settings.passphrase();
-    var provider =
-        passphrase == null
-            ? FilePasswordProvider.EMPTY
-            : FilePasswordProvider.of(passphrase.reveal());
-    try (var content =
-        new ByteArrayInputStream(
-            stored == null
-                ? keyReader.read(Objects.requireNonNull(file))
-                : stored.reveal().getBytes(StandardCharsets.UTF_8))) {
-      var keys = new ArrayList<KeyPair>();
-      var loaded =
-          SecurityUtils.loadKeyPairIdentities(
-              null, NamedResource.ofName(source), content, provider);
-      if (loaded != null) {
-        loaded.forEach(keys::add);
-      }
-      if (!keys.isEmpty()) {
-        return keys;
-      }
-    } catch (IOException | GeneralSecurityException | RuntimeException e) {
-      // The cause is dropped deliberately: its message may contain key material.
-      throw new DriverException(
-          new DriverError.Misconfigured(
-              "",
-              "cannot read a private key from " + source + ": " + SecretFileReader.describe(e)));
-    }
-    throw new DriverException(
-        new DriverError.Misconfigured("", source + " contains no private key"));
+  @Nullable UntrustedHostKey untrustedHostKey() {
+    return untrustedHostKey;
   }
 
   @Override

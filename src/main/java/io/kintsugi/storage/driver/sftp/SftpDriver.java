@@ -9,6 +9,7 @@ import io.kintsugi.storage.driver.LoginGate;
 import io.kintsugi.storage.driver.SecretFileReader;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileNames;
+import io.kintsugi.storage.driver.UntrustedHostKey;
 import io.kintsugi.storage.driver.support.AtomicFileWriter;
 import io.kintsugi.storage.driver.support.ConnectionPool;
 import io.kintsugi.storage.driver.support.FoldedNames;
@@ -47,12 +48,15 @@ public final class SftpDriver implements StorageDriver {
   private final FoldedNames foldedNames =
       new FoldedNames(this, this::exists, /* checksParents= */ false);
   private final SftpSettings settings;
+  private final String root;
   private final SftpConnectionFactory connectionFactory;
   private final ConnectionPool<SftpConnection> pool;
   private final Semaphore readAheadPermits = new Semaphore(ReadAheadBuffer.MAX_STREAMS);
 
   public SftpDriver(SftpSettings settings) {
     this.settings = settings;
+    // Servers resolve a relative path against the home directory, but do not expand a tilde.
+    root = settings.root().replaceFirst("^(~(?=/|$)|$)", ".");
     connectionFactory = new SftpConnectionFactory(settings);
     pool = new ConnectionPool<>(settings.pool(), connectionFactory);
   }
@@ -65,6 +69,11 @@ public final class SftpDriver implements StorageDriver {
   @Override
   public LoginGate loginGate() {
     return connectionFactory.loginGate();
+  }
+
+  @Override
+  public @Nullable UntrustedHostKey untrustedHostKey() {
+    return connectionFactory.untrustedHostKey();
   }
 
   private interface Operation<T> {
@@ -146,7 +155,6 @@ public final class SftpDriver implements StorageDriver {
   }
 
   private String path(String name) {
-    var root = settings.root().isEmpty() ? "." : settings.root();
     return name.isEmpty() ? root : root + "/" + name;
   }
 

@@ -63,15 +63,13 @@ final class SftpErrorMapper {
   }
 
   /// Explains a connection failure that needs operator action; null for other failures.
-  static @Nullable String describeMisconfiguration(IOException cause, SftpSettings settings) {
+  static @Nullable String describeMisconfiguration(IOException cause) {
     if (!(cause instanceof SshException e)) {
       return null;
     }
     return switch (e.getDisconnectCode()) {
       case SshConstants.SSH2_DISCONNECT_KEY_EXCHANGE_FAILED ->
           "the key exchange failed; check that the server offers current SSH algorithms";
-      case SshConstants.SSH2_DISCONNECT_HOST_KEY_NOT_VERIFIABLE ->
-          SftpHostKeys.describeRejection(settings);
       default -> null;
     };
   }

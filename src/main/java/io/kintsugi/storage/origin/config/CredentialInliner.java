@@ -3,7 +3,8 @@ package io.kintsugi.storage.origin.config;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.storage.driver.SecretFileReader;
-import io.kintsugi.storage.driver.sftp.SftpHostKeys;
+import io.kintsugi.storage.driver.sftp.KnownHosts;
+import io.kintsugi.storage.driver.sftp.SftpUserKeys;
 import io.kintsugi.storage.origin.config.OriginLocationGuard.Backend;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -87,17 +88,20 @@ final class CredentialInliner {
   }
 
   private void inlineSftp() {
-    inlineSecretFile(OriginKind.PRIVATE_KEY, "key_file");
+    var keyFile = settings.get("key_file");
+    if (keyFile != null) {
+      inline(
+          OriginKind.PRIVATE_KEY,
+          "key_file",
+          () -> SftpUserKeys.readWithCertificate(secretFiles, Path.of(keyFile)).strip());
+    }
     inline(
         OriginKind.HOST_KEYS,
         "known_hosts",
-        () -> {
-          var file = NetworkShareDriverFactory.knownHostsFile(settings);
-          int port = NetworkShareDriverFactory.sftpPort(settings);
-          return Files.isRegularFile(file)
-              ? SftpHostKeys.readLinesFor(file, settings.getOrDefault("host", ""), port)
-              : null;
-        });
+        () ->
+            new KnownHosts(
+                    settings.getOrDefault("host", ""), NetworkShareDriverFactory.sftpPort(settings))
+                .readLines(NetworkShareDriverFactory.knownHostsFile(settings)));
   }
 
   private void inlineSecretFile(String name, String setting) {

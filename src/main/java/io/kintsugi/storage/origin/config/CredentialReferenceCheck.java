@@ -49,7 +49,9 @@ public final class CredentialReferenceCheck {
       OriginDefinition changed,
       @Nullable OriginCredentials supplied) {
     for (var name : stored.values().keySet()) {
+      // Host keys are not sent, and each names its server.
       if (!isSameServer(previous, changed)
+          && !name.equals(OriginKind.HOST_KEYS)
           && (supplied == null || !supplied.values().containsKey(name))) {
         throw invalid(changed, "credentials." + name, "must be given again for another server");
       }

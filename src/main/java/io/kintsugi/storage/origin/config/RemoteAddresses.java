@@ -59,7 +59,7 @@ final class RemoteAddresses {
         switch (definition.kind()) {
           case SMB -> (settings.get("share") + "/" + normalize(path)).toLowerCase(Locale.ROOT);
           // Accounts that are confined to their own directories have different files at one path.
-          case SFTP -> settings.get("user") + "/" + normalize(path);
+          case SFTP -> settings.get("user") + "/" + normalize(path.replaceFirst("^~(/|$)", ""));
           default -> settings.get("bucket") + "/" + settings.getOrDefault("prefix", "");
         };
     // One server may offer the same buckets with and without TLS.

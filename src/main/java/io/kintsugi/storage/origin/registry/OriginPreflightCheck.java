@@ -67,11 +67,27 @@ public final class OriginPreflightCheck {
   /// accept.
   Future<Void> check(OriginDefinition definition, StorageDriver driver) {
     driver.requestLoginRetry();
-    return definition.holdsFiles()
-        ? checkFileOrigin(definition, driver)
-            .compose(root -> env.bus().request(SAVE_FILE_ROOT, root))
-            .mapEmpty()
-        : checkShardOrigin(definition, driver);
+    Future<Void> checked =
+        definition.holdsFiles()
+            ? checkFileOrigin(definition, driver)
+                .compose(root -> env.bus().request(SAVE_FILE_ROOT, root))
+                .mapEmpty()
+            : checkShardOrigin(definition, driver);
+    return checked.recover(cause -> Future.failedFuture(withUntrustedHostKey(cause, driver)));
+  }
+
+  /// Adds what a client needs to ask the operator and to repeat the request with the key.
+  private static Throwable withUntrustedHostKey(Throwable cause, StorageDriver driver) {
+    var key = driver.untrustedHostKey();
+    return key == null
+        ? cause
+        : KintsugiException.from(cause)
+            .withDetails(
+                Map.of(
+                    OriginKind.HOST_KEY_FINGERPRINT,
+                    key.fingerprint(),
+                    OriginKind.HOST_KEYS,
+                    key.knownHostsLine()));
   }
 
   /// Runs an [OriginSurvey] after a successful [#check]. Never fails.

@@ -290,9 +290,10 @@ public final class RegistryRequestHandler {
     var settings = request.change().settings();
     boolean changesAccess =
         request.change().credentials() != null || (settings != null && !settings.isEmpty());
+    // Even unchanged credentials test the connection, which is how a changed host key is shown.
     boolean needsReopen =
         OriginDefinitionMerger.requiresReopen(entry.definition(), definition)
-            || !credentials.equals(entry.credentials())
+            || request.change().credentials() != null
             || (definition.enabled() && !entry.isDeployed());
     return registry
         .runExclusive(

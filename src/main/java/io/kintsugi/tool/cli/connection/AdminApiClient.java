@@ -206,7 +206,8 @@ public final class AdminApiClient {
           hint = "The token expired at " + tree.path("details").path("expires_at").asText() + ".";
         }
         var text = describe(tree, code);
-        return new CliException(code, hint.isEmpty() ? text : text + "\n" + hint);
+        return new CliException(code, hint.isEmpty() ? text : text + "\n" + hint)
+            .withDetails(tree.path("details"));
       }
     } catch (IOException e) {
       if (response.statusCode() == SERVICE_UNAVAILABLE) {

@@ -1,5 +1,7 @@
 package io.kintsugi.tool.cli.support;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import java.io.IOException;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.AccessDeniedException;
@@ -11,6 +13,7 @@ public final class CliException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   private final String code;
+  private transient JsonNode details = MissingNode.getInstance();
 
   public CliException(String code, String message) {
     super(message);
@@ -37,5 +40,15 @@ public final class CliException extends RuntimeException {
   /// Returns the node's error code, or a client-side code such as `USAGE` or `NO_NODE`.
   public String code() {
     return code;
+  }
+
+  public CliException withDetails(JsonNode errorDetails) {
+    details = errorDetails;
+    return this;
+  }
+
+  /// Returns a detail of the node's error, or an empty string.
+  public String detail(String name) {
+    return details.path(name).asText();
   }
 }

@@ -34,8 +34,8 @@ const CONNECTION_FIELDS = {
     { name: 'path', label: 'Directory', placeholder: '/srv/kintsugi', required: true },
     password,
     { name: 'passphrase', label: 'Passphrase of the key', secret: true },
-    { name: 'private_key', label: 'Private key, instead of a password', secret: true, type: 'textarea' },
-    { name: 'host_keys', label: 'Host keys', secret: true, type: 'textarea', help: "The server's lines of a known_hosts file. Without them, the node's own file must list the server." },
+    { name: 'private_key', label: 'Private key, instead of a password', secret: true, type: 'textarea', help: 'If it has a certificate, append that.' },
+    { name: 'host_keys', label: 'Host keys', secret: true, type: 'textarea', help: "Optional: the server's lines of a known_hosts file. If its key is unknown, you are asked whether to trust it." },
   ],
   s3: [
     { name: 'endpoint', label: 'Endpoint', placeholder: 'https://s3.example.com', help: 'Leave empty for AWS.' },
@@ -115,7 +115,27 @@ const ChecksDialog = ({ origin }) => html`
     <footer><button type="button" class="btn btn-primary" onClick=${closeDialog}>Done</button></footer>
   <//>`;
 
+/** Returns a function that sends an origin, and a switch that appears if its server's key is refused. */
+function useHostKeyTrust() {
+  const [offer, setOffer] = useState();
+  async function send(method, path, body, values) {
+    const trusted = values.trust_host_key && { credentials: { ...body.credentials, host_keys: offer.host_keys } };
+    try {
+      return await request(method, path, { ...body, ...trusted });
+    } catch (error) {
+      if (error.details?.host_key_fingerprint) setOffer(error.details);
+      throw error;
+    }
+  }
+  // The key turns the switch off when another host key is offered.
+  return [send, offer && html`
+    <${Field} key=${offer.host_keys} type="checkbox" name="trust_host_key"
+      label=${html`Trust the host key <code>${offer.host_key_fingerprint}</code>`}
+      help="First compare it with the fingerprint that the server's operator publishes. Whoever has this key receives the password and the data." />`];
+}
+
 export function AddOriginDialog() {
+  const [send, trustSwitch] = useHostKeyTrust();
   const [kind, setKind] = useState('local');
   const [role, setRole] = useState('shards');
   const cluster = useResource('/api/v1/nodes', [], 0);
@@ -123,8 +143,8 @@ export function AddOriginDialog() {
   async function add(values) {
     if (!cluster.data) throw cluster.error ?? new Error('The list of nodes is still loading. Try again.');
     const settings = changedSettings([...fields, ...generalFields(role)], values);
-    const added = await request('POST', '/api/v1/origins', { id: values.id, kind, role, node: values.node, ...settings,
-      encrypt_at_rest: values.encrypt_at_rest === (kind === 'local') ? values.encrypt_at_rest : undefined });
+    const added = await send('POST', '/api/v1/origins', { id: values.id, kind, role, node: values.node, ...settings,
+      encrypt_at_rest: values.encrypt_at_rest === (kind === 'local') ? values.encrypt_at_rest : undefined }, values);
     showDialog(html`<${ChecksDialog} origin=${added} />`);
   }
   return html`
@@ -145,16 +165,20 @@ export function AddOriginDialog() {
         <summary>${role === 'files' ? 'Failure domain and priority' : 'Failure domain, limits and budget'}</summary>
         <div class="fields"><${SettingFields} fields=${generalFields(role)} /></div>
       </details>
+      ${kind === 'sftp' && trustSwitch}
     <//>`;
 }
 
 /** @param origin as loaded when the dialog was opened */
 export function EditOriginDialog({ origin }) {
   const fields = CONNECTION_FIELDS[origin.kind];
+  const [send, trustSwitch] = useHostKeyTrust();
   function save(values) {
     const switches = SWITCHES.filter(([name]) => values[name] !== origin[name]).map(([name]) => [name, values[name]]);
     const body = { ...changedSettings([...fields, ...generalFields(origin.role)], values, origin), ...Object.fromEntries(switches) };
-    return Object.keys(body).length && request('PATCH', url`/api/v1/origins/${origin.id}`, body);
+    // Empty credentials test the connection, which shows a changed host key.
+    if (!Object.keys(body).length && origin.kind === 'sftp' && origin.health !== 'healthy') body.credentials = {};
+    return Object.keys(body).length && send('PATCH', url`/api/v1/origins/${origin.id}`, body, values);
   }
   return html`
     <${FormDialog} title="Edit ${origin.id}" submitLabel="Save" done="Origin saved" onSubmit=${save}>
@@ -168,5 +192,6 @@ export function EditOriginDialog({ origin }) {
         </div>
       </details>
       ${origin.source === 'file' && html`<p class="full detail">Once saved here, this origin no longer follows the configuration file.</p>`}
+      ${trustSwitch}
     <//>`;
 }

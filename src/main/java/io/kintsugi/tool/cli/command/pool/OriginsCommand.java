@@ -2,6 +2,7 @@ package io.kintsugi.tool.cli.command.pool;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.tool.cli.command.CommandContext;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.command.maintenance.PolicyCommand;
@@ -23,6 +24,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -182,10 +184,11 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
               paramLabel = "NAME=FILE",
               description =
                   "Reads a credential, such as password, from a file. It is stored encrypted.")
-          @Nullable Map<String, Path> credentials) {
+          @Nullable Map<String, Path> credentials,
+      @Mixin HostKeyTrustOption trust) {
     var body = body(fields, credentials);
     body.put("id", id).put("origin_type", kind);
-    var origin = api().post(PATH, body);
+    var origin = trust.send(body, request -> api().post(PATH, request));
     int exitCode = printOrigin(origin);
     if (origin.hasNonNull("note")) {
       err().println("kintsugi: " + origin.path("note").asText());
@@ -208,8 +211,10 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
               names = "--credential-file",
               paramLabel = "NAME=FILE",
               description = "Reads a credential, such as password, from a file.")
-          @Nullable Map<String, Path> credentials) {
-    return printOrigin(api().patch(originPath(id), body(fields, credentials)));
+          @Nullable Map<String, Path> credentials,
+      @Mixin HostKeyTrustOption trust) {
+    return printOrigin(
+        trust.send(body(fields, credentials), request -> api().patch(originPath(id), request)));
   }
 
   @Command(
@@ -305,6 +310,11 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     if (credentials != null) {
       var secrets = body.putObject("credentials");
       credentials.forEach((name, file) -> secrets.put(name, readSecret(file)));
+      var key = credentials.get(OriginKind.PRIVATE_KEY);
+      var certificate = Path.of(key + "-cert.pub");
+      if (key != null && Files.isRegularFile(certificate)) {
+        secrets.put(OriginKind.PRIVATE_KEY, readSecret(key) + "\n" + readSecret(certificate));
+      }
     }
     return body;
   }
