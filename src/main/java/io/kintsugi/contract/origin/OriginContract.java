@@ -358,10 +358,14 @@ public final class OriginContract {
 
   public record SpaceExhausted() {}
 
+  /// The outcome of a login that matters to the other nodes.
+  ///
   /// @param fingerprint a keyed hash of the server, the user and the secret
   /// @param refusal the server's reason, or null if it accepted the credential
   public record LoginAttempted(String node, String fingerprint, @Nullable String refusal) {}
 
+  /// Names the origin to check.
+  ///
   /// @param byOperator whether a refused credential may be tried before its pause has ended, and
   ///   the server's retention settings are checked too
   public record CheckOrigin(String originId, boolean byOperator) {

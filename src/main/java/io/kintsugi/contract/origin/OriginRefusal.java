@@ -11,6 +11,8 @@ public final class OriginRefusal {
 
   private OriginRefusal() {}
 
+  /// Returns the details that mark a failure as a refusal.
+  ///
   /// @param code what a client gets if no other origin can take over
   public static Map<String, String> details(FailureCode code) {
     return Map.of(DETAIL_NAME, code.name());

@@ -28,6 +28,8 @@ public sealed interface DriverError {
   /// The entire backend rejects writes.
   record ReadOnly(String name) implements DriverError {}
 
+  /// The user or key may not read or change the file.
+  ///
   /// @param message the server's explanation; may be empty
   /// @param inUse whether access is denied only while another program has the file open
   record AccessDenied(String name, String message, boolean inUse) implements DriverError {

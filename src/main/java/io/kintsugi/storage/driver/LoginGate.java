@@ -35,6 +35,8 @@ public final class LoginGate {
       this.fingerprint = fingerprint;
     }
 
+    /// Authenticates, unless another login has been refused in the meantime.
+    ///
     /// @param timeout how long to wait for other logins
     public <T> T run(Duration timeout, Authentication<T> authentication) throws DriverException {
       logins.lock(fingerprint, timeout);

@@ -17,11 +17,15 @@ public final class RefusedLogins {
   /// Longer than the 30 minutes after which Samba and Windows domains forget failed logins.
   static final Duration MEMORY = Duration.ofMinutes(35);
 
+  /// The latest refusal of one credential.
+  ///
   /// @param count the refusals since the last success or pause of [#MEMORY]
   public record Refusal(int count, Instant at, String reason) {}
 
   /// Learns of each refusal, and of the success that ends one, on the thread that logged in.
   public interface Listener {
+    /// Receives the outcome of a login.
+    ///
     /// @param reason null for a success
     void onLogin(String fingerprint, @Nullable String reason);
   }
@@ -32,6 +36,8 @@ public final class RefusedLogins {
   private final Map<String, Refusal> refusals = new ConcurrentHashMap<>();
   private final Set<String> loginsInProgress = new HashSet<>();
 
+  /// Creates an empty list.
+  ///
   /// @param fingerprinter turns a credential into a name that does not reveal it
   public RefusedLogins(
       InstantSource clock, UnaryOperator<String> fingerprinter, Listener listener) {

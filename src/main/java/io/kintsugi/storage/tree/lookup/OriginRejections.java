@@ -16,6 +16,8 @@ public final class OriginRejections {
     add(originId, failure.text(), OriginRefusal.clientCode(failure));
   }
 
+  /// Adds an origin that was excluded without a request.
+  ///
   /// @param code UNAVAILABLE unless the origin would refuse a retry too
   public void add(String originId, String reason, FailureCode code) {
     reasons.put(originId, reason);
