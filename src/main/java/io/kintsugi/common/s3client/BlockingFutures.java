@@ -1,4 +1,5 @@
 package io.kintsugi.common.s3client;
+import io.kintsugi.common.network.ConnectionProgress;
 
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -10,11 +11,13 @@ public final class BlockingFutures {
   private BlockingFutures() {}
 
   public static <T> T await(Future<T> future, Duration timeout) throws Exception {
+    return await(future, timeout, new ConnectionProgress());
+  }
+
+  /// Waits for as long as the connection makes progress.
+  public static <T> T await(Future<T> future, Duration timeout, ConnectionProgress progress) throws Exception {
     try {
-      return future
-          .toCompletionStage()
-          .toCompletableFuture()
-          .get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+      return progress.awaitFuture(timeout, future.toCompletionStage().toCompletableFuture());
     } catch (ExecutionException e) {
       throw e.getCause() instanceof Exception cause ? cause : e;
     }

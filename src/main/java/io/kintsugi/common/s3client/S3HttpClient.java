@@ -1,4 +1,5 @@
 package io.kintsugi.common.s3client;
+import io.kintsugi.common.network.ConnectionProgress;
 
 import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.common.sigv4.SigV4Signer;
@@ -163,22 +164,33 @@ public final class S3HttpClient {
   ///
   /// @param maxBytes a longer response body fails the request
   public Future<S3ClientResponse> send(S3ClientRequest request, int maxBytes, Duration timeout) {
+    return send(request, maxBytes, timeout, new ConnectionProgress());
+  }
+
+  /// @param progress extends the timeout while a thread awaits the response with it
+  public Future<S3ClientResponse> send(S3ClientRequest request, int maxBytes, Duration timeout, ConnectionProgress progress) {
     return sendWithRetry(
         request,
-        response -> readBody(response, maxBytes, false),
+        response -> readBody(response, maxBytes, false, progress),
         response -> response,
-        timeout,
+        new Timeout(timeout, progress),
         MAX_ATTEMPTS);
   }
 
   /// Sends a range request and truncates the body to `bytes`, since some servers send more.
-  public Future<S3ClientResponse> sendRange(S3ClientRequest request, int bytes) {
+  public Future<S3ClientResponse> sendRange(S3ClientRequest request, int bytes, ConnectionProgress progress) {
     return sendWithRetry(
         request,
-        response -> readBody(response, bytes, true),
+        response -> readBody(response, bytes, true, progress),
         response -> response,
-        settings.timeout(),
+        new Timeout(settings.timeout(), progress),
         MAX_ATTEMPTS);
+  }
+
+  private record Timeout(Duration duration, ConnectionProgress progress) {
+    Timeout(Duration duration) {
+      this(duration, new ConnectionProgress());
+    }
   }
 
   /// A response whose body is streamed.
@@ -192,13 +204,12 @@ public final class S3HttpClient {
         request,
         response -> open(response, bytes),
         StreamingResponse::response,
-        settings.timeout(),
-        MAX_ATTEMPTS);
+        new Timeout(settings.timeout()), MAX_ATTEMPTS);
   }
 
   private Future<StreamingResponse> open(HttpClientResponse response, int bytes) {
     if (response.statusCode() / 100 != 2) {
-      return readBody(response, MAX_RESPONSE_BYTES, false)
+      return readDocument(response)
           .map(s3Response -> new StreamingResponse(s3Response, null));
     }
     var s3Response =
@@ -219,12 +230,12 @@ public final class S3HttpClient {
   /// Sends a request whose response may be of any size. The caller runs on this client's context.
   public Future<PulledResponse> pull(S3ClientRequest request) {
     return sendWithRetry(
-        request, this::pull, PulledResponse::response, settings.timeout(), MAX_ATTEMPTS);
+        request, this::pull, PulledResponse::response, new Timeout(settings.timeout()), MAX_ATTEMPTS);
   }
 
   private Future<PulledResponse> pull(HttpClientResponse response) {
     if (response.statusCode() / 100 != 2) {
-      return readBody(response, MAX_RESPONSE_BYTES, false)
+      return readDocument(response)
           .map(s3Response -> new PulledResponse(s3Response, null));
     }
     return Future.succeededFuture(
@@ -237,8 +248,7 @@ public final class S3HttpClient {
       S3ClientRequest request,
       Function<HttpClientResponse, Future<T>> bodyReader,
       Function<T, S3ClientResponse> toResponse,
-      Duration timeout,
-      int attemptsLeft) {
+      Timeout timeout, int attemptsLeft) {
     return exchange(request, bodyReader, timeout)
         .transform(result -> {
           boolean responded = result.succeeded();
@@ -268,16 +278,13 @@ public final class S3HttpClient {
 
   private <T> Future<T> exchange(
       S3ClientRequest request,
-      Function<HttpClientResponse, Future<T>> bodyReader,
-      Duration timeout) {
+      Function<HttpClientResponse, Future<T>> bodyReader, Timeout timeout) {
     Promise<T> promise = Promise.promise();
     var activeRequest = new AtomicReference<@Nullable HttpClientRequest>();
     inFlight.add(promise);
-    long timer =
-        vertx.setTimer(
-            timeout.toMillis(), _ -> promise.tryFail(new TimeoutException("request timed out")));
+    expire(promise, timeout, System.nanoTime());
     var options = options(request);
-    context.runOnContext(_ -> exchange(request, options, bodyReader, promise, activeRequest));
+    context.runOnContext(_ -> exchange(request, options, bodyReader, promise, activeRequest, timeout.progress()));
     if (closed) {
       promise.tryFail(new HttpClosedException("the driver is closed"));
     }
@@ -285,7 +292,6 @@ public final class S3HttpClient {
         .future()
         .onComplete(result -> {
           inFlight.remove(promise);
-          vertx.cancelTimer(timer);
           var httpRequest = activeRequest.get();
           if (result.failed() && httpRequest != null) {
             context.runOnContext(_ -> httpRequest.reset());
@@ -293,12 +299,22 @@ public final class S3HttpClient {
         });
   }
 
+  private void expire(Promise<?> promise, Timeout timeout, long startNanos) {
+    long leftMillis = timeout.progress().remainingNanos(startNanos, timeout.duration()) / 1_000_000;
+    if (leftMillis <= 0) {
+      promise.tryFail(new TimeoutException("request timed out"));
+      return;
+    }
+    long timer = vertx.setTimer(leftMillis, _ -> expire(promise, timeout, startNanos));
+    promise.future().onComplete(_ -> vertx.cancelTimer(timer));
+  }
+
   private <T> void exchange(
       S3ClientRequest request,
       RequestOptions options,
       Function<HttpClientResponse, Future<T>> bodyReader,
       Promise<T> promise,
-      AtomicReference<@Nullable HttpClientRequest> activeRequest) {
+      AtomicReference<@Nullable HttpClientRequest> activeRequest, ConnectionProgress progress) {
     openRequest(options)
         .compose(httpRequest -> {
           if (promise.future().isComplete()) {
@@ -309,11 +325,14 @@ public final class S3HttpClient {
           activeRequest.set(httpRequest);
           logExceptions(httpRequest);
           var body = request.body();
-          // Servers require `Content-Length: 0` on a PUT or POST without a body.
-          boolean omitBody = body == null && request.isRetryable();
-          return omitBody
-              ? httpRequest.send()
-              : httpRequest.send(body == null ? Buffer.buffer() : body);
+          if (body == null) {
+            // Servers require `Content-Length: 0` on a PUT or POST without a body.
+            return request.isRetryable() ? httpRequest.send() : httpRequest.send(Buffer.buffer());
+          }
+          httpRequest.putHeader("content-length", Integer.toString(body.length()));
+          S3RequestBody.writeCounted(httpRequest, body, progress);
+          httpRequest.end();
+          return httpRequest.response();
         })
         .compose(bodyReader)
         .onComplete(promise::tryComplete, promise::tryFail);
@@ -352,7 +371,7 @@ public final class S3HttpClient {
     var s3Response =
         httpRequest
             .response()
-            .compose(response -> readBody(response, MAX_RESPONSE_BYTES, false))
+            .compose(this::readDocument)
             .onSuccess(this::applyCorrections);
     return new S3RequestBody(context, httpRequest, s3Response, settings.timeout());
   }
@@ -384,15 +403,20 @@ public final class S3HttpClient {
     return options;
   }
 
+  private Future<S3ClientResponse> readDocument(HttpClientResponse response) {
+    return readBody(response, MAX_RESPONSE_BYTES, false, new ConnectionProgress());
+  }
+
   /// @param truncate true to truncate an oversized body instead of failing, as for any error
   private Future<S3ClientResponse> readBody(
-      HttpClientResponse response, int maxBytes, boolean truncate) {
+      HttpClientResponse response, int maxBytes, boolean truncate, ConnectionProgress progress) {
     Promise<S3ClientResponse> promise = Promise.promise();
     var body = Buffer.buffer();
     boolean success = response.statusCode() / 100 == 2;
     int limit = success ? maxBytes : MAX_RESPONSE_BYTES;
     response.handler(bytes -> {
       traffic.onTraffic(0, bytes.length(), 0);
+progress.count(bytes.length());
       if (promise.future().isComplete()) {
         return;
       }

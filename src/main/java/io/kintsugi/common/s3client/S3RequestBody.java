@@ -1,4 +1,5 @@
 package io.kintsugi.common.s3client;
+import io.kintsugi.common.network.ConnectionProgress;
 
 import io.vertx.core.Context;
 import io.vertx.core.Future;
@@ -23,7 +24,8 @@ public final class S3RequestBody {
   private final Future<S3ClientResponse> response;
   private final Duration timeout;
   private final ReentrantLock lock = new ReentrantLock();
-  private final Condition progress = lock.newCondition();
+  private final Condition changed = lock.newCondition();
+  private final ConnectionProgress progress = new ConnectionProgress();
   private int inFlightBytes;
   private @Nullable Throwable failure;
 
@@ -39,6 +41,23 @@ public final class S3RequestBody {
     response.onComplete(result -> onProgress(0, result.cause()));
   }
 
+  /// Writes to a request, on its context, and completes when the kernel has taken the last byte.
+  static Future<Void> writeCounted(HttpClientRequest request, Buffer bytes, ConnectionProgress progress) {
+    var connection = request.connection();
+    var local = connection.localAddress();
+    var remote = connection.remoteAddress();
+    if (local != null && remote != null) {
+      progress.onConnected(local.port(), remote.port());
+    }
+    Future<Void> written = Future.succeededFuture();
+    for (int from = 0; from < bytes.length(); from += ConnectionProgress.WRITE_BYTES) {
+      var piece = bytes.slice(from, Math.min(bytes.length(), from + ConnectionProgress.WRITE_BYTES));
+      int length = piece.length();
+      written = request.write(piece).onSuccess(_ -> progress.count(length));
+    }
+    return written;
+  }
+
   /// Sends the buffer's remaining bytes. If the server responds early with an error, they are
   /// discarded and [#finish] returns that response.
   public void write(ByteBuffer bytes) throws Exception {
@@ -46,10 +65,9 @@ public final class S3RequestBody {
       int length = Math.min(CHUNK_BYTES, bytes.remaining());
       var chunk = new byte[length];
       bytes.get(chunk);
-      awaitCapacity(length);
+      progress.await(timeout, maxWait -> reserve(length, maxWait) ? chunk : null);
       context.runOnContext(_ ->
-          request
-              .write(Buffer.buffer(chunk))
+          writeCounted(request, Buffer.buffer(chunk), progress)
               .onComplete(result -> onProgress(length, result.cause())));
     }
     bytes.position(bytes.limit());
@@ -62,21 +80,22 @@ public final class S3RequestBody {
       if (cause != null && failure == null) {
         failure = cause;
       }
-      progress.signalAll();
+      changed.signalAll();
     } finally {
       lock.unlock();
     }
   }
 
-  private void awaitCapacity(int bytes) throws Exception {
+  /// Returns false if the window has had no room for the bytes within the time.
+  private boolean reserve(int bytes, Duration maxWait) throws Exception {
     lock.lock();
     try {
-      long remainingNanos = timeout.toNanos();
+      long remainingNanos = maxWait.toNanos();
       while (inFlightBytes + bytes > WINDOW_BYTES && failure == null && !response.isComplete()) {
         if (remainingNanos <= 0) {
-          throw new TimeoutException("timed out sending the request body");
+          return false;
         }
-        remainingNanos = progress.awaitNanos(remainingNanos);
+        remainingNanos = changed.awaitNanos(remainingNanos);
       }
       if (failure != null && !response.succeeded()) {
         throw failure instanceof Exception cause
@@ -84,6 +103,7 @@ public final class S3RequestBody {
             : new HttpClosedException(failure.toString());
       }
       inFlightBytes += bytes;
+return true;
     } finally {
       lock.unlock();
     }
@@ -98,7 +118,7 @@ public final class S3RequestBody {
     } else {
       context.runOnContext(_ -> request.end());
     }
-    return BlockingFutures.await(response, timeout);
+    return BlockingFutures.await(response, timeout, progress);
   }
 
   /// Runs the action when the request succeeds, fails or is aborted.

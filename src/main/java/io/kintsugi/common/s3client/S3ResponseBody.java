@@ -1,4 +1,5 @@
 package io.kintsugi.common.s3client;
+import io.kintsugi.common.network.ConnectionProgress;
 
 import io.vertx.core.Context;
 import io.vertx.core.buffer.Buffer;
@@ -32,7 +33,8 @@ public final class S3ResponseBody {
   private final HttpClientResponse response;
   private final Duration timeout;
   private final BlockingQueue<Event> events = new LinkedBlockingQueue<>();
-  private @Nullable ByteBuffer current;
+  private final ConnectionProgress progress = new ConnectionProgress();
+  private ByteBuffer current = ByteBuffer.allocate(0);
   private boolean ended;
 
   /// This and the following fields are accessed only on the context.
@@ -63,6 +65,7 @@ public final class S3ResponseBody {
   }
 
   private void receive(Buffer bytes) {
+progress.count(bytes.length());
     if (bytes.length() > remainingBytes) {
       pieces.appendBuffer(bytes, 0, remainingBytes);
       finish(new End());
@@ -97,30 +100,30 @@ public final class S3ResponseBody {
 
   /// Fills the buffer, stopping early only at the end of the body.
   public void read(ByteBuffer target) throws Exception {
-    long deadlineNanos = System.nanoTime() + timeout.toNanos();
-    while (target.hasRemaining() && !ended) {
-      var chunk = current;
-      if (chunk == null || !chunk.hasRemaining()) {
-        current = nextChunk(deadlineNanos - System.nanoTime());
-        continue;
-      }
-      int length = Math.min(chunk.remaining(), target.remaining());
-      target.put(chunk.slice().limit(length));
-      chunk.position(chunk.position() + length);
-    }
+    progress.await(timeout, maxWait -> fill(target, maxWait) ? target : null);
   }
 
-  private @Nullable ByteBuffer nextChunk(long nanos) throws Exception {
-    return switch (events.poll(nanos, TimeUnit.NANOSECONDS)) {
-      case Chunk(var bytes) -> bytes;
-      case End() -> {
-        ended = true;
-        yield null;
+  /// Returns false if the time is up first.
+  private boolean fill(ByteBuffer target, Duration maxWait) throws Exception {
+    long deadlineNanos = System.nanoTime() + maxWait.toNanos();
+    while (target.hasRemaining() && !ended) {
+      if (current.hasRemaining()) {
+        int length = Math.min(current.remaining(), target.remaining());
+        target.put(current.slice().limit(length));
+        current.position(current.position() + length);
+        continue;
       }
-      case Failed(var cause) ->
-          throw cause instanceof Exception e ? e : new HttpClosedException(cause.toString());
-      case null -> throw new TimeoutException("timed out reading the response body");
-    };
+      switch (events.poll(deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+        case Chunk(var bytes) -> current = bytes;
+        case End() -> ended = true;
+        case Failed(var cause) ->
+            throw cause instanceof Exception e ? e : new HttpClosedException(cause.toString());
+        case null -> {
+          return false;
+        }
+      }
+    }
+    return true;
   }
 
   /// Resets the connection if the body has not been fully received.

@@ -54,7 +54,7 @@ public final class ObjectContract {
   /// `STORAGE_ERROR` (origins full), `UNAVAILABLE` (too few origins or overload) or `TIMEOUT`
   /// (commit outcome unknown).
   public static final RpcMethod<PutObject, ObjectStored> PUT_OBJECT =
-      new RpcMethod<>("object.call.put-object.v1", PutObject.class, ObjectStored.class);
+      new RpcMethod<>("object.call.put-object.v1", PutObject.class, ObjectStored.class, 300_000);
 
   /// Responds with the metadata once the first stripe is verified, then streams the data.
   ///
@@ -66,7 +66,7 @@ public final class ObjectContract {
 
   /// Stores a part like [#PUT_OBJECT]. Fails with `NOT_FOUND` if the upload does not exist.
   public static final RpcMethod<PutPart, PartStored> PUT_PART =
-      new RpcMethod<>("object.call.put-part.v1", PutPart.class, PartStored.class);
+      new RpcMethod<>("object.call.put-part.v1", PutPart.class, PartStored.class, 300_000);
 
   public static final RpcMethod<CopyObject, ObjectStored> COPY_OBJECT =
       new RpcMethod<>(

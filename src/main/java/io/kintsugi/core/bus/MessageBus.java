@@ -14,6 +14,9 @@ import java.util.function.Function;
 ///
 /// In a cluster, the [RpcMethod.Scope] of a call selects the node. A request to a node that is
 /// unreachable fails with `UNAVAILABLE`, and one in flight when it becomes so with `TIMEOUT`.
+///
+/// The timeout of a request to a target starts again whenever that [makes progress][ProgressCheck],
+/// unless the caller asks for a shorter timeout than the method's.
 public interface MessageBus {
   /// A handler or subscription. It ends with its verticle unless it is cancelled earlier.
   interface Registration {

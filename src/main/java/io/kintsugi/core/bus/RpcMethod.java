@@ -60,6 +60,16 @@ public record RpcMethod<Q extends Record, A extends Record>(
         address + "@" + target, requestType, responseType, timeoutMillis, scope, node);
   }
 
+  /// Returns the target that [#at] has added, or null.
+  @Nullable String target() {
+    int separator = address.indexOf('@');
+    return separator < 0 ? null : address.substring(separator + 1);
+  }
+
+  public RpcMethod<Q, A> withTimeoutMillis(long millis) {
+    return new RpcMethod<>(address, requestType, responseType, millis, scope, node);
+  }
+
   /// Returns this method addressed to the named node, whatever its scope.
   public RpcMethod<Q, A> onNode(String name) {
     return new RpcMethod<>(address, requestType, responseType, timeoutMillis, scope, name);

@@ -101,6 +101,18 @@ public final class VertxMessageBus implements MessageBus {
     if (method.scope() == RpcMethod.Scope.ALL_LOCAL) {
       return requestAll(method, request, timeoutMillis);
     }
+    if (timeoutMillis < method.timeoutMillis() || method.target() == null) {
+      return requestOne(method, request, timeoutMillis);
+    }
+    Promise<A> response = Promise.promise();
+    requestOne(method, request, timeoutMillis + ProgressCheck.MAX_WAIT.toMillis())
+        .onComplete(response::tryComplete, response::tryFail);
+    failWhenIdle(response, method, timeoutMillis, 0, timeoutMillis);
+    return response.future();
+  }
+
+  private <Q extends Record, A extends Record> Future<A> requestOne(
+      RpcMethod<Q, A> method, Q request, long timeoutMillis) {
     return send(method, MessageEnvelope.of(request), options().setSendTimeout(timeoutMillis), 0)
         .map(message -> message.body().unwrap(method.responseType()))
         .recover(cause -> Future.failedFuture(translateFailure(method, cause)));
@@ -110,7 +122,7 @@ public final class VertxMessageBus implements MessageBus {
       RpcMethod<Q, A> method, Q request, long timeoutMillis) {
     var responses =
         router.localTargets(method.address()).stream()
-            .map(target -> request(method.local().at(target), request, timeoutMillis))
+            .map(target -> requestOne(method.local().at(target), request, timeoutMillis))
             .toList();
     return responses.isEmpty()
         ? Future.failedFuture(noHandler(method))
@@ -168,27 +180,42 @@ public final class VertxMessageBus implements MessageBus {
   public <Q extends Record, A extends Record> Future<A> requestWithBody(
       ByteStreamSink body, RpcMethod<Q, A> method, Q request) {
     Promise<A> response = Promise.promise();
-    request(method, request, STREAMING_TIMEOUT_MILLIS)
+    requestOne(method, request, STREAMING_TIMEOUT_MILLIS)
         .onSuccess(response::tryComplete)
         .onFailure(cause -> {
           body.abort(KintsugiException.from(cause));
           response.tryFail(cause);
         });
     body.done()
-        .onSuccess(_ ->
-            failAfter(
-                response,
-                method.timeoutMillis(),
-                KintsugiException.of(
-                    FailureCode.TIMEOUT,
-                    "Request to " + method.address() + " timed out after its body was sent")))
+        .onSuccess(_ -> failWhenIdle(response, method, method.timeoutMillis(), 0, method.timeoutMillis()))
         .onFailure(
-            cause -> failAfter(response, HANDLER_ERROR_WAIT_MILLIS, KintsugiException.from(cause)));
+            cause -> runUnlessComplete(response, HANDLER_ERROR_WAIT_MILLIS, () -> response.tryFail(KintsugiException.from(cause))));
     return response.future();
   }
 
-  private <A> void failAfter(Promise<A> response, long delayMillis, KintsugiException failure) {
-    long timer = vertx.setTimer(delayMillis, _ -> response.tryFail(failure));
+  /// Fails the response once the method's target has made no progress for the timeout.
+  ///
+  /// @param delayMillis the time until that can be the case
+  private void failWhenIdle(
+      Promise<?> response, RpcMethod<?, ?> method, long timeoutMillis, long waitedMillis, long delayMillis) {
+    runUnlessComplete(response, delayMillis, () -> {
+      var target = method.target();
+      var idle =
+          target == null || waitedMillis > ProgressCheck.MAX_WAIT.toMillis()
+              ? Future.succeededFuture(timeoutMillis)
+              : ProgressCheck.getIdleMillis(this, target);
+      idle.onSuccess(idleMillis -> {
+        if (idleMillis < timeoutMillis) {
+          failWhenIdle(response, method, timeoutMillis, waitedMillis + delayMillis, timeoutMillis - idleMillis);
+        } else {
+          response.tryFail(timedOut(method));
+        }
+      });
+    });
+  }
+
+  private void runUnlessComplete(Promise<?> response, long delayMillis, Runnable task) {
+    long timer = vertx.setTimer(delayMillis, _ -> task.run());
     response.future().onComplete(_ -> vertx.cancelTimer(timer));
   }
 
@@ -277,12 +304,15 @@ public final class VertxMessageBus implements MessageBus {
     }
     return switch (reply.failureType()) {
       case TIMEOUT ->
-          KintsugiException.of(
-              FailureCode.TIMEOUT, "Request to " + method.address() + " timed out");
+          timedOut(method);
       case NO_HANDLERS -> noHandler(method);
       case RECIPIENT_FAILURE -> parseFailure(reply);
       case ERROR -> KintsugiException.from(cause);
     };
+  }
+
+  private static KintsugiException timedOut(RpcMethod<?, ?> method) {
+    return KintsugiException.of(FailureCode.TIMEOUT, "Request to " + method.address() + " timed out");
   }
 
   private static KintsugiException noHandler(RpcMethod<?, ?> method) {

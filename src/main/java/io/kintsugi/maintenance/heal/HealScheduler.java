@@ -105,8 +105,7 @@ final class HealScheduler {
 
   private final Set<SegmentRepair> batchedRepairs = new HashSet<>();
 
-  private final UploadWorkers uploads =
-      new UploadWorkers(this::runSingle, this::runUploadBatch, this::claimTasks);
+  private final UploadWorkers uploads;
 
   private int activeBatches;
   private @Nullable WriteSession session;
@@ -127,6 +126,7 @@ final class HealScheduler {
   HealScheduler(RuntimeEnvironment env, KeyRing keys, BooleanSupplier planning) {
     this.env = env;
     this.keys = keys;
+uploads = new UploadWorkers(env::nanos, this::runSingle, this::runUploadBatch, this::claimTasks);
     sessions = new WriteSessionManager(env, "heal", this::onSessionLost);
     resultReporter = new HealResultReporter(env, () -> closed);
     retryTrigger = new HealRetryTrigger(env, this::wake);
@@ -467,16 +467,16 @@ final class HealScheduler {
   }
 
   private Future<Map<SegmentRepair, RepairOutcome>> runBatch(
-      List<SegmentRepair> batch, BooleanSupplier readBack) {
+      List<SegmentRepair> batch, BooleanSupplier readBack, long chunkBytes) {
     var throttle =
         new HealThrottle(
             env.bus(), clientLoad, () -> batch.stream().anyMatch(SegmentRepair::isUrgent));
-    return new PackRepairBatch(env, throttle, keys, sessions, readBack, batch).run();
+    return new PackRepairBatch(env, throttle, keys, sessions, readBack, batch).run(chunkBytes);
   }
 
   /// Like any first write of a shard, an upload is not read back.
   private Future<List<SegmentRepair>> runUploadBatch(List<SegmentRepair> batch) {
-    return runBatch(batch, () -> false)
+    return runBatch(batch, () -> false, uploads.packBytes())
         .map(outcomes -> {
           outcomes.forEach(this::onOutcomeRecorded);
           return batch.stream().filter(upload -> !outcomes.containsKey(upload)).toList();
@@ -486,7 +486,7 @@ final class HealScheduler {
   private void startBatch(List<SegmentRepair> batchable) {
     activeBatches++;
     batchedRepairs.addAll(batchable);
-    runBatch(batchable, () -> policies == null || policies.heal().healVerificationRequired())
+    runBatch(batchable, () -> policies == null || policies.heal().healVerificationRequired(), PackRepairBatch.MAX_CHUNK_BYTES)
         .onSuccess(outcomes -> {
           activeBatches--;
           batchable.forEach(batchedRepairs::remove);

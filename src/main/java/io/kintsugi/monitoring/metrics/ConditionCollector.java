@@ -1,4 +1,6 @@
 package io.kintsugi.monitoring.metrics;
+import io.kintsugi.core.bus.ProgressCheck;
+import io.kintsugi.contract.origin.OriginContract;
 
 import static java.util.Objects.requireNonNullElse;
 
@@ -166,6 +168,7 @@ final class ConditionCollector {
             .onComplete(
                 result -> pool = result.succeeded() ? new PoolCapacity(result.result()) : null));
     poll(this::pollHealRequests);
+    poll(this::pollTransfers);
     poll(this::pollUnconfiguredOrigins);
     poll(() ->
         request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
@@ -226,6 +229,19 @@ final class ConditionCollector {
           }
           lastDeepScan = deepScan;
         });
+  }
+
+  /// On a slow line a single heal can take hours, so its transfer counts as progress.
+  private Future<?> pollTransfers() {
+    return collector.get(MetricDefinition.HEALS_RUNNING) > 0
+        ? request(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins())
+            .compose(list -> Future.all(list.origins().stream().map(origin -> ProgressCheck.getIdleMillis(env.bus(), origin.id())).toList()))
+            .onSuccess(idle -> {
+              if (idle.<Long>list().stream().anyMatch(millis -> millis < HEAL_PROGRESS_WINDOW.toMillis())) {
+                lastHealProgress = env.clock().instant();
+              }
+            })
+        : Future.succeededFuture();
   }
 
   private Future<?> pollHealRequests() {

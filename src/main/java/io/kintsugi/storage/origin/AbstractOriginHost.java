@@ -1,4 +1,5 @@
 package io.kintsugi.storage.origin;
+import io.kintsugi.core.bus.ProgressCheck;
 
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.metadata.BackupContract;
@@ -89,6 +90,9 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends FeatureVerti
     bus.handle(
         OriginContract.CHECK_STALL.at(id),
         _ -> origin.healthTracker().checkWriteStall().map(StallVerdict::new));
+    bus.handle(
+        ProgressCheck.GET_PROGRESS.at(id),
+        _ -> Future.succeededFuture(new ProgressCheck.TransferProgress(origin.ioExecutor().transferIdleNanos() / 1_000_000)));
     bus.handle(OriginContract.REPLACE_ORIGIN.at(id), _ -> origin.replace());
     bus.handle(
         OriginHealthContract.GET_ORIGIN_HEALTH.at(id),

@@ -351,4 +351,22 @@ class MessageBusTest {
     loop.runOnContext(_ -> call.apply(new VertxMessageBus(loop.owner())).onComplete(result));
     return result.future().await();
   }
+
+  @Test
+  void requestOutlastsItsTimeoutOnlyWhileTheTargetMakesProgress(Vertx vertx) {
+    var bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
+    var method = ECHO.withTimeoutMillis(20).at("cloud");
+    var request = new EchoRequest("x");
+    var checks = new AtomicInteger();
+    bus.handle(method, _ -> Promise.<EchoResponse>promise().future());
+    bus.handle(
+        ProgressCheck.GET_PROGRESS.at("cloud"),
+        _ -> Future.succeededFuture(new ProgressCheck.TransferProgress(checks.incrementAndGet() < 3 ? 0 : 20)));
+
+    assertThatThrownBy(() -> bus.request(method, request, 10).await()).hasMessageContaining("timed out");
+    assertThat(checks).as("A caller in a hurry is not kept waiting").hasValue(0);
+
+    assertThatThrownBy(() -> bus.request(method, request).await()).hasMessageContaining("timed out");
+    assertThat(checks).hasValue(3);
+  }
 }

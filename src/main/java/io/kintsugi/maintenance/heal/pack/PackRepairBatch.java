@@ -48,7 +48,7 @@ public final class PackRepairBatch {
   private static final Logger LOG = LoggerFactory.getLogger(PackRepairBatch.class);
 
   /// Limits the record bytes held in memory at once.
-  private static final long MAX_CHUNK_BYTES = 4L << 20;
+  public static final long MAX_CHUNK_BYTES = 4L << 20;
 
   private static final Comparator<PackRepairItem> BY_SOURCE =
       Comparator.comparing((PackRepairItem item) -> item.source.originId())
@@ -84,12 +84,14 @@ public final class PackRepairBatch {
   }
 
   /// Returns the repairs that succeeded and were committed. Never fails.
-  public Future<Map<SegmentRepair, RepairOutcome>> run() {
+  ///
+  /// @param chunkBytes the most that is written at once
+  public Future<Map<SegmentRepair, RepairOutcome>> run(long chunkBytes) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(response -> {
           origins = response.byId();
-          return repairAll();
+          return repairAll(chunkBytes);
         })
         .recover(cause -> {
           LOG.info("Pack repair batch failed error={}", KintsugiException.from(cause).text());
@@ -98,7 +100,7 @@ public final class PackRepairBatch {
         .map(_ -> outcomes);
   }
 
-  private Future<Void> repairAll() {
+  private Future<Void> repairAll(long chunkBytes) {
     long startNanos = env.nanos();
     var items = new ArrayList<PackRepairItem>();
     for (var repair : repairs) {
@@ -110,7 +112,7 @@ public final class PackRepairBatch {
     var reservation = session.reserve();
     return confirmDamage(items)
         .compose(this::checkRemainingCopies)
-        .compose(remaining -> copyChunks(splitIntoChunks(remaining).iterator(), verified))
+        .compose(remaining -> copyChunks(splitIntoChunks(remaining, chunkBytes).iterator(), verified))
         .compose(_ -> {
           CrashPoint.HEAL_VERIFIED.hit();
           return commit(verified, startNanos);
@@ -119,14 +121,14 @@ public final class PackRepairBatch {
   }
 
   /// Sorts by source position so that each pack is read sequentially.
-  private static List<List<PackRepairItem>> splitIntoChunks(List<PackRepairItem> items) {
+  private static List<List<PackRepairItem>> splitIntoChunks(List<PackRepairItem> items, long chunkBytes) {
     var sorted = new ArrayList<>(items);
     sorted.sort(BY_SOURCE);
     var chunks = new ArrayList<List<PackRepairItem>>();
-    long bytes = MAX_CHUNK_BYTES;
+    long bytes = chunkBytes;
     for (var item : sorted) {
       long itemBytes = item.recordBytes() * item.damagedIndexes.size();
-      if (bytes + itemBytes > MAX_CHUNK_BYTES) {
+      if (bytes + itemBytes > chunkBytes) {
         chunks.add(new ArrayList<>());
         bytes = 0;
       }

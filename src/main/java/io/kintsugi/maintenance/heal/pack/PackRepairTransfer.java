@@ -30,9 +30,6 @@ import org.slf4j.LoggerFactory;
 final class PackRepairTransfer {
   private static final Logger LOG = LoggerFactory.getLogger(PackRepairTransfer.class);
 
-  /// A slow uplink may have to carry the packs of other batches first.
-  private static final long WRITE_TIMEOUT_MILLIS = 90_000;
-
   private final HealThrottle throttle;
   private final KeyRing keys;
   private final RuntimeEnvironment env;
@@ -142,7 +139,7 @@ final class PackRepairTransfer {
         .acquire(origin, totalBytes)
         .compose(_ ->
             env.bus()
-                .request(OriginContract.WRITE_RECORDS.at(origin), request, WRITE_TIMEOUT_MILLIS))
+                .request(OriginContract.WRITE_RECORDS.at(origin), request))
         .otherwise(cause -> {
           LOG.info(
               "Failed to write pack records origin={} error={}",

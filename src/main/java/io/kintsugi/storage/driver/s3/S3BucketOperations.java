@@ -1,4 +1,5 @@
 package io.kintsugi.storage.driver.s3;
+import io.kintsugi.common.network.ConnectionProgress;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -173,8 +174,8 @@ final class S3BucketOperations {
   S3ClientResponse send(String name, S3ClientRequest request, int maxBytes, Duration timeout)
       throws DriverException {
     try {
-      return BlockingFutures.await(
-          client.send(request, maxBytes, timeout), timeout.plus(TIMEOUT_MARGIN));
+      var progress = new ConnectionProgress();
+return BlockingFutures.await( client.send(request, maxBytes, timeout, progress), timeout.plus(TIMEOUT_MARGIN), progress);
     } catch (Exception e) {
       throw mapTransportFailure(name, e);
     }
@@ -184,8 +185,8 @@ final class S3BucketOperations {
   S3ClientResponse sendRangeRequest(String name, S3ClientRequest request, int bytes)
       throws DriverException {
     try {
-      return BlockingFutures.await(
-          client.sendRange(request, bytes), settings.timeout().plus(TIMEOUT_MARGIN));
+      var progress = new ConnectionProgress();
+return BlockingFutures.await( client.sendRange(request, bytes, progress), settings.timeout().plus(TIMEOUT_MARGIN), progress);
     } catch (Exception e) {
       throw mapTransportFailure(name, e);
     }

@@ -1,4 +1,5 @@
 package io.kintsugi.storage.driver.sftp;
+import io.kintsugi.core.bus.ProgressCheck;
 
 import io.kintsugi.core.ConnectionErrors;
 import io.kintsugi.core.UntrustedText;
@@ -109,6 +110,7 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
     CoreModuleProperties.HEARTBEAT_NO_REPLY_MAX.set(client, MAX_MISSED_HEARTBEATS);
     CoreModuleProperties.CHANNEL_OPEN_TIMEOUT.set(client, timeout);
     CoreModuleProperties.AUTH_TIMEOUT.set(client, timeout);
+    CoreModuleProperties.NIO2_MIN_WRITE_TIMEOUT.set(client, ProgressCheck.MAX_WAIT);
     CoreModuleProperties.NIO2_READ_BUFFER_SIZE.set(client, NETWORK_READ_BYTES);
     // Nagle's algorithm would delay pipelined requests.
     CoreModuleProperties.TCP_NODELAY.set(client, true);

@@ -387,7 +387,6 @@ public final class SftpDriver implements StorageDriver {
                 name,
                 lease,
                 callMapped(name, lease.connection(), operation),
-                settings.pool().timeout(),
                 this::diagnoseWrite));
   }
 

@@ -41,13 +41,13 @@ final class SftpFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Integer>
       String name,
       ConnectionPool<SftpConnection>.Lease lease,
       CloseableHandle handle,
-      Duration timeout,
+      
       ErrorDiagnoser diagnoser) {
     this.diagnoser = diagnoser;
     this.name = name;
     this.lease = lease;
     this.handle = handle;
-    pipeline = new SftpRequestPipeline(lease.connection().raw(), handle.getIdentifier(), timeout);
+    pipeline = new SftpRequestPipeline(lease.connection().raw(), handle.getIdentifier());
   }
 
   SftpConnection connection() {

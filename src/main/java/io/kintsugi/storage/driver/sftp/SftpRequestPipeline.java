@@ -32,13 +32,11 @@ final class SftpRequestPipeline {
 
   private final TimeoutSftpClientFactory.Client client;
   private final byte[] handle;
-  private final Duration timeout;
-
-  /// @param timeout applies to each response
-  SftpRequestPipeline(TimeoutSftpClientFactory.Client client, byte[] handle, Duration timeout) {
+  
+  SftpRequestPipeline(TimeoutSftpClientFactory.Client client, byte[] handle) {
     this.client = client;
     this.handle = handle.clone();
-    this.timeout = timeout;
+    
   }
 
   /// Sends a read and returns its request id.
@@ -119,10 +117,7 @@ final class SftpRequestPipeline {
 
   /// Returns the response, positioned after its length field.
   private Buffer await(int request) throws IOException {
-    var response = client.receive(request, timeout);
-    if (response == null) {
-      throw new SocketTimeoutException("SFTP request timed out");
-    }
+    var response = client.receive(request);
     if (response.available() < MIN_RESPONSE_BYTES) {
       throw new IOException("malformed SFTP response");
     }

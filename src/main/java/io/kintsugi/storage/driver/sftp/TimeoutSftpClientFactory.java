@@ -1,4 +1,8 @@
 package io.kintsugi.storage.driver.sftp;
+import java.util.concurrent.TimeoutException;
+import io.kintsugi.common.network.ConnectionProgress;
+import java.util.concurrent.locks.ReentrantLock;
+import org.apache.sshd.sftp.client.SftpMessage;
 
 import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXF_CREAT;
 import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXF_EXCL;
@@ -26,8 +30,8 @@ import org.apache.sshd.sftp.client.impl.SftpStatus;
 import org.apache.sshd.sftp.common.SftpException;
 import org.jspecify.annotations.Nullable;
 
-/// Creates SFTP clients with a per-response timeout. The default client waits for the whole session
-/// idle timeout. They also limit the responses that wait in memory, and clean up error texts.
+/// Creates SFTP clients that time out when their connection makes no progress. The default client
+/// waits for the whole session idle timeout. They also limit the responses that wait in memory, and clean up error texts.
 final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
   private final Duration timeout;
   private final @Nullable Secret password;
@@ -60,6 +64,9 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
     /// The ids of the large responses that have not been collected.
     private final Set<Integer> largeResponses;
 
+    private final ConnectionProgress progress;
+    private final ReentrantLock writeLock;
+    private @Nullable SftpMessage lastMessage;
     private volatile int chunkBytes;
 
     Client(
@@ -73,6 +80,8 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
       this.timeout = timeout;
       this.password = password;
       largeResponses = ConcurrentHashMap.newKeySet();
+      progress = ((BoundedClientSession) session).progress();
+      writeLock = new ReentrantLock();
       super(session, selector, errors);
     }
 
@@ -93,10 +102,47 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
       super.process(response);
     }
 
+    /// Waits for the previous request first, which the superclass would do with a fixed timeout.
     @Override
-    public @Nullable Buffer receive(int id, Duration maxWait) throws IOException {
+    public SftpMessage write(int command, Buffer request) throws IOException {
+      writeLock.lock();
       try {
-        return super.receive(id, maxWait);
+        if (lastMessage != null) {
+          awaitSent(lastMessage);
+        }
+        lastMessage = super.write(command, request);
+        return lastMessage;
+      } finally {
+        writeLock.unlock();
+      }
+    }
+
+    @Override
+    public int send(int command, Buffer request) throws IOException {
+      var message = write(command, request);
+      awaitSent(message);
+      return message.getId();
+    }
+
+    private void awaitSent(SftpMessage message) throws IOException {
+      if (!message.getFuture().isDone()) {
+        await(timeout, maxWait -> message.getFuture().await(maxWait.toMillis() + 1) ? message : null);
+      }
+      message.waitUntilSent();
+    }
+
+    private <T> T await(Duration maxIdle, ConnectionProgress.Poll<T, IOException> poll) throws IOException {
+      try {
+        return progress.await(maxIdle, poll);
+      } catch (TimeoutException _) {
+        throw new SocketTimeoutException("SFTP request timed out");
+      }
+    }
+
+    @Override
+    public Buffer receive(int id, Duration maxIdle) throws IOException {
+      try {
+        return await(maxIdle, maxWait -> super.receive(id, maxWait));
       } finally {
         largeResponses.remove(id);
       }
@@ -128,11 +174,7 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
 
     @Override
     public Buffer receive(int id) throws IOException {
-      var response = receive(id, timeout);
-      if (response == null) {
-        throw new SocketTimeoutException("SFTP request timed out");
-      }
-      return response;
+      return receive(id, timeout);
     }
   }
 }

@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.net.Socket;
 
 /// An authenticated connection to one SMB share.
-record SmbConnection(Socket socket, SMBClient client, Connection connection, DiskShare share)
+record SmbConnection(Socket socket, SMBClient client, Connection connection, SmbShare share)
     implements Closeable {
   /// Checks the socket, because querying the SMBJ connection blocks during a send.
   boolean isUsable() {

@@ -1,4 +1,5 @@
 package io.kintsugi.storage.driver.smb;
+import io.kintsugi.common.network.ConnectionProgress;
 
 import com.hierynomus.mserref.NtStatus;
 import com.hierynomus.mssmb2.SMB2Dialect;
@@ -80,11 +81,8 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
       var session = login.run(deadline.remaining(), () -> authenticate(connection, domain));
       validator.onAuthenticated(session.getSessionId());
       if (session.connectShare(settings.share()) instanceof DiskShare share) {
-        // The default resolver follows symbolic links, even in a loop or out of the root.
-        var withoutLinks =
-            new DiskShare(share.getSmbPath(), share.getTreeConnect(), PathResolver.LOCAL);
-        return new SmbConnection(sockets.socket(), client, connection, withoutLinks);
-      }
+        return new SmbConnection(sockets.socket(), client, connection, new SmbShare(share, sockets.progress));
+}
       throw new DriverException(new DriverError.Misconfigured("", "the share is not a disk share"));
     } catch (IOException | RuntimeException e) {
       sockets.closeSocket();
@@ -144,6 +142,7 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
   private static final class TimeoutSocketFactory extends SocketFactory {
     private final Duration connectTimeout;
     private final Duration writeTimeout;
+private final ConnectionProgress progress = new ConnectionProgress();
     private volatile @Nullable Socket createdSocket;
 
     TimeoutSocketFactory(Duration connectTimeout, Duration writeTimeout) {
@@ -192,7 +191,7 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
       if (address.isUnresolved()) {
         throw new UnknownHostException(address.getHostString());
       }
-      var socket = new WriteTimeoutSocket(writeTimeout);
+      var socket = new WriteTimeoutSocket(writeTimeout, progress);
       try {
         if (local != null) {
           socket.bind(local);

@@ -41,7 +41,7 @@ final class SmbRequestPipeline {
   SmbRequestPipeline(SmbConnection connection, File file, Duration timeout) {
     var tree = connection.share().getTreeConnect();
     var negotiated = tree.getNegotiatedProtocol();
-    session = tree.getSession();
+    session = connection.share().session();
     dialect = negotiated.getDialect();
     treeId = tree.getTreeId();
     this.file = file;

@@ -1,4 +1,11 @@
 package io.kintsugi.storage.driver.smb;
+import java.util.concurrent.ExecutionException;
+import java.io.InputStream;
+import io.kintsugi.common.network.ConnectionProgress;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.FutureTask;
+import java.net.SocketException;
+import java.io.FilterInputStream;
 
 import io.kintsugi.storage.driver.support.Closeables;
 import java.io.FilterOutputStream;
@@ -10,31 +17,54 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/// A socket that closes itself when a write blocks for too long. Socket writes have no timeout, and
-/// during one SMBJ holds a lock that blocks all other use of the connection, including closing it.
+/// A socket that counts its traffic, and closes itself when a write makes no progress. Socket writes
+/// have no timeout, and during one SMBJ holds a lock that blocks all other use of the connection,
+/// including closing it.
 final class WriteTimeoutSocket extends Socket {
   private final Duration timeout;
+  private final ConnectionProgress progress;
 
-  WriteTimeoutSocket(Duration timeout) {
+  WriteTimeoutSocket(Duration timeout, ConnectionProgress progress) {
     this.timeout = timeout;
+    this.progress = progress;
+  }
+
+  @Override
+  public InputStream getInputStream() throws IOException {
+    return new FilterInputStream(super.getInputStream()) {
+      @Override
+      public int read(byte[] bytes, int offset, int length) throws IOException {
+        int count = in.read(bytes, offset, length);
+        progress.count(Math.max(0, count));
+        return count;
+      }
+    };
   }
 
   @Override
   public OutputStream getOutputStream() throws IOException {
+    progress.onConnected(getLocalPort(), getPort());
     return new FilterOutputStream(super.getOutputStream()) {
+      /// Writes on another thread, so that this one can watch the progress.
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
-        var sent = new CompletableFuture<@Nullable Void>();
-        var _ =
-            sent.orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
-                .exceptionally(_ -> {
-                  Closeables.closeQuietly(WriteTimeoutSocket.this);
-                  return null;
-                });
+        var sent = new FutureTask<>(() -> {
+          for (int done = 0; done < length; done += ConnectionProgress.WRITE_BYTES) {
+            int count = Math.min(length - done, ConnectionProgress.WRITE_BYTES);
+            out.write(bytes, offset + done, count);
+            progress.count(count);
+          }
+          return length;
+        });
+        Thread.startVirtualThread(sent);
         try {
-          out.write(bytes, offset, length);
-        } finally {
-          sent.complete(null);
+          progress.awaitFuture(timeout, sent);
+        } catch (ExecutionException | InterruptedException | TimeoutException e) {
+          if (e instanceof InterruptedException) {
+            Thread.currentThread().interrupt();
+          }
+          Closeables.closeQuietly(WriteTimeoutSocket.this);
+          throw e.getCause() instanceof IOException cause ? cause : new SocketException("the server accepts no data");
         }
       }
     };

@@ -1,4 +1,5 @@
 package io.kintsugi.storage.object.write;
+import io.kintsugi.core.bus.ProgressCheck;
 
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.core.FailureCode;
@@ -104,9 +105,19 @@ final class ShardSenderGroup {
             spare,
             config.stallMillis() * 1_000_000,
             config.stallFailMillis() * 1_000_000);
-    if (decision != StalledWriteDecision.KEEP) {
-      sender.drop(KintsugiException.of(FailureCode.TIMEOUT, "The shard write stalled"));
+    if (decision == StalledWriteDecision.KEEP) {
+      return;
     }
+    // A shard that is needed waits for as long as a slow line makes progress.
+    var idle =
+        decision == StalledWriteDecision.DROP
+            ? Future.succeededFuture(Long.MAX_VALUE)
+            : ProgressCheck.getIdleMillis(env.bus(), sender.location().originId());
+    idle.onSuccess(idleMillis -> {
+      if (idleMillis >= config.stallFailMillis()) {
+        sender.drop(KintsugiException.of(FailureCode.TIMEOUT, "The shard write stalled"));
+      }
+    });
   }
 
   private long[] peerStallNanos(int index, long[] stalledNanos) {

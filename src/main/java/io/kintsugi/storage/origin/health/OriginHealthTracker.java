@@ -1,4 +1,7 @@
 package io.kintsugi.storage.origin.health;
+import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.contract.origin.OriginKind;
 
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -59,7 +62,7 @@ public final class OriginHealthTracker {
     this.listener = listener;
     writeStall =
         new WriteStallDetector(
-            env, liveConfig.kind(), ioExecutor::oldestTaskNanos, this::publishState);
+            env, liveConfig.kind(), ioExecutor::blockedNanos, this::publishState);
     ioExecutor.setDurationListener(writeStall::recordTask);
     ioExecutor.setStallListener(monitor::probeNow);
   }
@@ -175,7 +178,7 @@ public final class OriginHealthTracker {
       ioExecutor.beginSlowStart();
     }
     if (reason == null) {
-      breakers.onProbeSucceeded(nanos, recovered);
+      breakers.onProbeSucceeded(withoutTransfers(nanos), recovered);
     }
     publishState();
   }
@@ -196,10 +199,17 @@ public final class OriginHealthTracker {
     return breakers.get(operation).execute(task);
   }
 
-  /// Counts a failure against the origin's health and circuit breaker.
+  /// Counts a failure against the origin's health and circuit breaker. A dropped connection fails
+  /// all transfers at once, so the probe that follows decides whether the server is gone.
   public void recordFailure(IoOperationType operation, KintsugiException failure) {
     breakers.get(operation).recordFailure(failure);
-    monitor.recordFailure(operation, failure);
+    if (liveConfig.kind() != OriginKind.LOCAL
+        && failure.getCause() instanceof DriverException cause
+        && cause.error() instanceof DriverError.Disconnected) {
+      monitor.recordIsolatedFailure(operation, failure);
+    } else {
+      monitor.recordFailure(operation, failure);
+    }
   }
 
   /// Records a failure that may affect only one file, and triggers a probe.
@@ -216,7 +226,7 @@ public final class OriginHealthTracker {
     capabilities.recordSuccess(env.nanos());
     var breaker = breakers.get(operation);
     boolean wasClosed = breaker.isClosed();
-    latency.add(nanos, breaker.recordLatency(nanos));
+    latency.add(nanos, breaker.recordLatency(withoutTransfers(nanos)));
     monitor.recordSuccess();
     if (operation == IoOperationType.READ) {
       recordDataRead();
@@ -232,6 +242,11 @@ public final class OriginHealthTracker {
   public void recordRetentionConflict(@Nullable String conflict) {
     retentionConflict = conflict;
     publishState();
+  }
+
+  /// Returns the part of a latency that our own transfers on a slow line do not explain.
+  private long withoutTransfers(long nanos) {
+    return Math.min(nanos, ioExecutor.transferIdleNanos());
   }
 
   /// Ends or averts a stall.

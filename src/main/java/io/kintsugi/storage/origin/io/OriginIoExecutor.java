@@ -1,4 +1,7 @@
 package io.kintsugi.storage.origin.io;
+import java.util.concurrent.atomic.AtomicLong;
+import io.kintsugi.core.bus.ProgressCheck;
+import io.kintsugi.common.network.ConnectionProgress;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -26,6 +29,9 @@ import org.slf4j.LoggerFactory;
 /// Tasks are submitted and completed on the host's context and fail with TIMEOUT at their deadline.
 /// A stuck thread is unavailable until its system call returns. While all threads are stuck, new
 /// tasks fail immediately.
+///
+/// Network drivers report their [progress][ConnectionProgress]. A deadline starts again when the
+/// task makes progress, and when any task advances a slow transfer, because all share its line.
 public final class OriginIoExecutor {
   private static final Logger LOG = LoggerFactory.getLogger(OriginIoExecutor.class);
 
@@ -39,6 +45,11 @@ public final class OriginIoExecutor {
   /// Pending tasks without any completion for this long count as a stall.
   static final Duration STALL_THRESHOLD = Duration.ofSeconds(5);
 
+  /// A task is a slow transfer if it has run for this long, at no less than the following rate.
+  private static final Duration MIN_TRANSFER_DURATION = Duration.ofSeconds(1);
+
+  private static final int MIN_TRANSFER_BYTES_PER_SECOND = 2 << 10;
+
   private final RuntimeEnvironment env;
   private final Context context;
   private final String originId;
@@ -48,6 +59,9 @@ public final class OriginIoExecutor {
 
   /// When each busy thread began its task.
   private final Map<Thread, Long> taskStartNanos = new ConcurrentHashMap<>();
+
+  /// When a slow transfer last made progress.
+  private AtomicLong lastTransferNanos;
 
   private LongConsumer durationListener = _ -> {};
   private IoAdmissionPolicy admission;
@@ -72,6 +86,7 @@ public final class OriginIoExecutor {
     this.defaultTimeout = defaultTimeout;
     this.threads = threads;
     admission = IoAdmissionPolicy.of(threads);
+    lastTransferNanos = new AtomicLong(env.nanos() - Duration.ofDays(1).toNanos());
     var threadNumber = new AtomicInteger();
     pool =
         new ThreadPoolExecutor(
@@ -94,10 +109,22 @@ public final class OriginIoExecutor {
     durationListener = listener;
   }
 
-  /// Returns for how long the oldest task has been running, or 0 if all threads are idle.
-  public long oldestTaskNanos() {
+  /// Makes the transfers of either executor count for both. Call before the first task.
+  public void shareLineWith(OriginIoExecutor other) {
+    lastTransferNanos = other.lastTransferNanos;
+  }
+
+  /// Returns the time since a slow transfer last made progress.
+  public long transferIdleNanos() {
+    return Math.max(0, env.nanos() - lastTransferNanos.get());
+  }
+
+  /// Returns for how long the oldest task has been running while no slow transfer made progress, or
+  /// 0 if all threads are idle.
+  public long blockedNanos() {
     long now = env.nanos();
-    return taskStartNanos.values().stream().mapToLong(start -> now - start).max().orElse(0);
+    long oldest = taskStartNanos.values().stream().mapToLong(start -> now - start).max().orElse(0);
+    return Math.min(oldest, transferIdleNanos());
   }
 
   private long beginTask() {
@@ -119,7 +146,7 @@ public final class OriginIoExecutor {
     long now = env.nanos();
     if (pendingTasks == 0) {
       lastProgressNanos = now;
-    } else if (now - lastProgressNanos > STALL_THRESHOLD.toNanos()) {
+    } else if (Math.min(now - lastProgressNanos, transferIdleNanos()) > STALL_THRESHOLD.toNanos()) {
       lastProgressNanos = now;
       stallListener.run();
     }
@@ -146,7 +173,7 @@ public final class OriginIoExecutor {
           unavailable(isStuck() ? "is not responding" : "is overloaded; retry later"));
     }
     detectStall();
-    var job = new Job<>(task, onLateResult);
+    var job = new Job<>(task, timeout, onLateResult);
     pendingTasks++;
     job.timer = env.after(timeout, job::expire);
     pool.execute(job);
@@ -228,7 +255,7 @@ public final class OriginIoExecutor {
         FailureCode.UNAVAILABLE, "Origin " + originId + " " + reason, FailureReason.ORIGIN);
   }
 
-  /// A submitted task. `state` is the only mutable field that is shared between threads.
+  /// A submitted task. Of its mutable fields, only `state` and `progressNanos` are shared between threads.
   private final class Job<T> implements Runnable {
     private final IoTask<T> task;
     private final Consumer<T> onLateResult;
@@ -236,12 +263,17 @@ public final class OriginIoExecutor {
     private final AtomicInteger state = new AtomicInteger(WAITING);
     private RuntimeEnvironment.Timer timer = () -> false;
     private boolean countedAsStuck;
+    private final Duration timeout;
+    private final long submittedNanos = env.nanos();
+    private volatile long progressNanos = submittedNanos;
+    private long movedBytes;
 
     private static final int WAITING = 0;
     private static final int STARTED = 1;
     private static final int EXPIRED = 2;
 
-    Job(IoTask<T> task, Consumer<T> onLateResult) {
+    Job(IoTask<T> task, Duration timeout, Consumer<T> onLateResult) {
+      this.timeout = timeout;
       this.task = task;
       this.onLateResult = onLateResult;
     }
@@ -253,7 +285,7 @@ public final class OriginIoExecutor {
       }
       long startNanos = beginTask();
       try {
-        T value = task.call();
+        T value = ConnectionProgress.observe(bytes -> onProgress(startNanos, bytes), task::call);
         long nanos = env.nanos() - startNanos;
         context.runOnContext(_ -> succeed(value, nanos));
       } catch (DriverException | RuntimeException | Error e) {
@@ -263,8 +295,26 @@ public final class OriginIoExecutor {
       }
     }
 
+    private void onProgress(long startNanos, long bytes) {
+      long now = env.nanos();
+      progressNanos = now;
+      movedBytes += bytes;
+      var duration = Duration.ofNanos(now - startNanos);
+      if (duration.compareTo(MIN_TRANSFER_DURATION) > 0
+          && movedBytes >= duration.toSeconds() * MIN_TRANSFER_BYTES_PER_SECOND) {
+        lastTransferNanos.set(now);
+      }
+    }
+
     private void expire() {
       if (promise.future().isComplete()) {
+        return;
+      }
+      long now = env.nanos();
+      long idleNanos = Math.min(now - progressNanos, transferIdleNanos());
+      long ageNanos = now - submittedNanos;
+      if (idleNanos < Math.min(ageNanos, timeout.toNanos()) && ageNanos < ProgressCheck.MAX_WAIT.toNanos()) {
+        timer = env.after(timeout.minusNanos(idleNanos), this::expire);
         return;
       }
       if (state.compareAndSet(WAITING, EXPIRED)) {
@@ -285,7 +335,7 @@ public final class OriginIoExecutor {
 
     private void succeed(T value, long nanos) {
       if (!countedAsStuck) {
-        admission = admission.recordDuration(nanos);
+        admission = admission.recordDuration(Math.min(nanos, transferIdleNanos()));
         durationListener.accept(nanos);
       }
       end();

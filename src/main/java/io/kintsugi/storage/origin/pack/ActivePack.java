@@ -17,7 +17,7 @@ import java.util.List;
 public final class ActivePack {
   public static final long MAX_BYTES = 64L << 20;
 
-  /// Holds the largest request with its padding, and can be sent over a slow uplink in one task.
+  /// Holds the largest request with its padding.
   private static final long MAX_UPLOADED_BYTES = 5L << 20;
 
   /// Records are buffered up to this size per write call.

@@ -58,6 +58,7 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
     var breakers = new CircuitBreakerGroup(context.owner(), env, id, thresholds.slowThreshold());
     ioExecutor = new OriginIoExecutor(env, context, id, "io", timeout, config.tuning().threads());
     probeExecutor = new OriginIoExecutor(env, context, id, "probe", timeout, 1);
+    probeExecutor.shareLineWith(ioExecutor);
     capabilities = new OriginCapabilities(env, ioExecutor, probeExecutor, breakers);
     capabilities.setLoginGate(driver.loginGate());
     var monitor =

@@ -341,11 +341,12 @@ public final class FileLocator {
     return KintsugiException.of(FailureCode.UNAVAILABLE, reason);
   }
 
+  /// Waits for a source that is busy on a slow line only if there is no other.
   private Future<SourceListEntry> statFile(Tree tree, Source source, String key) {
+    var call = OriginFileReadContract.FIND_FILE.at(source.originId());
     return env.bus()
         .request(
-            OriginFileReadContract.FIND_FILE.at(source.originId()),
-            new FindFile(TreePathMapper.toPath(source, key), source.path()),
+            tree.sources().size() == 1 ? call.withTimeoutMillis(TIMEOUT_MILLIS) : call, new FindFile(TreePathMapper.toPath(source, key), source.path()),
             TIMEOUT_MILLIS)
         .map(found -> {
           var target = found.linkTarget();

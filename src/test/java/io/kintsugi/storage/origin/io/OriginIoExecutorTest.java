@@ -1,4 +1,8 @@
 package io.kintsugi.storage.origin.io;
+import io.kintsugi.core.bus.ProgressCheck;
+import io.kintsugi.common.network.ConnectionProgress;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -36,8 +40,11 @@ class OriginIoExecutorTest {
   private final Semaphore finishPermits = new Semaphore(0);
   private final AtomicInteger running = new AtomicInteger();
 
-  @AfterEach
+  private volatile boolean transferEnded;
+
+@AfterEach
   void close() throws Exception {
+transferEnded = true;
     finishPermits.release(10_000);
     onContext(() -> {
       executor.close();
@@ -156,5 +163,59 @@ class OriginIoExecutorTest {
     for (var future : futures.subList(0, 4 * THREADS)) {
       future.await(20, TimeUnit.SECONDS);
     }
+  }
+
+  /// Moves a megabyte for each permit until the test ends.
+  private Future<Integer> startTransfer() throws Exception {
+    var progress = new ConnectionProgress();
+    return onContext(() ->
+        executor.run(() -> {
+          while (!transferEnded) {
+            blockingTask();
+            progress.count(1 << 20);
+            try {
+              progress.await(DEADLINE, _ -> true);
+            } catch (TimeoutException e) {
+              throw new AssertionError(e);
+            }
+          }
+          return 0;
+        }));
+  }
+
+  private void transferFor(Duration duration) throws Exception {
+    advance(duration);
+    finishPermits.release();
+    started.acquire();
+  }
+
+  @Test
+  void transferAndTasksBehindItTimeOutOnlyOnceItStops() throws Exception {
+    var transfer = startTransfer();
+    started.acquire();
+    var probes = new OriginIoExecutor(time, context, "disk-1", "probe", DEADLINE, 1);
+    probes.shareLineWith(executor);
+    var answer = new CompletableFuture<Boolean>();
+    var probe = onContext(() -> probes.run(answer::join));
+
+    for (int i = 0; i < 10; i++) {
+      transferFor(DEADLINE.dividedBy(2));
+    }
+    assertThat(transfer.isComplete() || probe.isComplete()).isFalse();
+    assertThat(executor.blockedNanos()).isZero();
+
+    advance(DEADLINE);
+    assertThat(transfer.failed() && probe.failed()).isTrue();
+    answer.complete(true);
+  }
+
+  @Test
+  void endlessTransferTimesOut() throws Exception {
+    var transfer = startTransfer();
+    started.acquire();
+    for (long i = ProgressCheck.MAX_WAIT.plus(DEADLINE).toSeconds(); i > 0; i -= 15) {
+      transferFor(Duration.ofSeconds(15));
+    }
+    assertThat(transfer.failed()).isTrue();
   }
 }
