@@ -129,7 +129,7 @@ class ArchitectureTest {
           "CipherStream.EMPTY",
           "CliTrainingRun.RESPONSE",
           "ConnectionLimiter.TRACKER",
-"ConnectionProgress.OBSERVER",
+          "ConnectionProgress.OBSERVER",
           "CorsHandlers.FORMAT",
           "Crc64Nvme.TABLES",
           "DestinationPolicy.NAT64_LINK_LOCAL",

@@ -1,23 +1,25 @@
 package io.kintsugi.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.storage.driver.ExternalS3Server;
+import io.kintsugi.storage.driver.SambaServer;
+import io.kintsugi.storage.driver.SlowLineProxy;
+import io.kintsugi.storage.driver.SshServer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import io.kintsugi.storage.driver.SlowLineProxy;
-import java.nio.file.Files;
-import io.kintsugi.storage.driver.SshServer;
-import org.junit.jupiter.api.extension.ExtendWith;
-import java.util.Set;
-import org.junit.jupiter.api.io.TempDir;
-import java.util.Collections;
-import java.util.Map;
-import java.util.TreeSet;
-import io.kintsugi.storage.driver.ExternalS3Server;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.List;
-import io.kintsugi.storage.driver.SambaServer;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
-import static org.awaitility.Awaitility.await;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 
 /// Uploads to an S3, an SFTP and an SMB origin, each behind a slow, delayed line that drops its
 /// connections. Run by `bin/torture slow-line`.
@@ -30,7 +32,8 @@ class SlowLineScenario {
   private static final int SMALL_BYTES = 100_000;
 
   /// At 1 Mbit/s, the first takes longer than the timeouts.
-  private static final List<Integer> LARGE_BYTES = List.of(4_500_000, 1_500_000, 1_500_000, 1_500_000);
+  private static final List<Integer> LARGE_BYTES =
+      List.of(4_500_000, 1_500_000, 1_500_000, 1_500_000);
 
   /// Once a minute at 1 Mbit/s.
   private static final Duration DROP_INTERVAL = Duration.ofSeconds(7_500_000 / BYTES_PER_SECOND);
@@ -45,7 +48,9 @@ class SlowLineScenario {
         var cloud = new SlowLineProxy(minio.port(), BYTES_PER_SECOND, DELAY);
         var box = new SlowLineProxy(ssh.port(), BYTES_PER_SECOND, DELAY);
         var nas = new SlowLineProxy(samba.port(), BYTES_PER_SECOND, DELAY);
-        var node = RunningNode.start(directory("data"), "--config", writeConfig(ssh, samba, cloud, box, nas))) {
+        var node =
+            RunningNode.start(
+                directory("data"), "--config", writeConfig(ssh, samba, cloud, box, nas))) {
       var lines = Map.of("cloud", cloud, "box", box, "nas", nas);
       new OutageSimulator(node).awaitHealthy();
       var rest = node.rest();
@@ -71,10 +76,13 @@ class SlowLineScenario {
 
       long seconds = Duration.ofNanos(System.nanoTime() - startNanos).toSeconds();
       lines.forEach((id, line) ->
-          System.out.printf("%s: stored %d bytes, sent %d, in %d s with %d drops%n", id, storedBytes, line.sentBytes(), seconds, drops.get()));
+          System.out.printf(
+              "%s: stored %d bytes, sent %d, in %d s with %d drops%n",
+              id, storedBytes, line.sentBytes(), seconds, drops.get()));
       assertThat(alarms).isEmpty();
       assertThat(drops).hasPositiveValue();
-      lines.forEach((id, line) -> assertThat(line.sentBytes()).as(id).isBetween(storedBytes, storedBytes * 3 / 2));
+      lines.forEach((id, line) ->
+          assertThat(line.sentBytes()).as(id).isBetween(storedBytes, storedBytes * 3 / 2));
       rest.awaitFullRedundancy();
     }
   }
@@ -91,7 +99,8 @@ class SlowLineScenario {
   }
 
   /// Returns the origins that are not healthy, and the alerts about origins, heals and jobs.
-  private static List<String> findAlarms(NodeRestClient rest, Set<String> originIds) throws Exception {
+  private static List<String> findAlarms(NodeRestClient rest, Set<String> originIds)
+      throws Exception {
     var alarms = new ArrayList<String>();
     for (var id : originIds) {
       var origin = rest.get("/api/v1/origins/" + id);
@@ -108,10 +117,13 @@ class SlowLineScenario {
     return alarms;
   }
 
-  private String writeConfig(SshServer ssh, SambaServer samba, SlowLineProxy cloud, SlowLineProxy box, SlowLineProxy nas) throws Exception {
+  private String writeConfig(
+      SshServer ssh, SambaServer samba, SlowLineProxy cloud, SlowLineProxy box, SlowLineProxy nas)
+      throws Exception {
     Files.createDirectory(ssh.data().resolve("pool"));
     Files.createDirectory(samba.data().resolve("pool"));
-    var knownHosts = Files.readString(ssh.file("known_hosts")).replace("]:" + ssh.port(), "]:" + box.port());
+    var knownHosts =
+        Files.readString(ssh.file("known_hosts")).replace("]:" + ssh.port(), "]:" + box.port());
     var config =
         """
         [[origins]]

@@ -1,14 +1,15 @@
 package io.kintsugi.common.network;
-import java.util.function.LongSupplier;
-import java.util.function.LongConsumer;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.TimeoutException;
-import java.util.concurrent.TimeUnit;
+
+import io.kintsugi.core.bus.ProgressCheck;
+import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import java.time.Duration;
-import io.kintsugi.core.bus.ProgressCheck;
 
 /// Counts the bytes that one TCP connection moves, so that a timeout can start again with every
 /// [#STEP_BYTES]. A slow line is then waited for, while a server that hangs or trickles is not.

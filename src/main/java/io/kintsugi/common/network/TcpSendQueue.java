@@ -1,11 +1,12 @@
 package io.kintsugi.common.network;
-import java.util.regex.Pattern;
-import java.util.regex.Matcher;
-import java.util.List;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.io.UncheckedIOException;
+
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /// Reads from Linux how many bytes of a connection its peer has not acknowledged yet. Java has no
 /// API for that.
@@ -18,7 +19,8 @@ final class TcpSendQueue {
   /// Returns 0 if the connection is not listed. Blocks.
   static long readUnsentBytes(int localPort, int remotePort) {
     // The local and remote address, the state "established", and the queue.
-    var row = Pattern.compile(":%04X \\w+:%04X 01 (\\p{XDigit}{8}):".formatted(localPort, remotePort));
+    var row =
+        Pattern.compile(":%04X \\w+:%04X 01 (\\p{XDigit}{8}):".formatted(localPort, remotePort));
     for (var table : TABLES) {
       try (var lines = Files.lines(table)) {
         var match = lines.map(row::matcher).filter(Matcher::find).findFirst();

@@ -1,10 +1,9 @@
 package io.kintsugi.common.s3client;
-import io.kintsugi.common.network.ConnectionProgress;
 
+import io.kintsugi.common.network.ConnectionProgress;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 
 /// Lets a driver thread wait for a Vert.x future. Must not be used on an event loop.
 public final class BlockingFutures {
@@ -15,7 +14,8 @@ public final class BlockingFutures {
   }
 
   /// Waits for as long as the connection makes progress.
-  public static <T> T await(Future<T> future, Duration timeout, ConnectionProgress progress) throws Exception {
+  public static <T> T await(Future<T> future, Duration timeout, ConnectionProgress progress)
+      throws Exception {
     try {
       return progress.awaitFuture(timeout, future.toCompletionStage().toCompletableFuture());
     } catch (ExecutionException e) {

@@ -1,6 +1,6 @@
 package io.kintsugi.common.s3client;
-import io.kintsugi.common.network.ConnectionProgress;
 
+import io.kintsugi.common.network.ConnectionProgress;
 import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.common.sigv4.SigV4Signer;
 import io.vertx.core.Context;
@@ -168,7 +168,8 @@ public final class S3HttpClient {
   }
 
   /// @param progress extends the timeout while a thread awaits the response with it
-  public Future<S3ClientResponse> send(S3ClientRequest request, int maxBytes, Duration timeout, ConnectionProgress progress) {
+  public Future<S3ClientResponse> send(
+      S3ClientRequest request, int maxBytes, Duration timeout, ConnectionProgress progress) {
     return sendWithRetry(
         request,
         response -> readBody(response, maxBytes, false, progress),
@@ -178,7 +179,8 @@ public final class S3HttpClient {
   }
 
   /// Sends a range request and truncates the body to `bytes`, since some servers send more.
-  public Future<S3ClientResponse> sendRange(S3ClientRequest request, int bytes, ConnectionProgress progress) {
+  public Future<S3ClientResponse> sendRange(
+      S3ClientRequest request, int bytes, ConnectionProgress progress) {
     return sendWithRetry(
         request,
         response -> readBody(response, bytes, true, progress),
@@ -204,13 +206,13 @@ public final class S3HttpClient {
         request,
         response -> open(response, bytes),
         StreamingResponse::response,
-        new Timeout(settings.timeout()), MAX_ATTEMPTS);
+        new Timeout(settings.timeout()),
+        MAX_ATTEMPTS);
   }
 
   private Future<StreamingResponse> open(HttpClientResponse response, int bytes) {
     if (response.statusCode() / 100 != 2) {
-      return readDocument(response)
-          .map(s3Response -> new StreamingResponse(s3Response, null));
+      return readDocument(response).map(s3Response -> new StreamingResponse(s3Response, null));
     }
     var s3Response =
         new S3ClientResponse(response.statusCode(), response.headers(), Buffer.buffer());
@@ -230,13 +232,16 @@ public final class S3HttpClient {
   /// Sends a request whose response may be of any size. The caller runs on this client's context.
   public Future<PulledResponse> pull(S3ClientRequest request) {
     return sendWithRetry(
-        request, this::pull, PulledResponse::response, new Timeout(settings.timeout()), MAX_ATTEMPTS);
+        request,
+        this::pull,
+        PulledResponse::response,
+        new Timeout(settings.timeout()),
+        MAX_ATTEMPTS);
   }
 
   private Future<PulledResponse> pull(HttpClientResponse response) {
     if (response.statusCode() / 100 != 2) {
-      return readDocument(response)
-          .map(s3Response -> new PulledResponse(s3Response, null));
+      return readDocument(response).map(s3Response -> new PulledResponse(s3Response, null));
     }
     return Future.succeededFuture(
         new PulledResponse(
@@ -248,7 +253,8 @@ public final class S3HttpClient {
       S3ClientRequest request,
       Function<HttpClientResponse, Future<T>> bodyReader,
       Function<T, S3ClientResponse> toResponse,
-      Timeout timeout, int attemptsLeft) {
+      Timeout timeout,
+      int attemptsLeft) {
     return exchange(request, bodyReader, timeout)
         .transform(result -> {
           boolean responded = result.succeeded();
@@ -278,13 +284,15 @@ public final class S3HttpClient {
 
   private <T> Future<T> exchange(
       S3ClientRequest request,
-      Function<HttpClientResponse, Future<T>> bodyReader, Timeout timeout) {
+      Function<HttpClientResponse, Future<T>> bodyReader,
+      Timeout timeout) {
     Promise<T> promise = Promise.promise();
     var activeRequest = new AtomicReference<@Nullable HttpClientRequest>();
     inFlight.add(promise);
     expire(promise, timeout, System.nanoTime());
     var options = options(request);
-    context.runOnContext(_ -> exchange(request, options, bodyReader, promise, activeRequest, timeout.progress()));
+    context.runOnContext(
+        _ -> exchange(request, options, bodyReader, promise, activeRequest, timeout.progress()));
     if (closed) {
       promise.tryFail(new HttpClosedException("the driver is closed"));
     }
@@ -314,7 +322,8 @@ public final class S3HttpClient {
       RequestOptions options,
       Function<HttpClientResponse, Future<T>> bodyReader,
       Promise<T> promise,
-      AtomicReference<@Nullable HttpClientRequest> activeRequest, ConnectionProgress progress) {
+      AtomicReference<@Nullable HttpClientRequest> activeRequest,
+      ConnectionProgress progress) {
     openRequest(options)
         .compose(httpRequest -> {
           if (promise.future().isComplete()) {
@@ -369,10 +378,7 @@ public final class S3HttpClient {
   private S3RequestBody upload(HttpClientRequest httpRequest) {
     logExceptions(httpRequest);
     var s3Response =
-        httpRequest
-            .response()
-            .compose(this::readDocument)
-            .onSuccess(this::applyCorrections);
+        httpRequest.response().compose(this::readDocument).onSuccess(this::applyCorrections);
     return new S3RequestBody(context, httpRequest, s3Response, settings.timeout());
   }
 
@@ -416,7 +422,7 @@ public final class S3HttpClient {
     int limit = success ? maxBytes : MAX_RESPONSE_BYTES;
     response.handler(bytes -> {
       traffic.onTraffic(0, bytes.length(), 0);
-progress.count(bytes.length());
+      progress.count(bytes.length());
       if (promise.future().isComplete()) {
         return;
       }

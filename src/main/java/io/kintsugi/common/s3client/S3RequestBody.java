@@ -1,6 +1,6 @@
 package io.kintsugi.common.s3client;
-import io.kintsugi.common.network.ConnectionProgress;
 
+import io.kintsugi.common.network.ConnectionProgress;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -42,7 +42,8 @@ public final class S3RequestBody {
   }
 
   /// Writes to a request, on its context, and completes when the kernel has taken the last byte.
-  static Future<Void> writeCounted(HttpClientRequest request, Buffer bytes, ConnectionProgress progress) {
+  static Future<Void> writeCounted(
+      HttpClientRequest request, Buffer bytes, ConnectionProgress progress) {
     var connection = request.connection();
     var local = connection.localAddress();
     var remote = connection.remoteAddress();
@@ -51,7 +52,8 @@ public final class S3RequestBody {
     }
     Future<Void> written = Future.succeededFuture();
     for (int from = 0; from < bytes.length(); from += ConnectionProgress.WRITE_BYTES) {
-      var piece = bytes.slice(from, Math.min(bytes.length(), from + ConnectionProgress.WRITE_BYTES));
+      var piece =
+          bytes.slice(from, Math.min(bytes.length(), from + ConnectionProgress.WRITE_BYTES));
       int length = piece.length();
       written = request.write(piece).onSuccess(_ -> progress.count(length));
     }
@@ -103,7 +105,7 @@ public final class S3RequestBody {
             : new HttpClosedException(failure.toString());
       }
       inFlightBytes += bytes;
-return true;
+      return true;
     } finally {
       lock.unlock();
     }

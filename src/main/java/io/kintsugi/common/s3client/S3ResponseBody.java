@@ -1,6 +1,6 @@
 package io.kintsugi.common.s3client;
-import io.kintsugi.common.network.ConnectionProgress;
 
+import io.kintsugi.common.network.ConnectionProgress;
 import io.vertx.core.Context;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClientResponse;
@@ -10,8 +10,6 @@ import java.time.Duration;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
-import org.jspecify.annotations.Nullable;
 
 /// Lets one blocking thread read a response body while it arrives.
 ///
@@ -65,7 +63,7 @@ public final class S3ResponseBody {
   }
 
   private void receive(Buffer bytes) {
-progress.count(bytes.length());
+    progress.count(bytes.length());
     if (bytes.length() > remainingBytes) {
       pieces.appendBuffer(bytes, 0, remainingBytes);
       finish(new End());

@@ -1,6 +1,7 @@
 package io.kintsugi.core.bus;
-import java.time.Duration;
+
 import io.vertx.core.Future;
+import java.time.Duration;
 
 /// Asks the target of a request, such as an origin, whether a slow transfer keeps it busy. The
 /// [MessageBus] does that before it lets a request time out.

@@ -187,9 +187,13 @@ public final class VertxMessageBus implements MessageBus {
           response.tryFail(cause);
         });
     body.done()
-        .onSuccess(_ -> failWhenIdle(response, method, method.timeoutMillis(), 0, method.timeoutMillis()))
-        .onFailure(
-            cause -> runUnlessComplete(response, HANDLER_ERROR_WAIT_MILLIS, () -> response.tryFail(KintsugiException.from(cause))));
+        .onSuccess(
+            _ -> failWhenIdle(response, method, method.timeoutMillis(), 0, method.timeoutMillis()))
+        .onFailure(cause ->
+            runUnlessComplete(
+                response,
+                HANDLER_ERROR_WAIT_MILLIS,
+                () -> response.tryFail(KintsugiException.from(cause))));
     return response.future();
   }
 
@@ -197,21 +201,33 @@ public final class VertxMessageBus implements MessageBus {
   ///
   /// @param delayMillis the time until that can be the case
   private void failWhenIdle(
-      Promise<?> response, RpcMethod<?, ?> method, long timeoutMillis, long waitedMillis, long delayMillis) {
-    runUnlessComplete(response, delayMillis, () -> {
-      var target = method.target();
-      var idle =
-          target == null || waitedMillis > ProgressCheck.MAX_WAIT.toMillis()
-              ? Future.succeededFuture(timeoutMillis)
-              : ProgressCheck.getIdleMillis(this, target);
-      idle.onSuccess(idleMillis -> {
-        if (idleMillis < timeoutMillis) {
-          failWhenIdle(response, method, timeoutMillis, waitedMillis + delayMillis, timeoutMillis - idleMillis);
-        } else {
-          response.tryFail(timedOut(method));
-        }
-      });
-    });
+      Promise<?> response,
+      RpcMethod<?, ?> method,
+      long timeoutMillis,
+      long waitedMillis,
+      long delayMillis) {
+    runUnlessComplete(
+        response,
+        delayMillis,
+        () -> {
+          var target = method.target();
+          var idle =
+              target == null || waitedMillis > ProgressCheck.MAX_WAIT.toMillis()
+                  ? Future.succeededFuture(timeoutMillis)
+                  : ProgressCheck.getIdleMillis(this, target);
+          idle.onSuccess(idleMillis -> {
+            if (idleMillis < timeoutMillis) {
+              failWhenIdle(
+                  response,
+                  method,
+                  timeoutMillis,
+                  waitedMillis + delayMillis,
+                  timeoutMillis - idleMillis);
+            } else {
+              response.tryFail(timedOut(method));
+            }
+          });
+        });
   }
 
   private void runUnlessComplete(Promise<?> response, long delayMillis, Runnable task) {
@@ -303,8 +319,7 @@ public final class VertxMessageBus implements MessageBus {
       return KintsugiException.from(cause);
     }
     return switch (reply.failureType()) {
-      case TIMEOUT ->
-          timedOut(method);
+      case TIMEOUT -> timedOut(method);
       case NO_HANDLERS -> noHandler(method);
       case RECIPIENT_FAILURE -> parseFailure(reply);
       case ERROR -> KintsugiException.from(cause);
@@ -312,7 +327,8 @@ public final class VertxMessageBus implements MessageBus {
   }
 
   private static KintsugiException timedOut(RpcMethod<?, ?> method) {
-    return KintsugiException.of(FailureCode.TIMEOUT, "Request to " + method.address() + " timed out");
+    return KintsugiException.of(
+        FailureCode.TIMEOUT, "Request to " + method.address() + " timed out");
   }
 
   private static KintsugiException noHandler(RpcMethod<?, ?> method) {

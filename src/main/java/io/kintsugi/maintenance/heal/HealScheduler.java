@@ -126,7 +126,8 @@ final class HealScheduler {
   HealScheduler(RuntimeEnvironment env, KeyRing keys, BooleanSupplier planning) {
     this.env = env;
     this.keys = keys;
-uploads = new UploadWorkers(env::nanos, this::runSingle, this::runUploadBatch, this::claimTasks);
+    uploads =
+        new UploadWorkers(env::nanos, this::runSingle, this::runUploadBatch, this::claimTasks);
     sessions = new WriteSessionManager(env, "heal", this::onSessionLost);
     resultReporter = new HealResultReporter(env, () -> closed);
     retryTrigger = new HealRetryTrigger(env, this::wake);
@@ -486,7 +487,10 @@ uploads = new UploadWorkers(env::nanos, this::runSingle, this::runUploadBatch, t
   private void startBatch(List<SegmentRepair> batchable) {
     activeBatches++;
     batchedRepairs.addAll(batchable);
-    runBatch(batchable, () -> policies == null || policies.heal().healVerificationRequired(), PackRepairBatch.MAX_CHUNK_BYTES)
+    runBatch(
+            batchable,
+            () -> policies == null || policies.heal().healVerificationRequired(),
+            PackRepairBatch.MAX_CHUNK_BYTES)
         .onSuccess(outcomes -> {
           activeBatches--;
           batchable.forEach(batchedRepairs::remove);

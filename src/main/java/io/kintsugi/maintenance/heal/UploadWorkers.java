@@ -1,17 +1,17 @@
 package io.kintsugi.maintenance.heal;
-import io.kintsugi.maintenance.heal.pack.PackRepairBatch;
-import java.util.function.LongSupplier;
-import java.time.Duration;
-import java.util.function.Supplier;
 
+import io.kintsugi.maintenance.heal.pack.PackRepairBatch;
 import io.kintsugi.maintenance.heal.pack.PackRepairPlan;
 import io.kintsugi.maintenance.heal.repair.SegmentRepair;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /// Runs the claimed uploads of deferred shards. An upload can take minutes, so these have worker
 /// slots of their own and never keep a repair waiting. Confined to the heal event loop.
@@ -40,12 +40,14 @@ final class UploadWorkers {
   private long slowUntilNanos;
 
   /// @param runBatch returns the uploads that must be repeated individually; never fails
-  UploadWorkers(LongSupplier nanos, Function<SegmentRepair, Future<?>> runSingle,
+  UploadWorkers(
+      LongSupplier nanos,
+      Function<SegmentRepair, Future<?>> runSingle,
       Function<List<SegmentRepair>, Future<List<SegmentRepair>>> runBatch,
       Runnable onSlotFreed) {
     this.nanos = nanos;
-slowUntilNanos = nanos.getAsLong();
-this.runSingle = runSingle;
+    slowUntilNanos = nanos.getAsLong();
+    this.runSingle = runSingle;
     this.runBatch = runBatch;
     this.onSlotFreed = onSlotFreed;
   }

@@ -1,6 +1,4 @@
 package io.kintsugi.monitoring.metrics;
-import io.kintsugi.core.bus.ProgressCheck;
-import io.kintsugi.contract.origin.OriginContract;
 
 import static java.util.Objects.requireNonNullElse;
 
@@ -44,11 +42,13 @@ import io.kintsugi.contract.node.MemberContract.NodeInfo;
 import io.kintsugi.contract.node.MemberContract.ServiceState;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
 import io.kintsugi.contract.tree.TreeMaintenanceContract;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.ProgressCheck;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -235,9 +235,14 @@ final class ConditionCollector {
   private Future<?> pollTransfers() {
     return collector.get(MetricDefinition.HEALS_RUNNING) > 0
         ? request(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins())
-            .compose(list -> Future.all(list.origins().stream().map(origin -> ProgressCheck.getIdleMillis(env.bus(), origin.id())).toList()))
+            .compose(list ->
+                Future.all(
+                    list.origins().stream()
+                        .map(origin -> ProgressCheck.getIdleMillis(env.bus(), origin.id()))
+                        .toList()))
             .onSuccess(idle -> {
-              if (idle.<Long>list().stream().anyMatch(millis -> millis < HEAL_PROGRESS_WINDOW.toMillis())) {
+              if (idle.<Long>list().stream()
+                  .anyMatch(millis -> millis < HEAL_PROGRESS_WINDOW.toMillis())) {
                 lastHealProgress = env.clock().instant();
               }
             })

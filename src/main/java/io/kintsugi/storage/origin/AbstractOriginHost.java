@@ -1,5 +1,4 @@
 package io.kintsugi.storage.origin;
-import io.kintsugi.core.bus.ProgressCheck;
 
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.metadata.BackupContract;
@@ -9,6 +8,7 @@ import io.kintsugi.contract.origin.OriginContract.StallVerdict;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.core.bus.ProgressCheck;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.health.HealthThresholds;
@@ -92,7 +92,10 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends FeatureVerti
         _ -> origin.healthTracker().checkWriteStall().map(StallVerdict::new));
     bus.handle(
         ProgressCheck.GET_PROGRESS.at(id),
-        _ -> Future.succeededFuture(new ProgressCheck.TransferProgress(origin.ioExecutor().transferIdleNanos() / 1_000_000)));
+        _ ->
+            Future.succeededFuture(
+                new ProgressCheck.TransferProgress(
+                    origin.ioExecutor().transferIdleNanos() / 1_000_000)));
     bus.handle(OriginContract.REPLACE_ORIGIN.at(id), _ -> origin.replace());
     bus.handle(
         OriginHealthContract.GET_ORIGIN_HEALTH.at(id),

@@ -361,12 +361,16 @@ class MessageBusTest {
     bus.handle(method, _ -> Promise.<EchoResponse>promise().future());
     bus.handle(
         ProgressCheck.GET_PROGRESS.at("cloud"),
-        _ -> Future.succeededFuture(new ProgressCheck.TransferProgress(checks.incrementAndGet() < 3 ? 0 : 20)));
+        _ ->
+            Future.succeededFuture(
+                new ProgressCheck.TransferProgress(checks.incrementAndGet() < 3 ? 0 : 20)));
 
-    assertThatThrownBy(() -> bus.request(method, request, 10).await()).hasMessageContaining("timed out");
+    assertThatThrownBy(() -> bus.request(method, request, 10).await())
+        .hasMessageContaining("timed out");
     assertThat(checks).as("A caller in a hurry is not kept waiting").hasValue(0);
 
-    assertThatThrownBy(() -> bus.request(method, request).await()).hasMessageContaining("timed out");
+    assertThatThrownBy(() -> bus.request(method, request).await())
+        .hasMessageContaining("timed out");
     assertThat(checks).hasValue(3);
   }
 }

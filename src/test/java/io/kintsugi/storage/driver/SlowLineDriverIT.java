@@ -1,21 +1,23 @@
 package io.kintsugi.storage.driver;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.time.Duration;
-import io.kintsugi.storage.driver.sftp.SftpSettings;
-import io.kintsugi.storage.driver.smb.SmbDriver;
-import java.nio.ByteBuffer;
-import org.junit.jupiter.api.io.TempDir;
-import java.util.Random;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.kintsugi.core.Secret;
-import io.kintsugi.storage.driver.support.ConnectionPoolSettings;
 import io.kintsugi.storage.driver.s3.S3Driver;
 import io.kintsugi.storage.driver.sftp.SftpDriver;
-import org.junit.jupiter.api.Test;
-import io.vertx.core.Vertx;
+import io.kintsugi.storage.driver.sftp.SftpSettings;
+import io.kintsugi.storage.driver.smb.SmbDriver;
 import io.kintsugi.storage.driver.smb.SmbSettings;
+import io.kintsugi.storage.driver.support.ConnectionPoolSettings;
+import io.vertx.core.Vertx;
 import java.net.URI;
-import static org.assertj.core.api.Assertions.assertThat;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /// Transfers that take longer than the timeout, and requests that queue behind them, succeed.
 class SlowLineDriverIT {
@@ -33,8 +35,12 @@ class SlowLineDriverIT {
     var vertx = Vertx.vertx();
     try (var server = ExternalS3Server.startMinio(temp);
         var line = new SlowLineProxy(server.port(), BYTES_PER_SECOND, DELAY);
-        var driver = new S3Driver(vertx, ExternalS3Server.settings(URI.create("http://127.0.0.1:" + line.port()), "root/").withTimeout(TIMEOUT))) {
-      assertTransfers(driver, line);
+        var driver =
+            new S3Driver(
+                vertx,
+                ExternalS3Server.settings(URI.create("http://127.0.0.1:" + line.port()), "root/")
+                    .withTimeout(TIMEOUT))) {
+      assertTransfers(new S3Driver(vertx, server.settings("root/")), driver, line);
     } finally {
       vertx.close().await();
     }
@@ -44,12 +50,22 @@ class SlowLineDriverIT {
   void sftp() throws Exception {
     try (var server = SshServer.start(temp);
         var line = new SlowLineProxy(server.port(), BYTES_PER_SECOND, DELAY)) {
-      var knownHosts = Files.readString(server.file("known_hosts")).replace("]:" + server.port(), "]:" + line.port());
+      var knownHosts =
+          Files.readString(server.file("known_hosts"))
+              .replace("]:" + server.port(), "]:" + line.port());
       var settings =
-          new SftpSettings("127.0.0.1", line.port(), SshServer.USER, server.data() + "/root", null,
-              server.file("user"), null, Files.writeString(temp.resolve("line_hosts"), knownHosts), ONE_CONNECTION);
+          new SftpSettings(
+              "127.0.0.1",
+              line.port(),
+              SshServer.USER,
+              server.data() + "/root",
+              null,
+              server.file("user"),
+              null,
+              Files.writeString(temp.resolve("line_hosts"), knownHosts),
+              ONE_CONNECTION);
       try (var driver = new SftpDriver(settings)) {
-        assertTransfers(driver, line);
+        assertTransfers(new SftpDriver(server.settings("root")), driver, line);
       }
     }
   }
@@ -58,17 +74,31 @@ class SlowLineDriverIT {
   void smb() throws Exception {
     try (var server = SambaServer.start(temp);
         var line = new SlowLineProxy(server.port(), BYTES_PER_SECOND, DELAY);
-        var driver = new SmbDriver(new SmbSettings("127.0.0.1", line.port(), "data", "root", SshServer.USER, null,
-            new Secret(SambaServer.PASSWORD), false, ONE_CONNECTION))) {
-      assertTransfers(driver, line);
+        var driver =
+            new SmbDriver(
+                new SmbSettings(
+                    "127.0.0.1",
+                    line.port(),
+                    "data",
+                    "root",
+                    SshServer.USER,
+                    null,
+                    new Secret(SambaServer.PASSWORD),
+                    false,
+                    ONE_CONNECTION))) {
+      assertTransfers(new SmbDriver(server.settings("root")), driver, line);
     }
   }
 
-  private static void assertTransfers(StorageDriver driver, SlowLineProxy line) throws Exception {
+  /// @param direct prepares the files with the default timeout, because a new server is slow
+  private static void assertTransfers(
+      StorageDriver direct, StorageDriver driver, SlowLineProxy line) throws Exception {
     var content = new byte[FILE_BYTES];
     new Random(1).nextBytes(content);
-    driver.createRoot();
-    driver.createSmall("small", new byte[10]);
+    try (direct) {
+      direct.createRoot();
+      direct.createSmall("small", new byte[10]);
+    }
 
     try (var file = driver.createNew("large", FILE_BYTES)) {
       file.write(ByteBuffer.wrap(content));

@@ -1,17 +1,18 @@
 package io.kintsugi.storage.driver;
-import java.util.concurrent.TimeUnit;
-import java.time.Duration;
-import java.util.Arrays;
+
+import io.kintsugi.storage.driver.support.Closeables;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import io.kintsugi.storage.driver.support.Closeables;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.Set;
-import java.util.concurrent.Executors;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 /// A TCP proxy whose connections share a line of limited rate in each direction. It reads no faster
 /// than the line carries, so the sender's kernel holds the backlog.

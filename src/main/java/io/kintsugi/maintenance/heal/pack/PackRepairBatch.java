@@ -112,7 +112,8 @@ public final class PackRepairBatch {
     var reservation = session.reserve();
     return confirmDamage(items)
         .compose(this::checkRemainingCopies)
-        .compose(remaining -> copyChunks(splitIntoChunks(remaining, chunkBytes).iterator(), verified))
+        .compose(
+            remaining -> copyChunks(splitIntoChunks(remaining, chunkBytes).iterator(), verified))
         .compose(_ -> {
           CrashPoint.HEAL_VERIFIED.hit();
           return commit(verified, startNanos);
@@ -121,7 +122,8 @@ public final class PackRepairBatch {
   }
 
   /// Sorts by source position so that each pack is read sequentially.
-  private static List<List<PackRepairItem>> splitIntoChunks(List<PackRepairItem> items, long chunkBytes) {
+  private static List<List<PackRepairItem>> splitIntoChunks(
+      List<PackRepairItem> items, long chunkBytes) {
     var sorted = new ArrayList<>(items);
     sorted.sort(BY_SOURCE);
     var chunks = new ArrayList<List<PackRepairItem>>();

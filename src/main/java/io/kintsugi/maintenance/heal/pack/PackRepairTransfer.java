@@ -137,9 +137,7 @@ final class PackRepairTransfer {
     var request = new WriteRecords(pendingRecords.getFirst().target().incarnation(), records);
     return throttle
         .acquire(origin, totalBytes)
-        .compose(_ ->
-            env.bus()
-                .request(OriginContract.WRITE_RECORDS.at(origin), request))
+        .compose(_ -> env.bus().request(OriginContract.WRITE_RECORDS.at(origin), request))
         .otherwise(cause -> {
           LOG.info(
               "Failed to write pack records origin={} error={}",

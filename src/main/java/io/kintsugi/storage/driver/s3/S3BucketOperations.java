@@ -1,8 +1,8 @@
 package io.kintsugi.storage.driver.s3;
-import io.kintsugi.common.network.ConnectionProgress;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.network.ConnectionProgress;
 import io.kintsugi.common.s3client.BlockingFutures;
 import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ClientResponse;
@@ -175,7 +175,10 @@ final class S3BucketOperations {
       throws DriverException {
     try {
       var progress = new ConnectionProgress();
-return BlockingFutures.await( client.send(request, maxBytes, timeout, progress), timeout.plus(TIMEOUT_MARGIN), progress);
+      return BlockingFutures.await(
+          client.send(request, maxBytes, timeout, progress),
+          timeout.plus(TIMEOUT_MARGIN),
+          progress);
     } catch (Exception e) {
       throw mapTransportFailure(name, e);
     }
@@ -186,7 +189,10 @@ return BlockingFutures.await( client.send(request, maxBytes, timeout, progress),
       throws DriverException {
     try {
       var progress = new ConnectionProgress();
-return BlockingFutures.await( client.sendRange(request, bytes, progress), settings.timeout().plus(TIMEOUT_MARGIN), progress);
+      return BlockingFutures.await(
+          client.sendRange(request, bytes, progress),
+          settings.timeout().plus(TIMEOUT_MARGIN),
+          progress);
     } catch (Exception e) {
       throw mapTransportFailure(name, e);
     }

@@ -1,20 +1,20 @@
 package io.kintsugi.storage.driver.sftp;
-import io.kintsugi.common.network.ConnectionProgress;
-import org.jspecify.annotations.Nullable;
-import org.apache.sshd.common.util.buffer.ByteArrayBuffer;
-import org.apache.sshd.common.future.GlobalRequestFuture;
-import org.apache.sshd.common.SshConstants;
-import org.apache.sshd.common.util.Readable;
-import java.net.InetSocketAddress;
 
+import io.kintsugi.common.network.ConnectionProgress;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.sshd.client.ClientFactoryManager;
 import org.apache.sshd.client.session.ClientSessionImpl;
 import org.apache.sshd.common.FactoryManager;
+import org.apache.sshd.common.SshConstants;
+import org.apache.sshd.common.future.GlobalRequestFuture;
 import org.apache.sshd.common.io.IoSession;
 import org.apache.sshd.common.io.IoWriteFuture;
+import org.apache.sshd.common.util.Readable;
 import org.apache.sshd.common.util.buffer.Buffer;
+import org.apache.sshd.common.util.buffer.ByteArrayBuffer;
+import org.jspecify.annotations.Nullable;
 
 /// An SSH session that ends when too many packets wait to be sent. Apache SSHD queues a reply to
 /// every request of the server, even if the server never reads them. It also counts its traffic.
@@ -50,7 +50,9 @@ final class BoundedClientSession extends ClientSessionImpl {
 
   /// The reply to a heartbeat may queue behind minutes of data, so any data counts as a reply.
   @Override
-  public GlobalRequestFuture request(Buffer packet, String name, GlobalRequestFuture.@Nullable ReplyHandler onReply) throws IOException {
+  public GlobalRequestFuture request(
+      Buffer packet, String name, GlobalRequestFuture.@Nullable ReplyHandler onReply)
+      throws IOException {
     if (onReply != null && name.startsWith("keepalive@") && receivedSinceRequest) {
       receivedSinceRequest = false;
       onReply.accept(SshConstants.SSH_MSG_REQUEST_SUCCESS, new ByteArrayBuffer());
@@ -73,9 +75,10 @@ final class BoundedClientSession extends ClientSessionImpl {
       throw new IOException("the server sends requests but does not read the replies");
     }
     int length = packet.available();
-    return super.writePacket(packet).addListener(_ -> {
-      queuedPackets.decrementAndGet();
-      progress.count(length);
-    });
+    return super.writePacket(packet)
+        .addListener(_ -> {
+          queuedPackets.decrementAndGet();
+          progress.count(length);
+        });
   }
 }

@@ -1,8 +1,8 @@
 package io.kintsugi.storage.driver.sftp;
-import io.kintsugi.core.bus.ProgressCheck;
 
 import io.kintsugi.core.ConnectionErrors;
 import io.kintsugi.core.UntrustedText;
+import io.kintsugi.core.bus.ProgressCheck;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.LoginGate;

@@ -384,10 +384,7 @@ public final class SftpDriver implements StorageDriver {
         idempotent,
         lease ->
             new SftpFile(
-                name,
-                lease,
-                callMapped(name, lease.connection(), operation),
-                this::diagnoseWrite));
+                name, lease, callMapped(name, lease.connection(), operation), this::diagnoseWrite));
   }
 
   /// OpenSSH does not report quotas, which are the usual reason for a write to fail on a disk with

@@ -10,7 +10,6 @@ import io.kintsugi.storage.driver.support.RemoteValues;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.attribute.FileTime;
-import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
@@ -41,7 +40,6 @@ final class SftpFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Integer>
       String name,
       ConnectionPool<SftpConnection>.Lease lease,
       CloseableHandle handle,
-      
       ErrorDiagnoser diagnoser) {
     this.diagnoser = diagnoser;
     this.name = name;

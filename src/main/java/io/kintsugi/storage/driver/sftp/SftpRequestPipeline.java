@@ -1,9 +1,7 @@
 package io.kintsugi.storage.driver.sftp;
 
 import java.io.IOException;
-import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import org.apache.sshd.common.util.buffer.Buffer;
 import org.apache.sshd.common.util.buffer.BufferException;
 import org.apache.sshd.common.util.buffer.ByteArrayBuffer;
@@ -32,11 +30,10 @@ final class SftpRequestPipeline {
 
   private final TimeoutSftpClientFactory.Client client;
   private final byte[] handle;
-  
+
   SftpRequestPipeline(TimeoutSftpClientFactory.Client client, byte[] handle) {
     this.client = client;
     this.handle = handle.clone();
-    
   }
 
   /// Sends a read and returns its request id.

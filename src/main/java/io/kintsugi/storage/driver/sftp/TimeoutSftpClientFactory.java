@@ -1,8 +1,4 @@
 package io.kintsugi.storage.driver.sftp;
-import java.util.concurrent.TimeoutException;
-import io.kintsugi.common.network.ConnectionProgress;
-import java.util.concurrent.locks.ReentrantLock;
-import org.apache.sshd.sftp.client.SftpMessage;
 
 import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXF_CREAT;
 import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXF_EXCL;
@@ -10,18 +6,26 @@ import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXF_WRITE;
 import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXP_MKDIR;
 import static org.apache.sshd.sftp.common.SftpConstants.SSH_FXP_OPEN;
 
+import io.kintsugi.common.network.ConnectionProgress;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.UntrustedText;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.ReentrantLock;
 import org.apache.sshd.client.session.ClientSession;
 import org.apache.sshd.common.util.buffer.Buffer;
 import org.apache.sshd.common.util.buffer.ByteArrayBuffer;
 import org.apache.sshd.sftp.client.SftpErrorDataHandler;
+import org.apache.sshd.sftp.client.SftpMessage;
 import org.apache.sshd.sftp.client.SftpVersionSelector;
 import org.apache.sshd.sftp.client.impl.DefaultCloseableHandle;
 import org.apache.sshd.sftp.client.impl.DefaultSftpClient;
@@ -31,7 +35,8 @@ import org.apache.sshd.sftp.common.SftpException;
 import org.jspecify.annotations.Nullable;
 
 /// Creates SFTP clients that time out when their connection makes no progress. The default client
-/// waits for the whole session idle timeout. They also limit the responses that wait in memory, and clean up error texts.
+/// waits for the whole session idle timeout. They also limit the responses that wait in memory, and
+/// clean up error texts.
 final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
   private final Duration timeout;
   private final @Nullable Secret password;
@@ -64,6 +69,10 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
     /// The ids of the large responses that have not been collected.
     private final Set<Integer> largeResponses;
 
+    /// Opens when a response has arrived, by request id. The superclass cannot be polled, because
+    /// it forgets a request whose wait has timed out.
+    private final Map<Integer, CountDownLatch> arrivals;
+
     private final ConnectionProgress progress;
     private final ReentrantLock writeLock;
     private @Nullable SftpMessage lastMessage;
@@ -82,7 +91,10 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
       largeResponses = ConcurrentHashMap.newKeySet();
       progress = ((BoundedClientSession) session).progress();
       writeLock = new ReentrantLock();
+      arrivals = new ConcurrentHashMap<>();
       super(session, selector, errors);
+      getClientChannel()
+          .addCloseFutureListener(_ -> arrivals.values().forEach(CountDownLatch::countDown));
     }
 
     /// Sets the most data that a read asks for.
@@ -92,14 +104,31 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
 
     @Override
     protected void process(Buffer response) throws IOException {
+      int id = ByteBuffer.wrap(response.array()).getInt(response.rpos() + ID_OFFSET);
       if (response.available() > chunkBytes + HEADER_BYTES) {
-        largeResponses.add(ByteBuffer.wrap(response.array()).getInt(response.rpos() + ID_OFFSET));
+        largeResponses.add(id);
         if (largeResponses.size() > MAX_LARGE_RESPONSES) {
           getClientSession().close(true);
           throw new IOException("the server's responses are larger than requested");
         }
       }
       super.process(response);
+      arrivalOf(id).countDown();
+    }
+
+    private CountDownLatch arrivalOf(int id) {
+      return arrivals.computeIfAbsent(id, _ -> new CountDownLatch(1));
+    }
+
+    private @Nullable Buffer poll(int id, Duration maxWait) throws IOException {
+      var arrival = arrivalOf(id);
+      try {
+        return isClosing() || !isOpen() || arrival.await(maxWait.toNanos(), TimeUnit.NANOSECONDS)
+            ? super.receive(id, maxWait)
+            : null;
+      } catch (InterruptedException e) {
+        throw (IOException) new InterruptedIOException("interrupted").initCause(e);
+      }
     }
 
     /// Waits for the previous request first, which the superclass would do with a fixed timeout.
@@ -126,12 +155,14 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
 
     private void awaitSent(SftpMessage message) throws IOException {
       if (!message.getFuture().isDone()) {
-        await(timeout, maxWait -> message.getFuture().await(maxWait.toMillis() + 1) ? message : null);
+        await(
+            timeout, maxWait -> message.getFuture().await(maxWait.toMillis() + 1) ? message : null);
       }
       message.waitUntilSent();
     }
 
-    private <T> T await(Duration maxIdle, ConnectionProgress.Poll<T, IOException> poll) throws IOException {
+    private <T> T await(Duration maxIdle, ConnectionProgress.Poll<T, IOException> poll)
+        throws IOException {
       try {
         return progress.await(maxIdle, poll);
       } catch (TimeoutException _) {
@@ -142,8 +173,9 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
     @Override
     public Buffer receive(int id, Duration maxIdle) throws IOException {
       try {
-        return await(maxIdle, maxWait -> super.receive(id, maxWait));
+        return await(maxIdle, maxWait -> poll(id, maxWait));
       } finally {
+        arrivals.remove(id);
         largeResponses.remove(id);
       }
     }

@@ -1,5 +1,4 @@
 package io.kintsugi.storage.driver.smb;
-import io.kintsugi.common.network.ConnectionProgress;
 
 import com.hierynomus.mserref.NtStatus;
 import com.hierynomus.mssmb2.SMB2Dialect;
@@ -8,10 +7,10 @@ import com.hierynomus.smbj.SMBClient;
 import com.hierynomus.smbj.SmbConfig;
 import com.hierynomus.smbj.auth.AuthenticationContext;
 import com.hierynomus.smbj.connection.Connection;
-import com.hierynomus.smbj.paths.PathResolver;
 import com.hierynomus.smbj.session.SMB2GuestSigningRequiredException;
 import com.hierynomus.smbj.session.Session;
 import com.hierynomus.smbj.share.DiskShare;
+import io.kintsugi.common.network.ConnectionProgress;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.LoginGate;
@@ -81,8 +80,9 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
       var session = login.run(deadline.remaining(), () -> authenticate(connection, domain));
       validator.onAuthenticated(session.getSessionId());
       if (session.connectShare(settings.share()) instanceof DiskShare share) {
-        return new SmbConnection(sockets.socket(), client, connection, new SmbShare(share, sockets.progress));
-}
+        return new SmbConnection(
+            sockets.socket(), client, connection, new SmbShare(share, sockets.progress));
+      }
       throw new DriverException(new DriverError.Misconfigured("", "the share is not a disk share"));
     } catch (IOException | RuntimeException e) {
       sockets.closeSocket();
@@ -142,7 +142,7 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
   private static final class TimeoutSocketFactory extends SocketFactory {
     private final Duration connectTimeout;
     private final Duration writeTimeout;
-private final ConnectionProgress progress = new ConnectionProgress();
+    private final ConnectionProgress progress = new ConnectionProgress();
     private volatile @Nullable Socket createdSocket;
 
     TimeoutSocketFactory(Duration connectTimeout, Duration writeTimeout) {

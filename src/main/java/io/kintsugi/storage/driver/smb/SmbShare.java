@@ -1,16 +1,17 @@
 package io.kintsugi.storage.driver.smb;
-import java.util.concurrent.ExecutionException;
-import io.kintsugi.common.network.ConnectionProgress;
-import com.hierynomus.smbj.share.DiskShare;
-import com.hierynomus.smbj.paths.PathResolver;
+
 import com.hierynomus.mssmb2.SMB2Packet;
-import java.time.Duration;
-import java.util.concurrent.TimeoutException;
 import com.hierynomus.protocol.transport.TransportException;
-import java.util.concurrent.TimeUnit;
+import com.hierynomus.smbj.paths.PathResolver;
 import com.hierynomus.smbj.session.Session;
-import java.util.concurrent.FutureTask;
+import com.hierynomus.smbj.share.DiskShare;
+import io.kintsugi.common.network.ConnectionProgress;
+import java.time.Duration;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /// A share whose requests time out only when their connection makes no progress. Any of them may
 /// queue behind the reads and writes of other files.
@@ -24,7 +25,8 @@ final class SmbShare extends DiskShare {
     session =
         new Session(real.getConnection(), treeConnect.getConfig(), null, null, null, null, null) {
           @Override
-          public <T extends SMB2Packet> Future<T> send(SMB2Packet request) throws TransportException {
+          public <T extends SMB2Packet> Future<T> send(SMB2Packet request)
+              throws TransportException {
             return followProgress(real.send(request), progress);
           }
         };

@@ -1,25 +1,22 @@
 package io.kintsugi.storage.driver.smb;
-import java.util.concurrent.ExecutionException;
-import java.io.InputStream;
-import io.kintsugi.common.network.ConnectionProgress;
-import java.util.concurrent.TimeoutException;
-import java.util.concurrent.FutureTask;
-import java.net.SocketException;
-import java.io.FilterInputStream;
 
+import io.kintsugi.common.network.ConnectionProgress;
 import io.kintsugi.storage.driver.support.Closeables;
+import java.io.FilterInputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.Socket;
+import java.net.SocketException;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeoutException;
 
-/// A socket that counts its traffic, and closes itself when a write makes no progress. Socket writes
-/// have no timeout, and during one SMBJ holds a lock that blocks all other use of the connection,
-/// including closing it.
+/// A socket that counts its traffic, and closes itself when a write makes no progress. Socket
+/// writes have no timeout, and during one SMBJ holds a lock that blocks all other use of the
+/// connection, including closing it.
 final class WriteTimeoutSocket extends Socket {
   private final Duration timeout;
   private final ConnectionProgress progress;
@@ -48,14 +45,15 @@ final class WriteTimeoutSocket extends Socket {
       /// Writes on another thread, so that this one can watch the progress.
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
-        var sent = new FutureTask<>(() -> {
-          for (int done = 0; done < length; done += ConnectionProgress.WRITE_BYTES) {
-            int count = Math.min(length - done, ConnectionProgress.WRITE_BYTES);
-            out.write(bytes, offset + done, count);
-            progress.count(count);
-          }
-          return length;
-        });
+        var sent =
+            new FutureTask<>(() -> {
+              for (int done = 0; done < length; done += ConnectionProgress.WRITE_BYTES) {
+                int count = Math.min(length - done, ConnectionProgress.WRITE_BYTES);
+                out.write(bytes, offset + done, count);
+                progress.count(count);
+              }
+              return length;
+            });
         Thread.startVirtualThread(sent);
         try {
           progress.awaitFuture(timeout, sent);
@@ -64,7 +62,9 @@ final class WriteTimeoutSocket extends Socket {
             Thread.currentThread().interrupt();
           }
           Closeables.closeQuietly(WriteTimeoutSocket.this);
-          throw e.getCause() instanceof IOException cause ? cause : new SocketException("the server accepts no data");
+          throw e.getCause() instanceof IOException cause
+              ? cause
+              : new SocketException("the server accepts no data");
         }
       }
     };

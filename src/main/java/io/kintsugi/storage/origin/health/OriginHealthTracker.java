@@ -1,7 +1,4 @@
 package io.kintsugi.storage.origin.health;
-import io.kintsugi.storage.driver.DriverException;
-import io.kintsugi.storage.driver.DriverError;
-import io.kintsugi.contract.origin.OriginKind;
 
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -9,8 +6,11 @@ import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginHealthContract.OperationStats;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.storage.driver.DriverError;
+import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.io.OriginIoExecutor;
 import io.vertx.core.Future;

@@ -1,12 +1,11 @@
 package io.kintsugi.storage.origin.io;
-import java.util.concurrent.atomic.AtomicLong;
-import io.kintsugi.core.bus.ProgressCheck;
-import io.kintsugi.common.network.ConnectionProgress;
 
+import io.kintsugi.common.network.ConnectionProgress;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.ProgressCheck;
 import io.kintsugi.storage.driver.DriverException;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
@@ -18,6 +17,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.slf4j.Logger;
@@ -255,7 +255,8 @@ public final class OriginIoExecutor {
         FailureCode.UNAVAILABLE, "Origin " + originId + " " + reason, FailureReason.ORIGIN);
   }
 
-  /// A submitted task. Of its mutable fields, only `state` and `progressNanos` are shared between threads.
+  /// A submitted task. Of its mutable fields, only `state` and `progressNanos` are shared between
+  /// threads.
   private final class Job<T> implements Runnable {
     private final IoTask<T> task;
     private final Consumer<T> onLateResult;
@@ -313,7 +314,8 @@ public final class OriginIoExecutor {
       long now = env.nanos();
       long idleNanos = Math.min(now - progressNanos, transferIdleNanos());
       long ageNanos = now - submittedNanos;
-      if (idleNanos < Math.min(ageNanos, timeout.toNanos()) && ageNanos < ProgressCheck.MAX_WAIT.toNanos()) {
+      if (idleNanos < Math.min(ageNanos, timeout.toNanos())
+          && ageNanos < ProgressCheck.MAX_WAIT.toNanos()) {
         timer = env.after(timeout.minusNanos(idleNanos), this::expire);
         return;
       }

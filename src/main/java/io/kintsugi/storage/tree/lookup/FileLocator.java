@@ -346,7 +346,8 @@ public final class FileLocator {
     var call = OriginFileReadContract.FIND_FILE.at(source.originId());
     return env.bus()
         .request(
-            tree.sources().size() == 1 ? call.withTimeoutMillis(TIMEOUT_MILLIS) : call, new FindFile(TreePathMapper.toPath(source, key), source.path()),
+            tree.sources().size() == 1 ? call.withTimeoutMillis(TIMEOUT_MILLIS) : call,
+            new FindFile(TreePathMapper.toPath(source, key), source.path()),
             TIMEOUT_MILLIS)
         .map(found -> {
           var target = found.linkTarget();

@@ -1,14 +1,12 @@
 package io.kintsugi.storage.origin.io;
-import io.kintsugi.core.bus.ProgressCheck;
-import io.kintsugi.common.network.ConnectionProgress;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeoutException;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.network.ConnectionProgress;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
+import io.kintsugi.core.bus.ProgressCheck;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -17,8 +15,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DisplayName;
@@ -42,9 +42,9 @@ class OriginIoExecutorTest {
 
   private volatile boolean transferEnded;
 
-@AfterEach
+  @AfterEach
   void close() throws Exception {
-transferEnded = true;
+    transferEnded = true;
     finishPermits.release(10_000);
     onContext(() -> {
       executor.close();
