@@ -105,7 +105,9 @@ public final class SingletonRunner {
       activeDelay = renewalDelay;
     }
     if (status.acquired()) {
-      nextAttempt = pacer.after(activeDelay, renewalDelay, this::acquire);
+      // The lease counts from the request, so a late response must not postpone the next one.
+      long waitedNanos = Math.min(env.nanos() - sentNanos, activeDelay.toNanos());
+      nextAttempt = pacer.after(activeDelay.minusNanos(waitedNanos), renewalDelay, this::acquire);
     } else {
       scheduleAttempt(renewalDelay.compareTo(RETRY_DELAY) < 0 ? renewalDelay : RETRY_DELAY);
     }

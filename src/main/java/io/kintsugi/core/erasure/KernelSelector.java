@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 /// The scalar kernel is used at startup, because vector code is hundreds of times slower until the
 /// JIT has compiled it. A vector kernel takes over once it is warmed up, matches the scalar output
 /// and is measurably faster. On a busy machine the JIT may not get to it in time, so the choice is
-/// repeated while the scalar kernel wins.
+/// repeated while the scalar kernel wins. It is postponed while there is no CPU time to spare.
 public final class KernelSelector {
   private static final Logger LOG = LoggerFactory.getLogger(KernelSelector.class);
   private static final Duration FIRST_RETRY_DELAY = Duration.ofSeconds(30);
@@ -75,7 +75,7 @@ public final class KernelSelector {
     try {
       selectWithRetries(
           candidates(),
-          KernelSelfTest::selectFastest,
+          kernels -> KernelSelfTest.isStarved() ? active : KernelSelfTest.selectFastest(kernels),
           FIRST_RETRY_DELAY,
           kernel -> {
             active = kernel;

@@ -1,5 +1,6 @@
 package io.kintsugi.core.erasure;
 
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -21,6 +22,9 @@ final class KernelSelfTest {
   private static final Duration STABLE_PERIOD = Duration.ofMillis(200);
 
   private static final Duration COMPARISON_DURATION = Duration.ofMillis(500);
+
+  private static final Duration STARVATION_PROBE_CPU_TIME = Duration.ofMillis(50);
+  private static final Duration STARVATION_PROBE_TIMEOUT = Duration.ofMillis(250);
 
   private static final int MAX_SOURCES = 8;
   private static final int CELL_BYTES = 8 * 1024;
@@ -55,6 +59,20 @@ final class KernelSelfTest {
       multipliers.add(MatrixMultiplier.of(new byte[][] {ones, weights}));
       multipliers.add(sixPlusTwo);
     }
+  }
+
+  /// Returns whether this thread gets less than a fifth of a core. The test would then take the
+  /// time that the node needs to stay in its cluster, and the JIT would not finish anyway.
+  static boolean isStarved() {
+    var threads = ManagementFactory.getThreadMXBean();
+    long goalNanos = threads.getCurrentThreadCpuTime() + STARVATION_PROBE_CPU_TIME.toNanos();
+    long deadline = System.nanoTime() + STARVATION_PROBE_TIMEOUT.toNanos();
+    while (threads.getCurrentThreadCpuTime() < goalNanos) {
+      if (System.nanoTime() - deadline > 0) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /// Returns the fastest correct kernel. `candidates` lists the widest first and the reference

@@ -12,6 +12,7 @@ import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.node.DatabaseContract;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.bucket.BucketRepository;
 import io.kintsugi.metadata.catalog.bucket.CatalogBucketHandlers;
@@ -313,6 +314,8 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     if (clustered) {
       new VerdictFollower(env, fence, rollbackDetector).start();
     }
-    return origins.initializeCluster().compose(_ -> env.bus().registered());
+    // On a busy machine, loading the code above can outlast the timeout of the first connection.
+    return RetryPolicy.run(env, RetryPolicy.DELAYS, origins::initializeCluster)
+        .compose(_ -> env.bus().registered());
   }
 }

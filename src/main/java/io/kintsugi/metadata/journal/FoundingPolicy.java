@@ -57,7 +57,7 @@ record FoundingPolicy(boolean clustered, boolean keyExisted, @Nullable String do
         || origin.marker() == MarkerState.OTHER_FORMAT;
   }
 
-  private static boolean isUnread(OriginState origin) {
+  static boolean isUnread(OriginState origin) {
     return origin.marker() == MarkerState.UNREADABLE
         && !origin.flags().contains(OriginState.DISABLED);
   }

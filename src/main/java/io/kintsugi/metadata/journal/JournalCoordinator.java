@@ -90,6 +90,7 @@ final class JournalCoordinator {
   private static final long INITIALIZATION_WAIT_MILLIS = 15_000;
 
   private static final Duration FOUNDING_WAIT = Duration.ofSeconds(25);
+  private static final Duration BUSY_NODE_WAIT = Duration.ofSeconds(20);
 
   private final RuntimeEnvironment env;
   private final long epoch;
@@ -221,7 +222,7 @@ final class JournalCoordinator {
                           : null;
                   return obstacle == null
                       ? applyIfProven(state.result(), inventory.result(), adjusted)
-                      : awaitFounding(obstacle).<Void>mapEmpty();
+                      : awaitFounding(obstacle, fence).<Void>mapEmpty();
                 }));
   }
 
@@ -246,9 +247,10 @@ final class JournalCoordinator {
   }
 
   /// Draws a new cluster id, because the catalog may have adopted that of origins that are now
-  /// away.
-  private Future<?> awaitFounding(String reason) {
-    if (isUnfounded()) {
+  /// away. A founding that was interrupted keeps its id, because other nodes may be writing it to
+  /// their origins.
+  private Future<?> awaitFounding(String reason, FenceState fence) {
+    if (isUnfounded() || fence.isUnfenced()) {
       return reason.equals(consistency.reason())
           ? Future.succeededFuture()
           : setFence(new CatalogConsistencyResult(FenceCode.UNFOUNDED, reason, null));
@@ -314,7 +316,7 @@ final class JournalCoordinator {
     var catalog =
         env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
     return catalog
-        .compose(_ -> new JournalInventoryLoader(env, keys, false).load())
+        .compose(_ -> awaitReadableOrigins(request, env.nanos() + BUSY_NODE_WAIT.toNanos()))
         .compose(inventory -> {
           var refusal = FoundingPolicy.findRefusal(inventory.origins(), request.force());
           if (refusal != null) {
@@ -324,6 +326,25 @@ final class JournalCoordinator {
           return applyResult(catalog.result(), inventory, CatalogConsistencyResult.CONSISTENT)
               .compose(_ -> awaitInitialized(inventory));
         });
+  }
+
+  /// The origins of a busy node are unreadable for moments, which is no reason to refuse.
+  private Future<JournalInventory> awaitReadableOrigins(FoundStore request, long deadlineNanos) {
+    return new JournalInventoryLoader(env, keys, false)
+        .load()
+        .compose(inventory ->
+            !request.force()
+                    && inventory.origins().stream().anyMatch(this::isUnreadOnOtherNode)
+                    && env.nanos() - deadlineNanos < 0
+                ? waitAtMost(CHECK_RETRY_DELAY, Promise.promise().future())
+                    .compose(_ -> awaitReadableOrigins(request, deadlineNanos))
+                : Future.succeededFuture(inventory));
+  }
+
+  private boolean isUnreadOnOtherNode(OriginState origin) {
+    return FoundingPolicy.isUnread(origin)
+        && origin.node() != null
+        && !env.node().equals(origin.node());
   }
 
   private static KintsugiException foundingRefused(String reason) {

@@ -99,6 +99,22 @@ class SingletonRunnerTest {
     assertThat(request.cause()).hasMessage("Node node-1 no longer runs the test service");
   }
 
+  @Test
+  void slowResponseDoesNotPostponeTheNextRenewal() {
+    try (var node = new IdleFixture()) {
+      var leases = new FakeLeases();
+      node.client.runOnContext(() -> {
+        leases.register(node.time.bus());
+        var started = new SingletonRunner(node.time, "test", Future::succeededFuture).start();
+        node.time.advance(Duration.ofSeconds(2));
+        return started;
+      });
+      node.advance(Duration.ofMillis(500));
+      awaitResponses(node);
+      assertThat(leases.requests).hasSize(2);
+    }
+  }
+
   /// With the long lease, the renewals are at 2.5, 30 and 60 s.
   @ParameterizedTest
   @CsvSource({"120000, 3", "10000, 24"})

@@ -211,6 +211,10 @@ public final class RestBusStubs {
     failures.put(call.address(), failure);
   }
 
+  public void recover(RpcMethod<?, ?> call) {
+    failures.remove(call.address());
+  }
+
   public <A extends Record> void respondWith(RpcMethod<?, A> call, A response) {
     overrides.put(call.address(), response);
   }

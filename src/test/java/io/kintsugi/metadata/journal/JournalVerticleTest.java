@@ -1575,6 +1575,29 @@ class JournalVerticleTest {
   }
 
   @Test
+  void foundingKeepsItsIdWhenTheJournalMovesBeforeTheFirstChange() {
+    settings.put("clustered", true);
+    start();
+    var interrupted = found(false);
+    vertx.undeploy(deployment).await();
+    start();
+    assertThat(found(false).clusterId()).isEqualTo(interrupted.clusterId());
+  }
+
+  @Test
+  void foundingWaitsForTheOriginsOfABusyNode() {
+    settings.put("clustered", true);
+    disks.nodes.put("disk-2", "busy");
+    disks.down.add("disk-2");
+    start();
+    var founding = bus.request(JournalContract.FOUND_STORE, new FoundStore(false));
+    int listings = disks.listings.get("disk-1");
+    awaitCondition(() -> founding.isComplete() || disks.listings.get("disk-1") > listings + 5);
+    disks.down.clear();
+    assertThat(founding.await().created()).isTrue();
+  }
+
+  @Test
   void foundingIsRefusedWhileAnOriginIsUsedOrUnreadable() {
     settings.put("clustered", true);
     disks.marker = MarkerState.FOREIGN;

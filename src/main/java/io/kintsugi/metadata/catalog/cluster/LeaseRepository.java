@@ -13,8 +13,12 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 
 /// Stores named, exclusive leases with fencing epochs. Expiry uses PostgreSQL's clock.
@@ -27,6 +31,25 @@ import java.util.Set;
 /// holder or the epoch is always durable.
 public final class LeaseRepository {
   private static final long IDLE_LEASE_MILLIS = 120_000;
+
+  /// Renews the given leases unless more than `$4` nodes are live, and lists all that are held.
+  private static final String RENEW_AND_LIST =
+      """
+      WITH live AS (
+        SELECT count(*) AS nodes FROM node WHERE %s
+      ), renewed AS (
+        UPDATE lease SET lease_until = clock_timestamp() + $3 * interval '1 ms'
+         WHERE (name, holder) IN (SELECT * FROM unnest($1::text[], $2::text[]))
+           AND (SELECT nodes FROM live) <= $4
+        RETURNING name, holder, epoch
+      ), held AS (
+        SELECT name, holder, epoch, true AS renewed FROM renewed
+        UNION ALL SELECT name, holder, epoch, false FROM lease
+         WHERE lease_until > clock_timestamp() AND name NOT IN (SELECT name FROM renewed)
+      )
+      SELECT * FROM live LEFT JOIN held ON true
+      """
+          .formatted(NodeRepository.IS_LIVE);
 
   /// An expired lease that nobody else has taken keeps its epoch.
   private static final String RENEW =
@@ -71,6 +94,8 @@ public final class LeaseRepository {
   private final long leaseMillis;
   private final boolean ownsDatabase;
   private final Set<AcquireLease> attempts = new HashSet<>();
+  private final List<AcquireLease> nextBatch = new ArrayList<>();
+  private Future<RowSet<Row>> lastBatch = Future.succeededFuture();
 
   public LeaseRepository(Database db, MessageBus bus, long leaseMillis, boolean ownsDatabase) {
     this.ownsDatabase = ownsDatabase;
@@ -92,22 +117,41 @@ public final class LeaseRepository {
           "An earlier request for the " + request.name() + " lease still waits for the database",
           FailureReason.LEASE);
     }
-    return requireConnectedNode()
-        .compose(_ -> renewOrTake(request))
+    return (bus.isClustered() ? compete(request) : renewOrTake(request))
         .andThen(_ -> attempts.remove(request));
+  }
+
+  /// The attempts that arrive during one statement share the next. One by one, they would queue for
+  /// the connection until the leases of a busy node have expired.
+  private Future<LeaseStatus> compete(AcquireLease request) {
+    nextBatch.add(request);
+    if (nextBatch.size() == 1) {
+      lastBatch = lastBatch.transform(_ -> sendBatch());
+    }
+    return lastBatch.compose(rows -> {
+      for (var row : rows) {
+        var holder = row.getString("holder");
+        boolean own = request.holder().equals(holder);
+        if (request.name().equals(row.getString("name")) && (!own || row.getBoolean("renewed"))) {
+          return Future.succeededFuture(
+              new LeaseStatus(own, row.getLong("epoch"), leaseMillis, holder));
+        }
+      }
+      return renewOrTake(request);
+    });
   }
 
   /// A node that reaches the database but fewer than half of the live nodes gets no lease. It would
   /// otherwise keep services that most nodes cannot call. Exclusion does not depend on this check.
-  private Future<?> requireConnectedNode() {
-    if (!bus.isClustered()) {
-      return Future.succeededFuture();
-    }
-    return db.query("SELECT count(*) FROM node WHERE " + NodeRepository.IS_LIVE)
+  private Future<RowSet<Row>> sendBatch() {
+    var names = nextBatch.stream().map(AcquireLease::name).toArray(String[]::new);
+    var holders = nextBatch.stream().map(AcquireLease::holder).toArray(String[]::new);
+    nextBatch.clear();
+    long connected = bus.reachablePeers().size() + 1L;
+    return db.query(RENEW_AND_LIST, names, holders, (double) leaseMillis, 2 * connected)
         .map(rows -> {
-          long live = rows.iterator().next().getLong(0);
-          int connected = bus.reachablePeers().size() + 1;
-          if (2L * connected < live) {
+          long live = rows.iterator().next().getLong("nodes");
+          if (2 * connected < live) {
             throw KintsugiException.of(
                 FailureCode.UNAVAILABLE,
                 "This node reaches only %d of %d live nodes".formatted(connected, live),

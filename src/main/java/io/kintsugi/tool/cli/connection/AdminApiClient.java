@@ -98,6 +98,12 @@ public final class AdminApiClient {
     return data(send("POST", path, body, null));
   }
 
+  /// For an operation that may take longer than usual.
+  public JsonNode post(String path, JsonNode body, Duration timeout) {
+    var request = HttpRequest.newBuilder(request("POST", path, body, null), (_, _) -> true);
+    return data(successfulBody("POST " + path, exchange(request.timeout(timeout).build())));
+  }
+
   public JsonNode postBytes(String path, byte[] body) {
     var request =
         HttpRequest.newBuilder(request("POST", path, null, null), (_, _) -> true)

@@ -4,13 +4,17 @@ import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.journal.JournaledWriter;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
-import io.kintsugi.contract.access.AccessContract.InitialCredentials;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.FoundStore;
 import io.kintsugi.contract.metadata.JournalContract.GetJournal;
 import io.kintsugi.contract.metadata.JournalContract.JournalView;
 import io.kintsugi.contract.metadata.JournalContract.RebuildView;
 import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
+import io.kintsugi.contract.metadata.JournalContract.StoreFounded;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
@@ -28,7 +32,7 @@ import java.util.TreeMap;
 /// REST endpoints to found a store, inspect the catalog's journal and rebuild the catalog from the
 /// origins.
 public final class CatalogResource {
-  private static final long UNFENCE_WAIT_MILLIS = 5_000;
+  private static final long FOUNDING_RETRY_MILLIS = 180_000;
 
   private final RuntimeEnvironment env;
 
@@ -46,9 +50,13 @@ public final class CatalogResource {
   private Future<RestResponse> found(RestRequest httpRequest) {
     var request = httpRequest.body(body -> new FoundStore(Boolean.TRUE.equals(body.flag("force"))));
     return env.bus()
-        .request(JournalContract.FOUND_STORE, request)
+        .request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
+        .compose(before -> foundStore(httpRequest, request, before))
         .compose(store ->
-            createInitialCredentials()
+            env.bus()
+                .request(
+                    AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()),
+                    new CreateInitialCredentials())
                 .map(credentials ->
                     RestResponse.data(
                         new JsonObject()
@@ -59,16 +67,22 @@ public final class CatalogResource {
                             .put("secret_key", credentials.secretKey()))));
   }
 
-  /// Waits until this node has learned that the fence is lifted. A failure does not undo the
-  /// founding, and a repeated request issues the credentials.
-  private Future<InitialCredentials> createInitialCredentials() {
+  /// Completes once this node has learned that the fence is lifted. The journal of a busy cluster
+  /// may move meanwhile. The caller could not repeat the request, because founding ends its
+  /// temporary token.
+  private Future<StoreFounded> foundStore(
+      RestRequest httpRequest, FoundStore request, Cluster before) {
+    boolean wasUnfounded = FenceCode.UNFOUNDED.label().equals(before.fenceCode());
+    var writer = new JournaledWriter(env.bus());
     return RetryPolicy.runWithDeadline(
-            env, UNFENCE_WAIT_MILLIS, () -> true, new JournaledWriter(env.bus())::requireUnfenced)
-        .compose(_ ->
-            env.bus()
-                .request(
-                    AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()),
-                    new CreateInitialCredentials()));
+            env,
+            FOUNDING_RETRY_MILLIS,
+            () -> !httpRequest.http().response().closed(),
+            () ->
+                env.bus()
+                    .request(JournalContract.FOUND_STORE, request)
+                    .compose(store -> writer.requireUnfenced().map(store)))
+        .map(store -> new StoreFounded(store.clusterId(), store.created() || wasUnfounded));
   }
 
   private Future<RestResponse> get() {

@@ -12,6 +12,7 @@ import io.kintsugi.tool.provision.ClusterPlan;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
@@ -29,6 +30,9 @@ public final class ClusterCommand extends Subcommand {
   private static final String NEW_CREDENTIALS =
       "create new ones with 'kintsugi tokens add --user admin' and 'kintsugi keys add --user admin"
           + " --grant \"*=owner\"'.";
+
+  /// Longer than a node keeps trying.
+  private static final Duration FOUNDING_TIMEOUT = Duration.ofMinutes(6);
 
   /// The error codes that are unrelated to a lost response.
   private static final Set<String> NOTHING_FOUNDED = Set.of("CONFLICT", "NO_NODE", "TLS", "USAGE");
@@ -120,7 +124,8 @@ public final class ClusterCommand extends Subcommand {
             + " KINTSUGI_ADMIN_TOKEN set to a token of your choice, use it there, and "
             + NEW_CREDENTIALS;
     try {
-      return api().post("/api/v1/cluster/found", AdminApiClient.object().put("force", force));
+      var body = AdminApiClient.object().put("force", force);
+      return api().post("/api/v1/cluster/found", body, FOUNDING_TIMEOUT);
     } catch (UncheckedIOException e) {
       throw new CliException("FAILED", e.getMessage() + remedy, e);
     } catch (CliException e) {

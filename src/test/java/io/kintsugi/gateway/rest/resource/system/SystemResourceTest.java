@@ -1,12 +1,14 @@
 package io.kintsugi.gateway.rest.resource.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.contract.metadata.JournalContract;
+import io.kintsugi.contract.metadata.JournalContract.StoreFounded;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.StartSystem;
 import io.kintsugi.contract.metrics.MetricsContract;
@@ -39,6 +41,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -67,6 +70,22 @@ class SystemResourceTest extends RestFixture {
                 .put("started_at", "2024-01-15T10:30:00Z"));
     assertThat(stubs.lastRequest(RuntimeSettingsContract.START_SYSTEM))
         .isEqualTo(new StartSystem(10_000, 1_000, ScanMode.NORMAL, 86_400_000L, 16, 50_000));
+  }
+
+  @Test
+  void foundingOutlastsAMoveOfTheJournal() {
+    var unfounded = new Cluster("c".repeat(32), Instant.EPOCH, true, "unfounded");
+    stubs.respondWith(CatalogOriginContract.GET_CLUSTER, unfounded);
+    stubs.fail(JournalContract.FOUND_STORE, KintsugiException.of(FailureCode.TIMEOUT, "moved"));
+    var response =
+        CompletableFuture.supplyAsync(() -> client.call("POST", "/api/v1/cluster/found", "{}"));
+    await().until(() -> stubs.wasCalled(JournalContract.FOUND_STORE));
+
+    stubs.respondWith(JournalContract.FOUND_STORE, new StoreFounded("c".repeat(32), false));
+    stubs.recover(JournalContract.FOUND_STORE);
+
+    assertThat(response.join().data().getBoolean("created")).isTrue();
+    assertThat(response.join().data().getString("token")).isEqualTo("token");
   }
 
   @Test
