@@ -1591,8 +1591,9 @@ class JournalVerticleTest {
     disks.down.add("disk-2");
     start();
     var founding = bus.request(JournalContract.FOUND_STORE, new FoundStore(false));
-    int listings = disks.listings.get("disk-1");
-    awaitCondition(() -> founding.isComplete() || disks.listings.get("disk-1") > listings + 5);
+    int listings = disks.listings.getOrDefault("disk-1", 0);
+    awaitCondition(
+        () -> founding.isComplete() || disks.listings.getOrDefault("disk-1", 0) > listings + 5);
     disks.down.clear();
     assertThat(founding.await().created()).isTrue();
   }
