@@ -39,11 +39,12 @@ public record S3ClientRequest(
     return of(HttpMethod.HEAD, key);
   }
 
-  public static S3ClientRequest completeUpload(String key, String uploadId, List<String> etags) {
+  public static S3ClientRequest completeUpload(
+      String key, String uploadId, List<String> etags, List<String> checksums) {
     return of(HttpMethod.POST, key)
         .withQuery("uploadId", uploadId)
         .withHeader("content-type", "application/xml")
-        .withBody(S3ResponseParser.completeUploadXml(etags));
+        .withBody(S3ResponseParser.completeUploadXml(etags, checksums));
   }
 
   public S3ClientRequest withQuery(String param, String value) {

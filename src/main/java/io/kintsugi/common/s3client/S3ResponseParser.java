@@ -228,7 +228,8 @@ public final class S3ResponseParser {
   }
 
   /// Returns a map for each child of the root that has one of the given names, and a last one for
-  /// all other elements. The keys are relative paths; that of a child's own name is `""`.
+  /// all other elements. The keys are relative paths; that of a child's own name is `""`. The texts
+  /// of an element that a child repeats are joined by commas.
   public static List<Map<String, String>> parseGroups(Buffer body, String root, Set<String> names)
       throws IOException {
     var groups = new ArrayList<Map<String, String>>();
@@ -246,7 +247,10 @@ public final class S3ResponseParser {
             groups.add(Map.copyOf(fields));
             fields.clear();
           } else if (slash >= 0 && names.contains(path.substring(0, slash))) {
-            fields.put(path.substring(slash + 1), text);
+            fields.merge(
+                path.substring(slash + 1),
+                text,
+                (first, next) -> first.length() > MAX_NAME_CHARS ? first : first + "," + next);
           } else {
             others.put(path, text);
           }
@@ -329,7 +333,8 @@ public final class S3ResponseParser {
   /// Builds the body of a CompleteMultipartUpload request.
   ///
   /// @param etags the parts' ETags in order
-  static byte[] completeUploadXml(List<String> etags) {
+  /// @param checksums their SHA-256 in Base64, if the upload was created with that algorithm
+  static byte[] completeUploadXml(List<String> etags, List<String> checksums) {
     var xml =
         new StringBuilder(
             "<CompleteMultipartUpload xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
@@ -339,7 +344,12 @@ public final class S3ResponseParser {
           .append(i + 1)
           .append("</PartNumber><ETag>")
           .append(etag)
-          .append("</ETag></Part>");
+          .append("</ETag>")
+          .append(
+              checksums.isEmpty()
+                  ? ""
+                  : "<ChecksumSHA256>" + checksums.get(i) + "</ChecksumSHA256>")
+          .append("</Part>");
     }
     return xml.append("</CompleteMultipartUpload>").toString().getBytes(UTF_8);
   }

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -89,10 +90,19 @@ class S3ResponseParserTest {
 
   @Test
   void buildsCompleteUploadXml() {
-    assertThat(new String(S3ResponseParser.completeUploadXml(List.of("\"a\"", "b<&")), UTF_8))
+    assertThat(
+            new String(
+                S3ResponseParser.completeUploadXml(List.of("\"a\"", "b<&"), List.of()), UTF_8))
         .endsWith(
             "<Part><PartNumber>1</PartNumber><ETag>&quot;a&quot;</ETag></Part>"
                 + "<Part><PartNumber>2</PartNumber><ETag>b&lt;&amp;</ETag></Part>"
                 + "</CompleteMultipartUpload>");
+  }
+
+  @Test
+  void keepsEveryTransitionOfALifecycleRule() throws Exception {
+    var xml = "<L><Rule><T><C>GLACIER</C></T><T><C>STANDARD_IA</C></T></Rule></L>";
+    assertThat(S3ResponseParser.parseGroups(Buffer.buffer(xml), "L", Set.of("Rule")).getFirst())
+        .containsEntry("T/C", "GLACIER,STANDARD_IA");
   }
 }

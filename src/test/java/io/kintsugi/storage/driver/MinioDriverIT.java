@@ -1,9 +1,14 @@
 package io.kintsugi.storage.driver;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.kintsugi.common.s3client.S3DriverSettings;
+import io.kintsugi.storage.driver.s3.S3Driver;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Runs the driver conformance suite (B1) against MinIO.
@@ -24,5 +29,21 @@ class MinioDriverIT extends S3ServerConformance {
   @Override
   S3DriverSettings settings(String prefix) {
     return server.settings(prefix);
+  }
+
+  @Test
+  void completesMultipartUploadWithChecksums() throws Exception {
+    var settings =
+        settings("checksums/")
+            .withParts(5 << 20, 5 << 20)
+            .withChecksums(S3DriverSettings.ChecksumMode.ALWAYS);
+    try (var checked = new S3Driver(vertx, settings)) {
+      checked.createRoot();
+      try (var file = checked.createNew("big", 6 << 20)) {
+        file.write(ByteBuffer.allocate(6 << 20));
+        file.flush();
+      }
+      assertThat(checked.sizeOf("big")).isEqualTo(6 << 20);
+    }
   }
 }

@@ -534,6 +534,19 @@ class TreeWriteTest {
   }
 
   @Test
+  void deleteFailsIfEveryOriginRefusesIt() {
+    put("k", "old");
+    faults("a").remove = outage.withDetails(OriginRefusal.details(FailureCode.FORBIDDEN));
+    faults("b").remove = faults("a").remove;
+    assertThat(delete("k").errorCode()).isEqualTo("FORBIDDEN");
+    assertThat(listKeys()).containsExactly("k");
+
+    faults("b").remove = null;
+    assertThat(delete("k").errorCode()).isNull();
+    assertThat(listKeys()).isEmpty();
+  }
+
+  @Test
   void deleteFailsIfAnOriginCannotOpenItsReplicaByName() {
     files.origin("a").put("k", "old");
     files.origin("c").failure = KintsugiException.of(FailureCode.CONFLICT, "name conflict");

@@ -66,7 +66,7 @@ final class S3BucketOperations {
   private final Semaphore downloadPermits;
 
   /// Assumed until the server rejects a range copy.
-  private volatile boolean rangeCopySupported = true;
+  private volatile boolean rangeCopySupported;
 
   private volatile boolean regionRequested;
   private volatile boolean seaweedFs;
@@ -81,6 +81,8 @@ final class S3BucketOperations {
     this.settings = settings;
     this.client = client;
     errorMapper = new S3ErrorMapper(settings);
+    // Cloudflare R2 requires parts of equal size, which copied ranges do not have.
+    rangeCopySupported = !settings.endpoint().getHost().endsWith(".r2.cloudflarestorage.com");
     uploadPermits = new Semaphore(settings.connections() / 2);
     downloadPermits = new Semaphore(settings.connections() / 4);
   }

@@ -108,10 +108,11 @@ final class S3MultipartUpload {
     if (partEtags.isEmpty()) {
       uploadPart(new byte[0]);
     }
-    var request = S3ClientRequest.completeUpload(key, String.valueOf(uploadId), partEtags);
+    var request =
+        S3ClientRequest.completeUpload(key, String.valueOf(uploadId), partEtags, List.of());
     var response = bucket.sendLongRunning(name, request, sizeBytes);
     if (S3ResponseParser.parseError(response.body()).code().equals("InvalidPart")) {
-      // Cloudflare R2 requires parts of equal size, which copied ranges do not have.
+      // The server may require parts of equal size, which copied ranges do not have.
       bucket.disableRangeCopy();
     }
     var etag = bucket.parseCompletedEtag(name, response);

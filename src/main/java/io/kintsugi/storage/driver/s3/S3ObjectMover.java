@@ -6,6 +6,7 @@ import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
+import java.util.List;
 
 /// Does the first half of a rename: copies an object server-side and checks the copy's length. A
 /// crash before the source is deleted leaves both objects.
@@ -54,7 +55,8 @@ final class S3ObjectMover {
         var copied = bucket.sendCopy(to, part, from, source.etag(), end - pos);
         partEtags.add(bucket.parseElement(to, bucket.requireSuccess(to, copied), "ETag"));
       }
-      var completeRequest = S3ClientRequest.completeUpload(bucket.key(to), uploadId, partEtags);
+      var completeRequest =
+          S3ClientRequest.completeUpload(bucket.key(to), uploadId, partEtags, List.of());
       bucket.requireSuccess(to, bucket.sendLongRunning(to, completeRequest, size));
     } catch (DriverException e) {
       bucket.abortUpload(to, uploadId);

@@ -40,6 +40,7 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
   private final long partBytes;
   private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
   private final List<String> partEtags = new ArrayList<>();
+  private final List<String> partChecksums = new ArrayList<>();
   private final MessageDigest md5 = Digests.newDigest("MD5");
   private Map<String, String> metadata = Map.of();
   private @Nullable String uploadId;
@@ -174,16 +175,13 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
     var bytes = buffer.toByteArray();
     buffer.reset();
     md5.update(bytes);
-    return verifyStored(bucket.send(name, attachBody(putRequest(part), bytes)));
-  }
-
-  private S3ClientRequest attachBody(S3ClientRequest request, byte[] bytes) {
-    var withBody = request.withBody(bytes);
-    return bucket.settings().checksums() == S3DriverSettings.ChecksumMode.ALWAYS
-        ? withBody.withHeader(
-            SHA256_HEADER,
-            Base64.getEncoder().encodeToString(S3ClientRequest.digest("SHA-256", bytes)))
-        : withBody;
+    var request = putRequest(part).withBody(bytes);
+    if (bucket.settings().checksums() == S3DriverSettings.ChecksumMode.ALWAYS) {
+      partChecksums.add(
+          Base64.getEncoder().encodeToString(S3ClientRequest.digest("SHA-256", bytes)));
+      request = request.withHeader(SHA256_HEADER, partChecksums.getLast());
+    }
+    return verifyStored(bucket.send(name, request));
   }
 
   /// @param part the 1-based part number, or 0 for the whole object
@@ -269,7 +267,7 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
   }
 
   private void completeMultipart(String id) throws DriverException {
-    var request = S3ClientRequest.completeUpload(key, id, partEtags);
+    var request = S3ClientRequest.completeUpload(key, id, partEtags, partChecksums);
     var response = bucket.sendLongRunning(name, withPrecondition(request), writtenBytes);
     if (mode == WriteMode.CREATE_ONLY && response.status() == 501) {
       response = bucket.sendLongRunning(name, request, writtenBytes);

@@ -99,7 +99,8 @@ final class S3RetentionInspector {
     for (var rule : lifecycle.groups()) {
       boolean expires = rule.containsKey("Expiration/Days") || rule.containsKey("Expiration/Date");
       boolean archives =
-          rule.containsKey(TRANSITION) && !ONLINE_CLASSES.contains(rule.get(TRANSITION));
+          rule.containsKey(TRANSITION)
+              && !ONLINE_CLASSES.containsAll(List.of(rule.get(TRANSITION).split(",", -1)));
       if ((expires || archives) && coversOurFiles(rule)) {
         return OriginFinding.problem(
             "The bucket's lifecycle rule \"%s\" %s files of this origin, which loses their shards."

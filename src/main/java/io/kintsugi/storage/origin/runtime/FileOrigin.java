@@ -355,7 +355,7 @@ public final class FileOrigin extends AbstractOrigin {
 
   /// Completes after the path's pending modifications. A new lease holder must see their result.
   public Future<Void> awaitPendingChanges(String path) {
-    return pathQueues.submit(path, Future::succeededFuture);
+    return pathQueues.submit(FoldedNames.fold(path), Future::succeededFuture);
   }
 
   public <T> Future<T> confirmFailure(IoOperationType operation, Throwable cause) {

@@ -3,6 +3,7 @@ package io.kintsugi.storage.tree.write;
 import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.common.key.ConflictAliases;
 import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.contract.origin.OriginRefusal;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.tree.TreeContract.ConflictPolicy;
@@ -226,13 +227,28 @@ public final class TreeFileDeleter {
               }));
     }
     return Future.join(removals)
-        .transform(_ ->
-            intents.recordProgress(
-                intent,
-                TreeWritePreconditions.remainingLocations(intent.pendingReplicas(), appliedPaths),
-                List.of(),
-                List.of(),
-                0));
+        .transform(_ -> {
+          if (!replicaSet.overlay().visible().isEmpty()
+              && removals.size() == replicaSet.replicas().size()
+              && removals.stream().allMatch(TreeFileDeleter::isForbidden)) {
+            // Nothing has changed, and a replay would be refused too.
+            var reason = KintsugiException.from(removals.getFirst().cause()).text();
+            var message = "Cannot delete " + intent.key() + ". " + reason;
+            return intents
+                .undo(intent)
+                .compose(
+                    _ -> Future.failedFuture(KintsugiException.of(FailureCode.FORBIDDEN, message)));
+          }
+          var remaining =
+              TreeWritePreconditions.remainingLocations(intent.pendingReplicas(), appliedPaths);
+          return intents.recordProgress(intent, remaining, List.of(), List.of(), 0);
+        });
+  }
+
+  private static boolean isForbidden(Future<?> removal) {
+    return removal.failed()
+        && OriginRefusal.clientCode(KintsugiException.from(removal.cause()))
+            == FailureCode.FORBIDDEN;
   }
 
   /// If the key is a conflict alias, removes the replicas that it refers to.
