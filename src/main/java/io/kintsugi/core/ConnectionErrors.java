@@ -36,7 +36,7 @@ public final class ConnectionErrors {
       case UnknownHostException _, UnresolvedAddressException _ -> "the host name does not resolve";
       case NoRouteToHostException _ -> "there is no route to the host";
       case SocketException _ when message.contains("unreachable") -> "the network is unreachable";
-      case TimeoutException _ -> "the request timed out";
+      case TimeoutException _ when !isRaisedByKintsugi(cause) -> "the request timed out";
       case ConnectException _ when message.contains("timed out") -> "connecting timed out";
       case ConnectException _ -> "the server refused the connection";
       case CertificateExpiredException _, CertificateNotYetValidException _ ->
