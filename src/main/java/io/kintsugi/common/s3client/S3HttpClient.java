@@ -167,7 +167,7 @@ public final class S3HttpClient {
     return send(request, maxBytes, timeout, new ConnectionProgress());
   }
 
-  /// @param progress extends the timeout while a thread awaits the response with it
+  /// Sends a request, whose timeout `progress` extends while a thread awaits the response with it.
   public Future<S3ClientResponse> send(
       S3ClientRequest request, int maxBytes, Duration timeout, ConnectionProgress progress) {
     return sendWithRetry(

@@ -17,7 +17,7 @@ public final class ProgressCheck {
 
   public record GetProgress() {}
 
-  /// @param idleMillis the time since a slow transfer last made progress
+  /// Reports the time since a slow transfer last made progress.
   public record TransferProgress(long idleMillis) {}
 
   private ProgressCheck() {}

@@ -39,7 +39,7 @@ final class SmbShare extends DiskShare {
 
   private static <T> Future<T> followProgress(Future<T> response, ConnectionProgress progress) {
     return new FutureTask<T>(response::get) {
-      /// SMBJ calls no other method if it has a timeout.
+      // SMBJ calls no other method if it has a timeout.
       @Override
       public T get(long timeout, TimeUnit unit)
           throws InterruptedException, ExecutionException, TimeoutException {

@@ -42,7 +42,7 @@ final class WriteTimeoutSocket extends Socket {
   public OutputStream getOutputStream() throws IOException {
     progress.onConnected(getLocalPort(), getPort());
     return new FilterOutputStream(super.getOutputStream()) {
-      /// Writes on another thread, so that this one can watch the progress.
+      // Writes on another thread, so that this one can watch the progress.
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
         var sent =
