@@ -49,9 +49,12 @@ public final class ConnectionErrors {
     };
   }
 
-  /// The checks of a response raise the exception types of the library that calls them.
+  /// The checks of a response raise the exception types of the library that calls them. A mere
+  /// wrapper does not count, because its message is the library's.
   private static boolean isRaisedByKintsugi(Throwable cause) {
     var frames = cause.getStackTrace();
-    return frames.length > 0 && frames[0].getClassName().startsWith("io.kintsugi.");
+    return frames.length > 0
+        && frames[0].getClassName().startsWith("io.kintsugi.")
+        && !String.valueOf(cause.getCause()).equals(cause.getMessage());
   }
 }

@@ -485,7 +485,7 @@ public final class SftpDriver implements StorageDriver {
             connection.sftp().remove(path(name));
           } catch (IOException e) {
             if (!(SftpErrorMapper.classify(name, e) instanceof DriverError.NotFound)) {
-              throw e;
+              throw new DriverException(diagnose(connection, name, e), e);
             }
           }
           return true;

@@ -3,11 +3,13 @@ package io.kintsugi.storage.driver.smb;
 import static com.hierynomus.mssmb2.SMB2CreateDisposition.FILE_OPEN;
 
 import com.hierynomus.msdtyp.AccessMask;
+import com.hierynomus.mserref.NtStatus;
 import com.hierynomus.msfscc.FileAttributes;
 import com.hierynomus.msfscc.fileinformation.FileAllInformation;
 import com.hierynomus.mssmb2.SMB2CreateDisposition;
 import com.hierynomus.mssmb2.SMB2CreateOptions;
 import com.hierynomus.mssmb2.SMB2ShareAccess;
+import com.hierynomus.mssmb2.SMBApiException;
 import com.hierynomus.smbj.share.DiskShare;
 import com.hierynomus.smbj.share.File;
 import io.kintsugi.storage.driver.DriverError;
@@ -90,7 +92,19 @@ final class SmbEntryLookup {
   }
 
   FileAllInformation stat(DiskShare share, String name) throws DriverException {
-    return requireExactName(share, name, share.getFileInformation(path(share, name)));
+    var path = path(share, name);
+    try {
+      return requireExactName(share, name, share.getFileInformation(path));
+    } catch (SMBApiException e) {
+      if (e.getStatus() != NtStatus.STATUS_ACCESS_DENIED) {
+        throw e;
+      }
+      // The first request also needs read access, which makes other clients flush their writes.
+      var access = EnumSet.of(AccessMask.FILE_READ_ATTRIBUTES);
+      try (var entry = share.open(path, access, null, SMB2ShareAccess.ALL, FILE_OPEN, null)) {
+        return requireExactName(share, name, entry.getFileInformation());
+      }
+    }
   }
 
   /// Fails with [DriverError.CaseConflict] if the name or an ancestor collides with an existing

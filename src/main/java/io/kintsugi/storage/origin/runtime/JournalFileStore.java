@@ -44,7 +44,7 @@ public final class JournalFileStore {
   private static final int MAX_MEMBERSHIP_BYTES = 1024 * 1024;
 
   /// Zeros written ahead of the last record, so that deletions can still be journaled on a full
-  /// disk.
+  /// disk. Not on a remote origin, where sending them can take longer than an append may.
   private static final int PREALLOCATE_BYTES = 256 * 1024;
 
   /// A file that is open for appending.
@@ -91,9 +91,9 @@ public final class JournalFileStore {
   private record AppendMode(boolean preallocate, boolean flush, boolean last) {
     /// On a backend that cannot append, a flush completes the file. Each log record then becomes
     /// its own file, and a snapshot is flushed only at its end.
-    static AppendMode of(boolean canAppend, boolean snapshot, boolean last) {
+    static AppendMode of(boolean canAppend, boolean remote, boolean snapshot, boolean last) {
       return new AppendMode(
-          canAppend && !snapshot && !last,
+          canAppend && !remote && !snapshot && !last,
           canAppend || !snapshot || last,
           last || !(canAppend || snapshot));
     }
@@ -133,7 +133,8 @@ public final class JournalFileStore {
       closeSuperseded(name);
     }
     int syncEpoch = origin.syncEpoch();
-    var mode = AppendMode.of(origin.driver().canAppend(), name.snapshot(), request.last());
+    boolean remote = origin.liveConfig.remote();
+    var mode = AppendMode.of(origin.driver().canAppend(), remote, name.snapshot(), request.last());
     var bytes = request.bytes();
     var written =
         existing == null

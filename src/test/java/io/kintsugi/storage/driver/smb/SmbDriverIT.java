@@ -332,6 +332,9 @@ class SmbDriverIT extends DriverConformance {
           DriverError.AccessDenied.class, () -> unprivileged.list("lost+found", "", 10));
       assertFailsWith(DriverError.AccessDenied.class, () -> unprivileged.stat("lost+found/x"));
       Files.setPosixFilePermissions(
+          localRoot().resolve("z/x"), PosixFilePermissions.fromString("rw-------"));
+      assertThat(unprivileged.stat("z/x").name()).isEqualTo("x");
+      Files.setPosixFilePermissions(
           localRoot().resolve("lost+found"), PosixFilePermissions.fromString("rwxr--r--"));
       assertFailsWith(
           DriverError.AccessDenied.class, () -> unprivileged.list("lost+found", "", 10));
