@@ -269,6 +269,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'kintsugi_cluster_survives_machine_loss{job="kintsugi",instance="a"}'
+        values: 0x89 1x30
+    alert_rule_test:
+      - {alertname: KintsugiClusterAtRisk, eval_time: 1m}
+      - alertname: KintsugiClusterAtRisk
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, instance: a}
+            exp_annotations:
+              summary: The cluster of a would not survive the loss of a machine
+              description: Run kintsugi status for the cause and the remedy.
+      - {alertname: KintsugiClusterAtRisk, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
       - series: 'kintsugi_database_commits_synchronous{job="kintsugi",instance="a"}'
         values: 0x89 1x30
     alert_rule_test:

@@ -126,6 +126,14 @@ groups:
           summary: Database commits of {{ $labels.instance }} are waiting for a standby
           description: Run kintsugi nodes, then start or reconnect a standby.
 
+      - alert: KintsugiClusterAtRisk
+        expr: kintsugi_cluster_survives_machine_loss == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster of {{ $labels.instance }} would not survive the loss of a machine
+          description: Run kintsugi status for the cause and the remedy.
+
       - alert: KintsugiDatabaseNotSynchronous
         expr: kintsugi_database_commits_synchronous == 0
         for: 5m

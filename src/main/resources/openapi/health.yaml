@@ -96,10 +96,29 @@ components:
             journal: {$ref: "#/components/schemas/Subsystem"}
             trees: {$ref: "#/components/schemas/Subsystem"}
             services: {$ref: "#/components/schemas/Subsystem"}
+            cluster: {$ref: "#/components/schemas/Subsystem"}
           required: [scanner, heal, gc, catalog, origins, journal, services]
           additionalProperties: false
+        machine_loss: {$ref: "#/components/schemas/MachineLoss"}
       required: [status, version, uptime_seconds, subsystems]
       additionalProperties: false
+
+    MachineLoss:
+      type: [object, "null"]
+      description: Whether the cluster survives the loss of any one machine; null on a single node
+      properties:
+        survives: {type: string, enum: ["yes", "no", unknown]}
+        findings:
+          type: array
+          description: The worst first. One that says yes is a warning.
+          items:
+            type: object
+            properties:
+              survives: {type: string, enum: ["yes", "no", unknown]}
+              reason: {type: string}
+              remedy: {type: string}
+            required: [survives, reason, remedy]
+      required: [survives, findings]
 
     Health:
       type: object
@@ -107,6 +126,7 @@ components:
         status: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
         timestamp: {type: string, format: date-time}
         version: {type: string}
+        machine_loss: {$ref: "#/components/schemas/MachineLoss"}
         absent:
           type: array
           description: Optional components that this host does not have

@@ -173,7 +173,8 @@ record VerticleSettingsFactory(
   }
 
   private MemberVerticle.Settings member(NodeConfig config) {
-    return new MemberVerticle.Settings(config.dataDir(), database.address().tls().certificate());
+    var cluster = config.cluster();
+return new MemberVerticle.Settings(config.dataDir(), database.address().tls().certificate(), cluster == null ? null : cluster.monitorFile());
   }
 
   private CacheSettings cache(NodeConfig config) {

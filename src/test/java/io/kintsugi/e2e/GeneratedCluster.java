@@ -25,11 +25,14 @@ final class GeneratedCluster {
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
   private static final List<String> DISKS = List.of("/mnt/a", "/mnt/b", "/mnt/c", "/mnt/d");
 
+  /// Whether the databases get disks that a scenario can fill. They are kept in memory.
+  private static final boolean LIMITED_DISKS = Boolean.getBoolean("kintsugi.machines.disks");
+
   private final Path directory;
   private final Path generated;
   private final CommandRunner commands;
   private final List<TestMachine> machines = new ArrayList<>();
-  private final TestMachine spare;
+  private TestMachine spare;
 
   private record Proxy(String name, String s3Url, AwsBasicCredentials key) implements S3Gateway {
     @Override
@@ -127,8 +130,10 @@ final class GeneratedCluster {
 
   /// Boots a blank machine and runs its `install` script, whose output it returns.
   String install(TestMachine machine, String options) throws Exception {
-    machine.switchOn();
-    for (var disk : DISKS) {
+    if (LIMITED_DISKS) {
+      machine.addDatabaseDisk();
+    }
+    machine.switchOn(); for (var disk : DISKS) {
       Files.createDirectory(machine.file(disk));
     }
     if (!RunningNode.PRODUCTION) {
@@ -148,13 +153,53 @@ final class GeneratedCluster {
   /// Installs a machine with another name and address in place of a lost one, and returns it.
   TestMachine installSuccessor(TestMachine lost) throws Exception {
     lost.erase();
-    machines.set(machines.indexOf(lost), spare);
+    machines.remove(lost);
+    var successor = installSpare("--replace " + lost.name());
+    spare = lost;
+    return successor;
+  }
+
+  /// Adds the spare machine to the list, installs it and returns it.
+  TestMachine installSpare(String options) throws Exception {
+    machines.add(spare);
     generateFiles();
-    install(spare, "--replace " + lost.name());
+    install(spare, options);
     var rest = rest(spare);
     patiently(spare.name() + " starting")
         .untilAsserted(() -> assertThat(rest.readiness()).contains("\"ready\""));
     return spare;
+  }
+
+  /// Takes a machine that is off out of the list. It becomes the spare.
+  void unlist(TestMachine machine) throws Exception {
+    machine.erase();
+    machines.remove(machine);
+    spare = machine;
+    generateFiles();
+  }
+
+  /// Runs `kintsugi cluster` on a machine, asserts that it succeeds and returns its output.
+  String maintain(TestMachine machine, String arguments) throws Exception {
+    return machine.run("sh", "-c", "/opt/kintsugi/bin/kintsugi cluster " + arguments);
+  }
+
+  /// Waits until a machine's node gives this verdict, with a reason that contains the text.
+  void awaitVerdict(TestMachine machine, String survives, String reason) throws IOException {
+    var rest = rest(machine);
+    patiently("the verdict of " + machine.name())
+        .atMost(TIMEOUT.multipliedBy(2))
+        .untilAsserted(() -> {
+          var verdict = rest.get("/status/health").path("machine_loss");
+          assertThat(verdict.path("survives").asText()).as("%s", verdict).isEqualTo(survives);
+          assertThat(verdict.path("findings").findValuesAsText("reason").toString()).contains(reason);
+        });
+  }
+
+  /// Waits until all nodes say that any machine may be lost.
+  void awaitSurvivable() throws IOException {
+    for (var machine : machines) {
+      awaitVerdict(machine, "yes", "");
+    }
   }
 
   /// Returns whether Patroni may promote the machine's database.
@@ -235,12 +280,12 @@ final class GeneratedCluster {
         .untilAsserted(() -> {
           var states =
               query("SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming'");
-          assertThat(states.lines()).containsExactlyInAnyOrder("sync", "async");
+          assertThat(states.lines()).hasSize(machines.size() - 1).containsOnlyOnce("sync");
           assertThat(readPatroniKey("sync")).contains('"' + synchronousStandby().name() + '"');
         });
   }
 
-  private static ConditionFactory patiently(String goal) {
+  static ConditionFactory patiently(String goal) {
     return await(goal)
         .atMost(TIMEOUT)
         .pollDelay(Duration.ZERO)
@@ -273,7 +318,7 @@ final class GeneratedCluster {
         .orElseThrow(() -> new AssertionError("No machine is named '" + name + "'"));
   }
 
-  private String query(String sql) throws Exception {
+  String query(String sql) throws Exception {
     var psql = "runuser -u postgres -- psql -XAt -h /var/lib/kintsugi-postgres -p 5442 -c \"$1\"";
     return primary().run("sh", "-c", psql, "-", sql);
   }

@@ -1,4 +1,8 @@
 package io.kintsugi.e2e;
+import java.util.Map;
+import java.util.SplittableRandom;
+import software.amazon.awssdk.core.sync.RequestBody;
+import static io.kintsugi.e2e.GeneratedCluster.patiently;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -17,6 +21,8 @@ import java.util.List;
 /// an [AvailabilityProbe] saw. [MachineLossIT] runs it as a process in the machines' network.
 final class MachineScenarios {
   private static final Duration HEAL_TIMEOUT = Duration.ofMinutes(10);
+  private static final long GIB = 1L << 30;
+  private static final String DATABASE = "/var/lib/kintsugi-postgres/data";
 
   enum Scenario {
     KILL_PRIMARY,
@@ -26,7 +32,17 @@ final class MachineScenarios {
     FREEZE_PATRONI,
     REPLACE_PRIMARY,
     REPLACE_UNDER_NEW_NAME,
-    CUT_POWER
+    RETIRE_MACHINE,
+    CUT_POWER,
+    CUT_POWER_WHILE_REJOINING,
+    STALE_STANDBY,
+    DAMAGE_STANDBY,
+    DAMAGE_ETCD,
+    FILL_PRIMARY,
+    FILL_ALL,
+    STOP_PROXY,
+    MAINTENANCE,
+    LOSE_ALL_COPIES
   }
 
   private interface Action {
@@ -45,10 +61,10 @@ final class MachineScenarios {
     this.probe = probe;
   }
 
-  /// The arguments are a working directory, a directory for logs, and the scenarios.
-  public static void main(String[] args) throws Exception {
+  /// The arguments are a working directory, a directory for logs, and the scenarios or seeds.
+public static void main(String[] args) throws Exception {
     Thread.ofPlatform().daemon().start(MachineScenarios::exitWithParent);
-    var scenarios = List.of(args).subList(2, args.length).stream().map(Scenario::valueOf).toList();
+    var scenarios = List.of(args).subList(2, args.length);
     var cluster = new GeneratedCluster(Path.of(args[0]), Path.of(args[1]));
     int exitCode = 1;
     try {
@@ -71,7 +87,7 @@ final class MachineScenarios {
     Runtime.getRuntime().halt(1);
   }
 
-  private static void run(GeneratedCluster cluster, List<Scenario> scenarios) throws Exception {
+  private static void run(GeneratedCluster cluster, List<String> scenarios) throws Exception {
     announce("Installing the machines");
     cluster.start();
     announce("Starting the clients");
@@ -80,7 +96,13 @@ final class MachineScenarios {
       var run = new MachineScenarios(cluster, clients, probe);
       for (var scenario : scenarios) {
         run.restartStoppedMachines();
-        run.apply(scenario);
+        // Every fault of one machine that follows tests this claim.
+        cluster.awaitSurvivable();
+        if (scenario.matches("[0-9]+")) {
+          run.applyTwoFaults(new SplittableRandom(Long.parseLong(scenario)));
+        } else {
+          run.apply(Scenario.valueOf(scenario));
+        }
       }
       run.verify();
     }
@@ -94,7 +116,10 @@ final class MachineScenarios {
     var primary = cluster.primary();
     cluster.moveEtcdLeaderTo(primary);
     switch (scenario) {
-      case KILL_PRIMARY -> observe("Primary's machine loses power", primary::switchOff, primary);
+      case KILL_PRIMARY -> {
+        observe("Primary's machine loses power", primary::switchOff, primary);
+        cluster.awaitVerdict(cluster.primary(), "no", "etcd member of " + primary.name());
+      }
       case PARTITION_PRIMARY -> {
         observe("Primary's machine is cut off", () -> setConnected(primary, false), primary);
         observeReturn("It is connected again", () -> setConnected(primary, true), primary);
@@ -118,7 +143,236 @@ final class MachineScenarios {
         observe("A standby's machine is lost for good", standby::switchOff, standby);
         observeReturn("Another takes its place", () -> replaceUnderNewName(standby), standby);
       }
+      case RETIRE_MACHINE -> observeReturn("A machine is added, and the primary's retired", () -> retire(primary), primary);
       case CUT_POWER -> cutPower(primary);
+      case CUT_POWER_WHILE_REJOINING -> {
+        observe("Primary's machine is cut off", () -> setConnected(primary, false), primary);
+        setConnected(primary, true);
+        observeReturn("All lose power before it has rejoined", this::restartAllMachines, primary);
+      }
+      case STALE_STANDBY -> {
+        var standby = cluster.synchronousStandby();
+        observeReturn("A standby has missed WAL that is gone", () -> makeStale(standby), standby);
+      }
+      case DAMAGE_STANDBY -> {
+        var standby = cluster.synchronousStandby();
+        observeReturn("A standby's control file is damaged", () -> damageDatabase(standby), standby);
+      }
+      case DAMAGE_ETCD -> {
+        var standby = cluster.synchronousStandby();
+        observeReturn("The data of an etcd member is damaged", () -> damageEtcd(standby), standby);
+        observeReturn("The same, with install --replace", () -> {
+              damageEtcd(standby);
+              cluster.runInstall(standby, "--replace");
+              standby.run("/etc/kintsugi/bin/etcdctl", "endpoint", "health");
+            }, standby);
+      }
+      case FILL_PRIMARY -> fillPrimary(primary);
+      case FILL_ALL -> observeReturn("All database disks are full", this::fillAll, primary);
+      case STOP_PROXY -> observeReturn("A proxy cannot start", () -> breakProxy(primary), primary);
+      case MAINTENANCE -> maintain(primary);
+      case LOSE_ALL_COPIES -> observeReturn("All copies of the database are lost", this::loseAllCopies, primary);
+    }
+  }
+
+  /// Applies a second fault while the cluster recovers from the first. Once it says that it
+  /// survives the loss of any machine again, one is switched off.
+  private void applyTwoFaults(SplittableRandom random) throws Exception {
+    var machines = cluster.machinesExcept();
+    var primary = cluster.primary();
+    var standby = cluster.machinesExcept(primary).get(random.nextInt(machines.size() - 1));
+    var any = machines.get(random.nextInt(machines.size()));
+    List<Map.Entry<String, Action>> firstFaults =
+        List.of(
+            Map.entry("the primary restarts", () -> restart(primary)),
+            Map.entry(standby.name() + " is stale", () -> makeStale(standby)),
+            Map.entry(standby.name() + " is damaged", () -> damageDatabase(standby)),
+            Map.entry("etcd on " + standby.name() + " is damaged", () -> damageEtcd(standby)),
+            Map.entry("the primary's disk is full", () -> primary.setFreeDatabaseSpace(0)));
+    List<Map.Entry<String, Action>> secondFaults =
+        List.of(
+            Map.entry(any.name() + " restarts", () -> restart(any)),
+            Map.entry("all lose power", this::restartAllMachines),
+            Map.entry(any.name() + " is cut off", () -> {
+                  setConnected(any, false);
+                  Thread.sleep(Duration.ofSeconds(30));
+                  setConnected(any, true);
+                }),
+            Map.entry("the database on " + any.name() + " is killed",
+                () -> any.run("systemctl", "kill", "-s", "KILL", "kintsugi-patroni", "kintsugi-monitor")));
+    var first = firstFaults.get(random.nextInt(firstFaults.size()));
+    var second = secondFaults.get(random.nextInt(secondFaults.size()));
+    var delay = Duration.ofSeconds(random.nextInt(35));
+    observeReturn(
+        "With primary %s, %s, and %d s later %s".formatted(primary.name(), first.getKey(), delay.toSeconds(), second.getKey()),
+        () -> {
+          first.getValue().run();
+          Thread.sleep(delay);
+          second.getValue().run();
+          primary.setFreeDatabaseSpace(10 * GIB);
+        },
+        primary);
+    var victim = machines.get(random.nextInt(machines.size()));
+    observe("The verdict is yes, and a machine loses power", victim::switchOff, victim);
+  }
+
+  private static void restart(TestMachine machine) throws Exception {
+    machine.switchOff();
+    machine.switchOn();
+  }
+
+  private void switchOffAllMachines() throws Exception {
+    announce("Cutting the power");
+    for (var machine : cluster.machinesExcept()) {
+      machine.unplug();
+    }
+    for (var machine : cluster.machinesExcept()) {
+      machine.switchOff();
+    }
+  }
+
+  private void restartAllMachines() throws Exception {
+    switchOffAllMachines();
+    for (var machine : cluster.machinesExcept()) {
+      machine.switchOn();
+    }
+  }
+
+  /// Has the primary remove its WAL early, which stands for an absence of hours.
+  private void makeStale(TestMachine standby) throws Exception {
+    standby.run("systemctl", "stop", "kintsugi-patroni");
+    cluster.query("ALTER SYSTEM SET wal_keep_size = 0");
+    cluster.query("SELECT pg_reload_conf()");
+    for (int i = 0; i < 3; i++) {
+      cluster.query("SELECT pg_switch_wal()");
+      cluster.query("CHECKPOINT");
+    }
+    cluster.query("ALTER SYSTEM RESET wal_keep_size");
+    cluster.query("SELECT pg_reload_conf()");
+    cluster.awaitVerdict(standby, "no", "on " + standby.name());
+    standby.run("systemctl", "start", "kintsugi-patroni");
+  }
+
+  private static void damageDatabase(TestMachine standby) throws Exception {
+    damage(standby, "kintsugi-patroni", DATABASE + "/global/pg_control");
+  }
+
+  private static void damageEtcd(TestMachine machine) throws Exception {
+    damage(machine, "kintsugi-etcd", "/var/lib/kintsugi-etcd/data/member/snap/db");
+  }
+
+  private static void damage(TestMachine machine, String unit, String file) throws Exception {
+    machine.run("systemctl", "stop", unit);
+    machine.run("dd", "if=/dev/urandom", "of=" + file, "bs=8192", "count=1", "conv=notrunc");
+    machine.run("systemctl", "start", unit);
+  }
+
+  private void fillPrimary(TestMachine primary) throws Exception {
+    observe("The primary's disk is low", () -> awaitHandover(primary, 2 * GIB), primary);
+    cluster.awaitVerdict(primary, "yes", "disk on " + primary.name() + " is low");
+    var successor = cluster.primary();
+    observe("Its successor's disk is suddenly full", () -> awaitHandover(successor, 0), successor);
+    cluster.awaitVerdict(primary, "no", "disk on " + successor.name() + " is full");
+    var rest = cluster.rest(primary);
+    patiently("the alert")
+        .untilAsserted(() -> assertThat(rest.get("/api/v1/monitoring/alerts").toString()).contains("ClusterAtRisk", "is full"));
+    observeReturn("The disks are enlarged", () -> setFreeDatabaseSpace(10 * GIB), primary);
+  }
+
+  private void awaitHandover(TestMachine primary, long freeBytes) throws Exception {
+    primary.setFreeDatabaseSpace(freeBytes);
+    patiently("another primary").until(() -> !cluster.primary().equals(primary));
+  }
+
+  private void setFreeDatabaseSpace(long bytes) throws Exception {
+    for (var machine : cluster.machinesExcept()) {
+      machine.setFreeDatabaseSpace(bytes);
+    }
+  }
+
+  private void fillAll() throws Exception {
+    try (var client = cluster.gatewaysExcept().getFirst().openClient()) {
+      var s3 = client.client();
+      s3.createBucket(bucket -> bucket.bucket("full"));
+      s3.putObject(put -> put.bucket("full").key("old"), RequestBody.fromString("old"));
+      setFreeDatabaseSpace(0);
+      patiently("a clear refusal")
+          .untilAsserted(() ->
+              assertThatThrownBy(() -> s3.putObject(put -> put.bucket("full").key("new"), RequestBody.empty()))
+                  .hasMessageContainingAll("disks of the database are full", "507"));
+      patiently("a read")
+          .untilAsserted(() -> assertThat(s3.getObjectAsBytes(get -> get.bucket("full").key("old")).asUtf8String()).isEqualTo("old"));
+      patiently("a delete").untilAsserted(() -> s3.deleteObject(delete -> delete.bucket("full").key("old")));
+      cluster.awaitVerdict(cluster.primary(), "no", "is full");
+    }
+    setFreeDatabaseSpace(10 * GIB);
+  }
+
+  private void breakProxy(TestMachine machine) throws Exception {
+    var override = "/etc/systemd/system/kintsugi-haproxy.service.d";
+    var writeOverride = "mkdir $0; printf '[Service]\\nExecStartPre=/bin/false\\n' >$0/fail.conf";
+    machine.run("sh", "-c", writeOverride, override);
+    machine.run("systemctl", "stop", "kintsugi-haproxy");
+    cluster.awaitVerdict(cluster.machinesExcept(machine).getFirst(), "no", "proxy of " + machine.name());
+    assertThatThrownBy(() -> cluster.runInstall(machine, "")).hasMessageContaining("kintsugi-haproxy");
+    machine.run("rm", "-r", override);
+    cluster.runInstall(machine, "");
+  }
+
+  private void maintain(TestMachine primary) throws Exception {
+    var other = cluster.machinesExcept(primary).getFirst();
+    observe("The primary's machine enters maintenance", () -> cluster.maintain(primary, "maintenance start"), primary);
+    assertThatThrownBy(() -> cluster.maintain(other, "maintenance start")).hasMessageContaining("maintenance");
+    restart(primary);
+    cluster.awaitVerdict(other, "no", primary.name() + " is in maintenance");
+    observeReturn("Its maintenance ends", () -> cluster.maintain(primary, "maintenance end"), primary);
+    observeReturn("Its standby is rebuilt", () -> cluster.maintain(primary, "rebuild-standby"), primary);
+    observeReturn("A planned switchover", () -> cluster.maintain(other, "switchover"), primary);
+    assertThat(cluster.maintain(other, "status")).contains("machine: yes", "streaming, synchronous");
+  }
+
+  /// Follows `docs/how-to/disaster-recovery.md`.
+  private void loseAllCopies() throws Exception {
+    var machines = cluster.machinesExcept();
+    for (var machine : machines) {
+      machine.run("sh", "-c", "systemctl stop kintsugi-patroni; rm -r $0; systemctl start kintsugi-patroni", DATABASE);
+    }
+    for (var machine : machines) {
+      cluster.maintain(machine, "maintenance start --force");
+    }
+    for (var machine : machines) {
+      cluster.runInstall(machine, "--recover");
+    }
+    cluster.administer(machines.getFirst(), "rebuild-catalog");
+  }
+
+  /// Follows "Retire a node" in `docs/how-to/replace-hardware.md`.
+  private void retire(TestMachine old) throws Exception {
+    var added = cluster.installSpare("--join");
+    for (var machine : cluster.machinesExcept()) {
+      awaitFullRedundancy();
+      cluster.runInstall(machine, "");
+    }
+    cluster.awaitSurvivable();
+    cluster.administer(added, "nodes drain " + old.name());
+    var rest = cluster.rest(added);
+    for (var node : rest.get("/api/v1/nodes").path("nodes")) {
+      for (var id : node.path("origins")) {
+        if (node.path("name").asText().equals(old.name())) {
+          patiently("the drain of " + id)
+              .atMost(HEAL_TIMEOUT)
+              .untilAsserted(() -> assertThat(rest.get("/api/v1/origins/" + id.asText() + "/drain").path("state").asText()).isEqualTo("drained"));
+        }
+      }
+    }
+    cluster.awaitSurvivable();
+    cluster.maintain(old, "maintenance start");
+    old.switchOff();
+    cluster.administer(added, "nodes remove " + old.name());
+    cluster.unlist(old);
+    for (var machine : cluster.machinesExcept()) {
+      awaitFullRedundancy();
+      cluster.runInstall(machine, "");
     }
   }
 
@@ -177,14 +431,8 @@ final class MachineScenarios {
 
   /// The former primary returns last, so the other two must manage without it.
   private void cutPower(TestMachine primary) throws Exception {
-    announce("Cutting the power");
-    for (var machine : cluster.machinesExcept()) {
-      machine.unplug();
-    }
-    for (var machine : cluster.machinesExcept()) {
-      machine.switchOff();
-    }
-    observe(
+switchOffAllMachines();
+observe(
         "All lose power; two start again, without the primary's",
         () -> {
           for (var machine : cluster.machinesExcept(primary)) {
@@ -199,9 +447,7 @@ final class MachineScenarios {
     observe(
         event,
         () -> {
-          action.run();
-          cluster.awaitHealthy();
-        },
+          action.run(); cluster.awaitHealthy(); cluster.awaitSurvivable(); },
         machine);
   }
 

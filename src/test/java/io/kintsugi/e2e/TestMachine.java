@@ -114,9 +114,33 @@ final class TestMachine {
     }
   }
 
+  /// Gives the database a file system of its own, which `boot` mounts.
+  void addDatabaseDisk() throws Exception {
+    Files.createDirectories(databaseDisk());
+    commands.runChecked("mount", "-t", "tmpfs", "-o", "size=16g", "none", databaseDisk().toString());
+  }
+
+  private Path databaseDisk() {
+    return root.resolveSibling(name() + "-database");
+  }
+
+  /// Resizes the database's disk, which is like another program filling or freeing it.
+  void setFreeDatabaseSpace(long bytes) throws Exception {
+    var disk = Files.getFileStore(databaseDisk());
+    // It cannot become smaller than what the database has written in the meantime.
+    GeneratedCluster.patiently("resizing")
+        .until(() -> {
+          long size = disk.getTotalSpace() - disk.getUsableSpace() + bytes + (256 << 10);
+          return commands.run("mount", "-o", "remount,size=" + size, databaseDisk().toString()).exitCode() == 0;
+        });
+  }
+
   /// Erases the system and the disks of a machine that is off.
   void erase() throws Exception {
     saveJournal();
+    if (Files.exists(databaseDisk())) {
+      commands.runChecked("umount", databaseDisk().toString());
+    }
     commands.runChecked("rm", "-rf", "--one-file-system", root.toString());
   }
 

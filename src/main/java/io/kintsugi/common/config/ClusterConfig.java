@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 /// @param certificatesDir holds `ca.pem`, `node.pem` and `node.key`
 /// @param peerTimeout how long another node may leave heartbeats unanswered
 /// @param zone shared by nodes that can fail together, or null
+/// @param monitorFile where the monitor of a machine from `cluster init` writes its findings
 public record ClusterConfig(
     InetAddress address,
     int membershipPort,
@@ -20,7 +21,8 @@ public record ClusterConfig(
     Peers peers,
     Path certificatesDir,
     Duration peerTimeout,
-    @Nullable String zone) {
+    @Nullable String zone,
+@Nullable Path monitorFile) {
   /// How a node finds the others.
   public sealed interface Peers {}
 

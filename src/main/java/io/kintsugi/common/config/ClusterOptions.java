@@ -99,7 +99,8 @@ public final class ClusterOptions {
         parsePeers(peerList),
         Path.of(certsDir).toAbsolutePath(),
         parseTimeout(resolveString(peerTimeout, env, "PEER_TIMEOUT", table.peerTimeout(), "2s")),
-        zoneLabel.isEmpty() ? null : zoneLabel);
+        zoneLabel.isEmpty() ? null : zoneLabel,
+table.monitorFile() == null ? null : Path.of(table.monitorFile()));
   }
 
   public static void requireValidNodeName(String node) {

@@ -75,8 +75,9 @@ record TomlConfig(
       @Nullable List<String> peers,
       @Nullable String certs,
       @JsonProperty("peer_timeout") @Nullable String peerTimeout,
-      @Nullable String zone) {
-    static final Cluster EMPTY = new Cluster(null, null, null, null, null, null);
+      @Nullable String zone,
+@JsonProperty("monitor_file") @Nullable String monitorFile) {
+static final Cluster EMPTY = new Cluster(null, null, null, null, null, null, null);
   }
 
   record S3(

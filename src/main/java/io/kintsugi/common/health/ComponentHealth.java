@@ -1,4 +1,7 @@
 package io.kintsugi.common.health;
+import io.kintsugi.contract.node.ClusterContract.Survival;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import java.util.stream.Collectors;
 
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
 import io.kintsugi.contract.metrics.NodeSnapshot;
@@ -29,7 +32,9 @@ public record ComponentHealth(
     Instant lastCheck,
     @Nullable String errorMessage) {
 
-  /// Ordered from best to worst.
+  private static final int MAX_FINDINGS = 3;
+
+/// Ordered from best to worst.
   public enum Condition {
     HEALTHY("healthy"),
     UNKNOWN("unknown"),
@@ -126,6 +131,27 @@ public record ComponentHealth(
         ? healthy("services", now)
         : new ComponentHealth(
             "services", RunState.DEGRADED, Condition.DEGRADED, now, String.join("; ", problems));
+  }
+
+  /// Returns null unless everything that the verdict depends on can be seen. A warning degrades the
+  /// component too.
+  static @Nullable ComponentHealth cluster(@Nullable MachineLossVerdict verdict, Instant now) {
+    if (verdict == null || !verdict.monitored()) {
+      return null;
+    }
+    var text =
+        verdict.findings().stream()
+            .limit(MAX_FINDINGS)
+            .map(finding -> finding.reason() + " " + finding.remedy())
+            .collect(Collectors.joining(" "));
+    return text.isEmpty()
+        ? healthy("cluster", now)
+        : new ComponentHealth(
+            "cluster",
+            RunState.DEGRADED,
+            verdict.survives() == Survival.UNKNOWN ? Condition.UNKNOWN : Condition.DEGRADED,
+            now,
+            "Survives the loss of any one machine: %s. %s".formatted(verdict.survives().label(), text));
   }
 
   private static ComponentHealth unknown(String name, @Nullable String reason, Instant now) {

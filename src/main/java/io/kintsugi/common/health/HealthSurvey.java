@@ -1,4 +1,12 @@
 package io.kintsugi.common.health;
+import io.kintsugi.contract.node.ClusterContract.AssessMachineLoss;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseReport;
+import io.kintsugi.contract.node.ClusterContract;
+import io.kintsugi.contract.node.DatabaseContract;
+import io.kintsugi.contract.node.DatabaseContract.GetDatabaseStatus;
+import io.kintsugi.contract.node.DatabaseContract.CommitMode;
+import java.util.Objects;
 
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
@@ -52,6 +60,10 @@ public final class HealthSurvey {
   private static final String CATALOG_FREE = "catalog_free_bytes";
   private static final String COMMITS_BLOCKED = "database_commits_blocked";
 
+  private static final String COMMITS_WAIT =
+      "No standby of the database confirms commits, so all writes wait and the state of disks and"
+          + " nodes is out of date; run 'kintsugi nodes'";
+
   /// PostgreSQL can write this much between checkpoints, and shuts down if the disk fills up.
   private static final long MIN_CATALOG_FREE_BYTES = 1L << 30;
 
@@ -64,11 +76,13 @@ public final class HealthSurvey {
   /// The result of a survey.
   ///
   /// @param absent the optional hardware that the host does not have
-  public record HealthSnapshot(
+/// @param verdict null on a single node
+public record HealthSnapshot(
       List<ComponentHealth> components,
       @Nullable NodeInfo node,
       @Nullable Policies policies,
-      List<String> absent) {
+List<String> absent,
+@Nullable MachineLossVerdict verdict) {
     public ComponentHealth.Condition worst() {
       return components.stream()
           .map(ComponentHealth::condition)
@@ -107,17 +121,14 @@ public final class HealthSurvey {
     var metrics = checkSubsystem("metrics", MetricsContract.STATUS);
     var journal = checkSubsystem("journal", JournalContract.STATUS).map(this::describeJournal);
     var trees = checkSubsystem("trees", TreeMaintenanceContract.STATUS);
-    var catalog =
-        checkCritical(
+    var database = tryRequest(DatabaseContract.GET_STATUS, new GetDatabaseStatus());
+var catalog = checkCritical(
                 "catalog",
                 CatalogOriginContract.GET_CLUSTER,
                 new GetCluster(),
                 _ -> ComponentHealth.healthy("catalog", env.clock().instant()))
             .compose(component ->
-                gauges.map(response ->
-                    component
-                        .withWarning(blockedCommitsWarning(response.value()))
-                        .withWarning(lowSpaceWarning(response.value()))));
+                Future.all(gauges, database).map(_ -> component .withWarning(blockedCommitsWarning(gauges.result().value(), database.result().value())) .withWarning(lowSpaceWarning(gauges.result().value()))));
     var files = tryRequest(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
     var unconfigured = UnconfiguredOriginLookup.list(env);
     var writeRejection = findWriteRejection();
@@ -137,8 +148,11 @@ public final class HealthSurvey {
     var survey = ServiceSurvey.listAll(env);
     var missingNodes = listMissingNodes();
     var services = checkServices(survey, missingNodes, policies);
-    return Future.all(
-            List.of(scanner, heal, gc, metrics, journal, trees, catalog, origins, node, services))
+    var verdict =
+        env.bus().isClustered()
+            ? tryRequest(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss())
+            : Future.succeededFuture(new OptionalResponse<MachineLossVerdict>(null));
+    return Future.all( List.of(scanner, heal, gc, metrics, journal, trees, catalog, origins, node, services, verdict))
         .map(_ ->
             new HealthSnapshot(
                 Stream.of(
@@ -150,13 +164,14 @@ public final class HealthSurvey {
                         trees.result(),
                         catalog.result(),
                         origins.result(),
-                        services.result())
-                    .filter(
+                        services.result(),
+ComponentHealth.cluster(verdict.result().value(), env.clock().instant()))
+.filter(Objects::nonNull)
+.filter(
                         component -> !isLeftOut(component, survey.result(), missingNodes.result()))
                     .toList(),
                 node.result().value(),
-                policies.result().value(),
-                List.of()));
+                policies.result().value(), List.of(), verdict.result().value()));
   }
 
   /// Adds the database, the storage and optional hardware, for `/api/v1/health`. Never fails.
@@ -176,14 +191,15 @@ public final class HealthSurvey {
           var scst = ComponentHealth.hardware("scst", groups.result().value(), now);
           var basic = checked.result();
           var all = new ArrayList<>(basic.components());
-          all.add(database.result());
+          boolean blocked = all.stream().map(ComponentHealth::errorMessage).anyMatch(text -> text != null && text.contains(COMMITS_WAIT));
+all.add(database.result().withWarning(blocked ? COMMITS_WAIT : null));
           all.add(ComponentHealth.storage(origins.result().value(), now));
           // Only the metrics service examines the hardware.
           if (all.stream().anyMatch(component -> component.name().equals("metrics"))) {
             scst.ifPresent(all::add);
           }
           return new HealthSnapshot(
-              all, basic.node(), basic.policies(), scst.isEmpty() ? List.of("scst") : List.of());
+              all, basic.node(), basic.policies(), scst.isEmpty() ? List.of("scst") : List.of(), basic.verdict());
         });
   }
 
@@ -265,12 +281,13 @@ public final class HealthSurvey {
             .formatted(segments);
   }
 
-  /// Reads still work, so the node stays ready.
-  private static @Nullable String blockedCommitsWarning(@Nullable MetricValues metrics) {
-    return metricValue(metrics, COMMITS_BLOCKED, 0) == 0
-        ? null
-        : "No standby of the database confirms commits, so all writes wait and the state of disks"
-            + " and nodes is out of date; run 'kintsugi nodes'";
+  /// Reads still work, so the node stays ready. The gauge covers a survey that is slow because a
+  /// host has vanished.
+  private static @Nullable String blockedCommitsWarning(
+      @Nullable MetricValues metrics, @Nullable DatabaseReport report) {
+    var status = report == null ? null : report.status();
+    boolean blocked = status == null ? metricValue(metrics, COMMITS_BLOCKED, 0) != 0 : status.commits() == CommitMode.BLOCKED;
+    return blocked ? COMMITS_WAIT : null;
   }
 
   private static @Nullable String lowSpaceWarning(@Nullable MetricValues metrics) {

@@ -39,7 +39,8 @@ public final class QuorumCheck {
         });
   }
 
-  private static int minOrigins(Bucket bucket) {
+  /// Returns how many origins a write to the bucket needs.
+public static int minOrigins(Bucket bucket) {
     var settings = BucketLayout.of(bucket);
     return switch (settings.kind()) {
       case DEGRADE -> settings.layout().m() + 1;

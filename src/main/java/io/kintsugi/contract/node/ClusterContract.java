@@ -18,6 +18,34 @@ public final class ClusterContract {
   public static final RpcMethod<RemoveNode, NodeRemoved> REMOVE_NODE =
       new RpcMethod<>("member.call.remove-node.v1", RemoveNode.class, NodeRemoved.class, 300_000);
 
+  /// Exists only in a cluster. Responds at once, from observations of the last few seconds.
+  public static final RpcMethod<AssessMachineLoss, MachineLossVerdict> ASSESS_MACHINE_LOSS =
+      new RpcMethod<>("member.call.assess-machine-loss.v1", AssessMachineLoss.class, MachineLossVerdict.class)
+          .local();
+
+  public record AssessMachineLoss() {}
+
+  /// Whether the cluster survives the loss of any one machine. Ordered from best to worst.
+  public enum Survival implements LabeledEnum {
+    YES,
+    UNKNOWN,
+    NO
+  }
+
+  /// Something that needs attention, in full sentences. With [Survival#YES] it is a warning.
+  public record RiskFinding(Survival survives, String reason, String remedy) {}
+
+  /// The worst of the findings, which are sorted with the worst first.
+  ///
+  /// @param monitored whether the machines come from `cluster init`. The failover and the proxies
+  ///   of other clusters are invisible, so their verdict is never [Survival#YES]
+  public record MachineLossVerdict(
+      Survival survives, List<RiskFinding> findings, boolean monitored) {
+    public MachineLossVerdict {
+      findings = List.copyOf(findings);
+    }
+  }
+
   public enum NodeState implements LabeledEnum {
     UP,
     /// Answers, but one of its services does not work.

@@ -96,6 +96,17 @@ public final class DatabaseContract {
       @Nullable String syncState,
       @Nullable Long lagBytes) {}
 
+  /// Published every few seconds on a machine from `cluster init`.
+  public static final Topic<DatabaseSpace> SPACE_REPORTED =
+      new Topic<>("database.event.space-reported.v1", DatabaseSpace.class).local();
+
+  /// Names the machines whose database disk is full, unless enough others have room.
+  public record DatabaseSpace(List<String> fullMachines) {
+    public DatabaseSpace {
+      fullMachines = List.copyOf(fullMachines);
+    }
+  }
+
   /// Published by whoever meets the damage. Fences the catalog.
   public static final Topic<DatabaseDamaged> DAMAGED =
       new Topic<>("database.event.damaged.v1", DatabaseDamaged.class);

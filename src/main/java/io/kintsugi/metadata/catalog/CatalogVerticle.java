@@ -1,4 +1,5 @@
 package io.kintsugi.metadata.catalog;
+import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
@@ -278,7 +279,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
             embedded ? connectionConfig : null,
             embedded || journalEnabled ? countDb : null);
     integrity.start();
-    var dispatcher = new CatalogDispatcher(env, fence, changeLog);
+    var dispatcher = new CatalogDispatcher(env, fence, changeLog, new DatabaseSpaceGuard(env));
     var origins = new OriginRepository(db, env, fence);
     var counters = new CounterUpdater(db);
     var cap = new RetentionCap(() -> settings().maxLockRetentionMillis());

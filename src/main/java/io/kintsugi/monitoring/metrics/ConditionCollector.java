@@ -1,4 +1,8 @@
 package io.kintsugi.monitoring.metrics;
+import io.kintsugi.contract.node.ClusterContract.AssessMachineLoss;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import io.kintsugi.contract.node.ClusterContract.Survival;
+import io.kintsugi.contract.node.ClusterContract;
 
 import static java.util.Objects.requireNonNullElse;
 
@@ -119,6 +123,7 @@ final class ConditionCollector {
   private @Nullable PoolCapacity pool;
   private @Nullable FenceState fence;
   private @Nullable DatabaseStatus database;
+private Survival survival = Survival.UNKNOWN;
   private List<CompletedRepair> databaseRepairs = List.of();
 
   /// Null until the scan history has been read.
@@ -169,6 +174,9 @@ final class ConditionCollector {
                 result -> pool = result.succeeded() ? new PoolCapacity(result.result()) : null));
     poll(this::pollHealRequests);
     poll(this::pollTransfers);
+    if (env.bus().isClustered()) {
+poll(() -> request(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss()).map(MachineLossVerdict::survives).otherwise(Survival.UNKNOWN).onSuccess(found -> survival = found));
+}
     poll(this::pollUnconfiguredOrigins);
     poll(() ->
         request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
@@ -411,8 +419,11 @@ final class ConditionCollector {
     if (database != null) {
       collectReplication(database, sink);
     }
-    if (fence != null) {
-      sink.accept(ConditionGauge.CATALOG_FENCED, Map.of(), fence.isUnfenced() ? 0 : 1);
+    if (env.bus().isClustered()) {
+int value = survival == Survival.YES ? 1 : survival == Survival.NO ? 0 : -1;
+sink.accept(ConditionGauge.CLUSTER_SURVIVES_MACHINE_LOSS, Map.of(), value);
+}
+if (fence != null) { sink.accept(ConditionGauge.CATALOG_FENCED, Map.of(), fence.isUnfenced() ? 0 : 1);
     }
     services.forEach(
         (name, up) -> sink.accept(ConditionGauge.SERVICE_UP, Map.of("service", name), up ? 1 : 0));

@@ -29,6 +29,7 @@ final class MachineFileWriter {
       List.of(
           "install",
           "etc/kintsugi/bin/etcdctl",
+          "etc/kintsugi/bin/machine",
           "etc/kintsugi/bin/patronictl",
           "etc/kintsugi/bin/start-etcd",
           "etc/kintsugi/bin/start-patroni");
@@ -37,12 +38,16 @@ final class MachineFileWriter {
       List.of(
           "etc/kintsugi/kintsugi.toml",
           "etc/kintsugi/haproxy/haproxy.cfg",
+          "etc/kintsugi/lib/decisions.py",
+          "etc/kintsugi/lib/monitor.py",
+          "etc/kintsugi/lib/services.py",
           "etc/kintsugi/node/postgres.uri",
           "etc/kintsugi/patroni/create-database.sql",
           "etc/kintsugi/patroni/patroni.yml",
           "etc/systemd/system/kintsugi.service",
           "etc/systemd/system/kintsugi-etcd.service",
           "etc/systemd/system/kintsugi-haproxy.service",
+          "etc/systemd/system/kintsugi-monitor.service",
           "etc/systemd/system/kintsugi-patroni.service");
 
   private static final List<String> NODE_SECRETS =

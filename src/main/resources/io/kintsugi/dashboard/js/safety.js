@@ -270,6 +270,11 @@ export function withoutOutdated(responses) {
   return { ...inputs, ...Object.fromEntries(fresh) };
 }
 
+function clusterConcern({ survives, findings: [{ reason, remedy }] }) {
+  const outlook = { yes: 'needs attention', no: 'would not survive the loss of another machine', unknown: 'may not survive the loss of a machine' };
+  return concern('warning', `the cluster ${outlook[survives]}`, `${reason} ${remedy}`, 'nodes');
+}
+
 /** Leaves out what another concern says more precisely. */
 function componentConcerns(inputs, explained) {
   return Object.entries(current(inputs.health)?.components ?? {}).map(([name, { status, message }]) => {
@@ -281,6 +286,7 @@ function componentConcerns(inputs, explained) {
       const [failure, remedy] = FAILURES[name];
       return concern('danger', failure, name === 'database' ? 'Objects can be neither read nor written until it is back.' : message, remedy);
     }
+    if (name === 'cluster') return clusterConcern(current(inputs.health).machine_loss);
     const clause = `the component "${componentName(name)}" ${{ unhealthy: 'has failed', unknown: 'does not respond' }[status] ?? 'is degraded'}`;
     return concern(status === 'unhealthy' ? 'danger' : 'warning', clause, message && capitalize(message));
   });

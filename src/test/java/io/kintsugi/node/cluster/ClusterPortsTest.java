@@ -81,8 +81,7 @@ class ClusterPortsTest {
         ServerProcess.freePort(),
         new ClusterConfig.StaticPeers(List.of("127.0.0.1:" + peerPort)),
         root.resolve(certificates),
-        TIMEOUT,
-        null);
+        TIMEOUT, null, null);
   }
 
   private static List<HazelcastInstance> instances() {

@@ -48,7 +48,7 @@ class MemberVerticleTest {
 
   @BeforeEach
   void setUp() {
-    var settings = new MemberVerticle.Settings(TestVerticles.TEMP, null);
+    var settings = new MemberVerticle.Settings(TestVerticles.TEMP, null, null);
     vertx
         .deployVerticle(new MemberVerticle().configure(TestVerticles.process("node-7"), settings))
         .await();

@@ -1,4 +1,5 @@
 package io.kintsugi.storage.object.write;
+import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 
 import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.shard.WriteSessionManager;
@@ -32,6 +33,7 @@ public final class WritePipeline {
   private final BucketConfigCache buckets;
   private final TransferMemoryLimiter memoryLimiter;
   private final QuotaReservations quotaReservations;
+  private final DatabaseSpaceGuard databaseSpace;
 
   public WritePipeline(
       SegmentWriterContext context,
@@ -44,6 +46,7 @@ public final class WritePipeline {
     this.buckets = buckets;
     this.memoryLimiter = memoryLimiter;
     this.quotaReservations = quotaReservations;
+    databaseSpace = new DatabaseSpaceGuard(context.env());
   }
 
   /// Supplies the data of a write and commits it.
@@ -64,7 +67,7 @@ public final class WritePipeline {
   }
 
   public <A> Future<A> write(WriteJob job, Body<A> body) {
-    var result = sessions.acquire().compose(session -> write(job, body, session.reserve()));
+    var result = databaseSpace.ifRoom(sessions::acquire).compose(session -> write(job, body, session.reserve()));
     if (job.storedBytes() <= context.config().maxPackedBytes()) {
       context.packBatcher().onWriteStarted();
       result.onComplete(_ -> context.packBatcher().onWriteFinished());

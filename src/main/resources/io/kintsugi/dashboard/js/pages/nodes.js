@@ -1,5 +1,5 @@
 import { html } from '../lib.js';
-import { can, request, url } from '../api.js';
+import { can, request, url, useResource } from '../api.js';
 import { Advice } from '../advice.js';
 import { ActionButton, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Status, Table, Time } from '../components.js';
 import * as format from '../format.js';
@@ -38,6 +38,16 @@ function Database({ commits, reason, hosts, replication }) {
     Database: ${hosts.map(({ address, role }) => `${address} (${role})`).join(', ')}. Commits are ${commits}${reason && `: ${reason}`}.${missing}</p>`;
 }
 
+function MachineLoss() {
+  const { data, error } = useResource('/status/health', ['system', 'storage']);
+  const { survives = 'unknown', findings = [] } = (!error && data?.machine_loss) || {};
+  return html`
+    <div class="m-3 text-break" id="machine-loss">
+      Survives the loss of any one machine: <strong>${survives}</strong>.
+      <ul class="small mb-0">${findings.map(({ reason, remedy }) => html`<li>${reason} <${Advice} text=${remedy} /></li>`)}</ul>
+    </div>`;
+}
+
 export function Nodes({ self, clustered, nodes, outdated, stale, database }) {
   const columns = [
     ['Node', (node) => html`<strong class="name">${node.name}</strong>${clustered && node.name === self && ' (serves this page)'}<${Detail}>${node.address}<//>`],
@@ -53,5 +63,6 @@ export function Nodes({ self, clustered, nodes, outdated, stale, database }) {
   return html`
     ${stale && html`<div class="outdated">The database does not respond. These are the nodes that were registered last.</div>`}
     <${Table} rows=${nodes} columns=${columns} rowKey=${(node) => node.name} empty=${html`<${Empty} title="No nodes" />`} />
+    ${clustered && html`<${MachineLoss} />`}
     ${database && html`<${Database} ...${database} />`}`;
 }

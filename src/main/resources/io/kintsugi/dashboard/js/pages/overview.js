@@ -39,6 +39,7 @@ function Concern({ concern, headline, inputs }) {
 
 function Verdict({ inputs }) {
   const { tone, headline, detail, concerns } = assessSafety(inputs);
+  const machineLoss = inputs.connected && current(inputs.health)?.machine_loss;
   // Both times are the node's.
   const age = (Date.parse(current(inputs.health)?.timestamp) - Date.parse(current(inputs.durability)?.at)) / 1000;
   return html`
@@ -47,6 +48,7 @@ function Verdict({ inputs }) {
       <div role="status">
         <h2>${headline}</h2>
         <p><${Advice} text=${detail} />${age > OLD_REPORT_SECONDS && ` Counted ${format.duration(age)} ago.`}</p>
+        ${machineLoss && html`<p id="machine-loss">Survives the loss of any one machine: <a href="#/origins">${machineLoss.survives}</a>.</p>`}
       </div>
       ${concerns.length > 0 && html`
         <ul class="concerns">${concerns.map((concern) => html`<${Concern} key=${concern.clause} concern=${concern} headline=${headline} inputs=${inputs} />`)}</ul>`}

@@ -1,4 +1,6 @@
 package io.kintsugi.gateway.rest.resource.monitoring;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import org.jspecify.annotations.Nullable;
 
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.health.ComponentHealth;
@@ -72,7 +74,16 @@ public final class HealthResource {
         .put("status", snapshot.status().toString())
         .put("version", node == null ? version : node.version())
         .put("uptime_seconds", uptime)
-        .put("subsystems", subsystems);
+        .put("subsystems", subsystems)
+.put("machine_loss", toJson(snapshot.verdict()));
+  }
+
+  private static @Nullable JsonObject toJson(@Nullable MachineLossVerdict verdict) {
+    return verdict == null
+        ? null
+        : JsonObject.of(
+            "survives", verdict.survives().label(),
+            "findings", new JsonArray(verdict.findings().stream().map(JsonObject::mapFrom).toList()));
   }
 
   private Future<RestResponse> components(RestRequest httpRequest) {
@@ -93,6 +104,7 @@ public final class HealthResource {
           if (caller != null && AccessPolicy.allows(caller, Permission.MONITORING_READ)) {
             body.put("version", version)
                 .put("components", components(snapshot))
+.put("machine_loss", toJson(snapshot.verdict()))
                 .put("absent", new JsonArray(snapshot.absent()));
           }
           int code =

@@ -21,11 +21,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi cluster`: generates the files of a cluster's machines, and founds a new cluster.
+/// `kintsugi cluster`: generates the files of a cluster's machines, founds a new cluster, and
+/// runs routine work on one of those machines.
 @Command(
     name = "cluster",
     mixinStandardHelpOptions = true,
-    description = "Prepares the machines of a cluster, and founds it.")
+    description = "Prepares, founds and maintains the machines of a cluster.")
 public final class ClusterCommand extends Subcommand {
   private static final String NEW_CREDENTIALS =
       "create new ones with 'kintsugi tokens add --user admin' and 'kintsugi keys add --user admin"
@@ -33,6 +34,12 @@ public final class ClusterCommand extends Subcommand {
 
   /// Longer than a node keeps trying.
   private static final Duration FOUNDING_TIMEOUT = Duration.ofMinutes(6);
+  private static final Path MACHINE_PROGRAM = Path.of("/etc/kintsugi/bin/machine");
+
+  enum MaintenanceAction {
+    START,
+    END
+  }
 
   /// The error codes that are unrelated to a lost response.
   private static final Set<String> NOTHING_FOUNDED = Set.of("CONFLICT", "NO_NODE", "TLS", "USAGE");
@@ -115,6 +122,56 @@ public final class ClusterCommand extends Subcommand {
                 out().println("If its credentials were lost, " + NEW_CREDENTIALS);
               }
             });
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description =
+          "Shows whether the cluster survives the loss of a machine, even while no node runs. Run it"
+              + " as root on any machine.")
+  int status() throws InterruptedException {
+    return runOnMachine("status");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description =
+          "Moves the database's primary to the synchronous standby. Run it as root on any machine.")
+  int switchover() throws InterruptedException {
+    return runOnMachine("switchover");
+  }
+
+  @Command(
+      mixinStandardHelpOptions = true,
+      description =
+          "Stops this machine's node and database if the cluster can spare them, or starts them"
+              + " again. Run it as root.")
+  int maintenance(
+      @Parameters(paramLabel = "start|end") MaintenanceAction action,
+      @Option(names = "--force", description = "Stops them even if that stops the cluster.")
+          boolean force)
+      throws InterruptedException {
+    var start = force ? "maintenance start --force" : "maintenance start";
+    return runOnMachine(action == MaintenanceAction.START ? start : "maintenance end");
+  }
+
+  @Command(
+      name = "rebuild-standby",
+      mixinStandardHelpOptions = true,
+      description =
+          "Replaces this machine's copy of the database with a new one from the primary. Run it as root.")
+  int rebuildStandby() throws InterruptedException {
+    return runOnMachine("rebuild-standby");
+  }
+
+  /// These commands need systemd and must work without a node, so they do not use the REST API.
+  private static int runOnMachine(String arguments) throws InterruptedException {
+    try {
+      return new ProcessBuilder((MACHINE_PROGRAM + " " + arguments).split(" ", -1)).inheritIO().start().waitFor();
+    } catch (IOException e) {
+      throw new CliException(
+          "USAGE", "Run this command with sudo on a machine that was installed from the files of 'kintsugi cluster init'.", e);
+    }
   }
 
   /// Founding ends the temporary token, so a lost response leaves the operator without any.

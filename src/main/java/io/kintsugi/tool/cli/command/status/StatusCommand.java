@@ -56,6 +56,12 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     printSection("Capacity", status.path("capacity"), StatusCommand::describeCapacity);
     printSection("Objects", durability, StatusCommand::describeObjects);
     printSection("Durability", durability, StatusCommand::describeDurability);
+    if (status.hasNonNull("machine_loss")) {
+      printLine("Cluster", "survives the loss of any one machine: " + status.at("/machine_loss/survives").asText());
+      for (var finding : status.at("/machine_loss/findings")) {
+        printLine("", finding.path("reason").asText() + " " + finding.path("remedy").asText());
+      }
+    }
     var warnings = new LinkedHashSet<String>();
     for (var bucket : durability.path("buckets")) {
       if (bucket.hasNonNull("warning")) {
@@ -81,7 +87,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
           subsystem.getKey(),
           state.path("status").asText(),
           state.path("last_check").asText("-"),
-          state.path("error_message").asText("-"));
+          subsystem.getKey().equals("cluster") && state.hasNonNull("error_message") ? "see above" : state.path("error_message").asText("-"));
     }
     table.print(out(), "  ");
   }

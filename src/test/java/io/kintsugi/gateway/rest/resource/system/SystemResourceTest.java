@@ -1,4 +1,8 @@
 package io.kintsugi.gateway.rest.resource.system;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseReport;
+import io.kintsugi.contract.node.DatabaseContract;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
+import io.kintsugi.contract.node.DatabaseContract.CommitMode;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -298,7 +302,17 @@ class SystemResourceTest extends RestFixture {
   }
 
   @Test
-  @DisplayName("D5: a stopped system is reported as stopped and degraded")
+  void blockedCommitsAreNeverHealthyEvenWithoutMetrics() {
+    var blocked = new DatabaseStatus(CommitMode.BLOCKED, "no standby", List.of(), null);
+    stubs.respondWith(DatabaseContract.GET_STATUS, new DatabaseReport(blocked));
+
+    var health = client.get("/api/v1/health").json();
+
+    assertThat(health.getString("status")).isEqualTo("degraded");
+    assertThat(health.getJsonObject("components").getJsonObject("database").getString("status")).isEqualTo("degraded");
+  }
+
+  @Test @DisplayName("D5: a stopped system is reported as stopped and degraded")
   void reportsStoppedSystem() {
     stubs.respondWith(
         HealContract.STATUS, new SubsystemStatus("heal", RunState.STOPPED, Instant.EPOCH, null));

@@ -67,8 +67,8 @@ postgresql:
   pgpass: /var/lib/kintsugi-postgres/pgpass
   use_unix_socket: true
   use_unix_socket_repl: true
-  # A former primary holds no acknowledged commit that the new one lacks.
-  remove_data_directory_on_rewind_failure: true
+  # Only the monitor has a copy discarded, one at a time and after its own checks.
+  remove_data_directory_on_rewind_failure: false
   basebackup:
     - checkpoint: fast
   authentication:

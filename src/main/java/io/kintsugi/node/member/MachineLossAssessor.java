@@ -1,0 +1,133 @@
+package io.kintsugi.node.member;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseSpace;
+import io.kintsugi.contract.node.ClusterContract.RiskFinding;
+import io.kintsugi.contract.node.ClusterContract.Survival;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import org.jspecify.annotations.Nullable;
+import java.util.List;
+import io.kintsugi.contract.node.DatabaseContract;
+import io.kintsugi.contract.node.ClusterContract.ListNodes;
+import java.io.IOException;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.common.health.ServiceSurvey;
+import java.time.Duration;
+import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.Observation;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import java.nio.file.Files;
+import io.kintsugi.core.RuntimeEnvironment;
+import java.util.HashSet;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.nio.file.Path;
+import io.kintsugi.contract.origin.OriginContract;
+import java.time.Instant;
+import io.vertx.core.json.Json;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import static java.util.Objects.requireNonNullElse;
+
+/// Keeps the observations behind the [MachineLossVerdict] current. One that is missing or too old
+/// makes the verdict unknown.
+final class MachineLossAssessor {
+  private static final Duration SURVEY_INTERVAL = Duration.ofSeconds(5);
+  private static final Duration MONITOR_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration MAX_AGE = Duration.ofSeconds(20);
+  private static final long TIMEOUT_MILLIS = 10_000;
+
+  private static final RiskFinding SILENT_MONITOR =
+      new RiskFinding(
+          Survival.UNKNOWN,
+          "The monitor of this machine does not report.",
+          "Run `sudo systemctl restart kintsugi-monitor`, and read its log.");
+
+  private static final RiskFinding NO_MONITOR =
+      new RiskFinding(
+          Survival.UNKNOWN,
+          "The database's failover and the load balancer are managed elsewhere.",
+          "Test them with their own tools.");
+
+  /// The part of the monitor's file that the node uses.
+  @JsonIgnoreProperties(ignoreUnknown = true)
+  record MonitorStatus(
+      List<RiskFinding> findings, @JsonProperty("full_machines") List<String> fullMachines) {}
+
+  private final Vertx vertx;
+  private final RuntimeEnvironment env;
+  private final NodeAdministration nodes;
+  private final @Nullable Path monitorFile;
+  private List<RiskFinding> monitorFindings;
+  private MachineLossPolicy.@Nullable Observation observation;
+  private long observedNanos;
+
+  MachineLossAssessor(
+      Vertx vertx, RuntimeEnvironment env, NodeAdministration nodes, @Nullable Path monitorFile) {
+    this.vertx = vertx;
+    this.env = env;
+    this.nodes = nodes;
+    this.monitorFile = monitorFile;
+    monitorFindings = List.of(monitorFile == null ? NO_MONITOR : SILENT_MONITOR);
+  }
+
+  void start() {
+    survey();
+    if (monitorFile != null) {
+      followMonitor(monitorFile);
+    }
+  }
+
+  MachineLossVerdict judge() {
+    var current = env.nanos() - observedNanos < MAX_AGE.toNanos() ? observation : null;
+    var reachable = new HashSet<>(env.bus().reachablePeers());
+    reachable.add(env.node());
+    return new MachineLossPolicy(reachable, env.clock().instant())
+        .judge(current, monitorFindings, monitorFile != null);
+  }
+
+  private void survey() {
+    var bus = env.bus();
+    long startedNanos = env.nanos();
+    var list = nodes.list(new ListNodes());
+    var infos = ServiceSurvey.listNodes(env);
+    var origins = bus.request(OriginContract.LIST_ORIGINS, new ListOrigins(), TIMEOUT_MILLIS);
+    var buckets = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets(), TIMEOUT_MILLIS);
+    var shards = bus.request(CatalogContract.GET_DURABILITY, new GetDurability(), TIMEOUT_MILLIS);
+    Future.join(list, infos, origins, buckets, shards)
+        .onComplete(_ -> {
+          observedNanos = startedNanos;
+          observation =
+              list.failed() || origins.failed()
+                  ? null
+                  : new MachineLossPolicy.Observation(
+                      list.result(),
+                      infos.result(),
+                      origins.result().origins(),
+                      buckets.result(),
+                      shards.result());
+          env.after(SURVEY_INTERVAL, this::survey);
+        });
+  }
+
+  private void followMonitor(Path file) {
+    var now = env.clock().instant();
+    vertx
+        .executeBlocking(() -> readMonitor(file, now), false)
+        .otherwiseEmpty()
+        .onSuccess(found -> {
+          var status = requireNonNullElse(found, new MonitorStatus(List.of(SILENT_MONITOR), List.of()));
+          monitorFindings = status.findings();
+          var space = new DatabaseSpace(status.fullMachines());
+          env.bus().publish(DatabaseContract.SPACE_REPORTED, space);
+          env.after(MONITOR_INTERVAL, () -> followMonitor(file));
+        });
+  }
+
+  /// Returns null if the monitor has stopped writing.
+  static @Nullable MonitorStatus readMonitor(Path file, Instant now) throws IOException {
+    var age = Duration.between(Files.getLastModifiedTime(file).toInstant(), now).abs();
+    return age.compareTo(MAX_AGE) > 0
+        ? null
+        : Json.decodeValue(Files.readString(file), MonitorStatus.class);
+  }
+}

@@ -1,0 +1,165 @@
+package io.kintsugi.node.member;
+import io.kintsugi.contract.node.ClusterContract.RiskFinding;
+import io.kintsugi.contract.node.ClusterContract.Survival;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import org.jspecify.annotations.Nullable;
+import java.util.List;
+import io.kintsugi.contract.node.MemberContract.NodeInfo;
+import io.kintsugi.contract.node.DatabaseContract.CommitMode;
+import java.util.Set;
+import io.kintsugi.contract.node.ClusterContract.NodeView;
+import java.util.ArrayList;
+import io.kintsugi.contract.node.ClusterContract.NodeList;
+import java.util.TreeSet;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+import io.kintsugi.core.Pure;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import java.util.Comparator;
+import io.kintsugi.common.health.QuorumCheck;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.common.placement.OriginRank;
+import java.time.Instant;
+import static java.util.Objects.requireNonNullElse;
+import static io.kintsugi.contract.node.ClusterContract.Survival.UNKNOWN;
+import static io.kintsugi.contract.node.ClusterContract.Survival.NO;
+import static io.kintsugi.contract.node.ClusterContract.Survival.YES;
+
+/// Decides whether reads and writes would go on after the loss of any one machine. It judges the
+/// nodes, shards, standbys and certificates; the monitor adds etcd, Patroni, disks and proxies.
+@Pure
+final class MachineLossPolicy {
+  /// Two must remain, for the journal and for a synchronous commit.
+  private static final int MIN_MACHINES = 3;
+
+  /// What a node has seen at one time. A value is null if the catalog did not provide it.
+  record Observation(
+      NodeList nodes,
+      List<NodeInfo> responding,
+      List<OriginState> origins,
+      @Nullable BucketList buckets,
+      @Nullable DurabilityReport durability) {}
+
+  private final Set<String> reachable;
+  private final Instant now;
+  private final List<RiskFinding> findings = new ArrayList<>();
+
+  /// @param reachable the nodes that answer now, including this one
+  MachineLossPolicy(Set<String> reachable, Instant now) {
+    this.reachable = reachable;
+    this.now = now;
+  }
+
+  MachineLossVerdict judge(
+      @Nullable Observation seen, List<RiskFinding> monitorFindings, boolean monitored) {
+    if (seen != null) {
+      judgeNodes(seen.nodes());
+    }
+    findings.addAll(monitorFindings);
+    if (seen != null) {
+      judgeDatabase(seen.nodes().database());
+      judgeCertificates(seen);
+    }
+    if (seen == null || seen.buckets() == null || seen.durability() == null) {
+      add(UNKNOWN, "The catalog has not reported where the shards are.", "Run `kintsugi catalog`.");
+    } else {
+      judgeShards(seen.durability(), seen.origins());
+      judgeWrites(seen.buckets(), seen.origins());
+    }
+    findings.sort(Comparator.comparing(RiskFinding::survives).reversed());
+    var worst = findings.isEmpty() ? YES : findings.getFirst().survives();
+    return new MachineLossVerdict(worst, findings, monitored);
+  }
+
+  private void add(Survival survives, String reason, String remedy) {
+    findings.add(new RiskFinding(survives, reason, remedy));
+  }
+
+  private void judgeNodes(NodeList list) {
+    var down =
+        list.nodes().stream()
+            .map(NodeView::row)
+            .filter(row -> row.address() != null && !reachable.contains(row.name()))
+            .map(NodeRow::name)
+            .toList();
+    var survives = reachable.size() < MIN_MACHINES ? NO : YES;
+    for (var name : down) {
+      add(
+          survives,
+          "The node %s does not respond.".formatted(name),
+          "Start it. If it is gone, replace it or run `kintsugi nodes remove %s --force`."
+              .formatted(name));
+    }
+    if (down.isEmpty() && survives == NO) {
+      add(NO, "The cluster has fewer than three nodes.", "Add a machine.");
+    }
+  }
+
+  private void judgeDatabase(@Nullable DatabaseStatus database) {
+    var remedy = "`kintsugi nodes` shows the standbys.";
+    var replication = database == null ? null : database.replication();
+    if (database == null || replication == null) {
+      add(UNKNOWN, "No single primary of the database responds.", remedy);
+    } else if (database.commits() != CommitMode.SYNCHRONOUS) {
+      add(
+          database.commits() == CommitMode.UNKNOWN ? UNKNOWN : NO,
+          "Commits are %s: %s.".formatted(database.commits().label(), database.reason()),
+          remedy);
+    } else if (replication.standbys().stream().filter(each -> "streaming".equals(each.state())).count() < MIN_MACHINES - 1) {
+      add(NO, "The database has only one standby that is up to date.", remedy);
+    }
+  }
+
+  private void judgeCertificates(Observation seen) {
+    for (var node : seen.nodes().nodes()) {
+      judgeExpiry("bus", node.row().name(), node.row().certificateExpires());
+    }
+    for (var node : seen.responding()) {
+      judgeExpiry("HTTPS", node.node(), node.httpsCertificateExpires());
+      if (node.host() != null) {
+        judgeExpiry("database", node.node(), node.host().databaseCertificateExpires());
+      }
+    }
+  }
+
+  /// Open connections outlive a certificate, but the new ones after a failure need it.
+  private void judgeExpiry(String kind, String node, @Nullable Instant expires) {
+    if (expires != null && expires.isBefore(now)) {
+      add(
+          NO,
+          "The %s certificate of %s has expired.".formatted(kind, node),
+          "Renew it, as run-a-cluster.md describes.");
+    }
+  }
+
+  /// The report has no figure for nodes if at most one has disks.
+  private void judgeShards(DurabilityReport report, List<OriginState> origins) {
+    boolean hasDisks = origins.stream().anyMatch(origin -> origin.attachedNode() != null);
+    report.buckets().stream()
+        .filter(bucket -> bucket.objects() > 0)
+        .filter(bucket -> requireNonNullElse(bucket.survivesNodeLosses(), hasDisks ? 0 : 1) < 1)
+        .findFirst()
+        .ifPresent(bucket ->
+            add(
+                NO,
+                "Objects in the bucket %s have no shards to spare for a machine.".formatted(bucket.bucket()),
+                "Wait for the repair, or run `kintsugi durability` if there is none."));
+  }
+
+  private void judgeWrites(BucketList buckets, List<OriginState> origins) {
+    int needed = buckets.buckets().stream().mapToInt(QuorumCheck::minOrigins).max().orElse(1);
+    var usable = origins.stream().filter(OriginRank::acceptsShards).toList();
+    for (var lost : new TreeSet<>(reachable)) {
+      var left = usable.stream().filter(origin -> !lost.equals(origin.attachedNode())).toList();
+      long places = left.stream().map(origin -> requireNonNullElse(origin.attachedNode(), "/" + origin.id())).distinct().count();
+      if (!origins.isEmpty() && (left.size() < needed || places < MIN_MACHINES - 1)) {
+        add(
+            NO,
+            "Without %s, too few disks would accept writes.".formatted(lost),
+            "Run `kintsugi origins`, and repair or add disks on the other machines.");
+        return;
+      }
+    }
+  }
+}
