@@ -113,17 +113,19 @@ def judge_cluster(cluster, etcd_answers):
             by_machine[name] = [finding("unknown", f"The monitor of {name} does not report.", remedy)]
         else:
             remedy = f"Start {name}, or read `journalctl -u kintsugi-etcd` there. If it is gone, run `install --replace` on its successor."
-            by_machine[name] = [finding("no", f"The etcd member of {name} does not respond, so the quorum has no spare.", remedy)]
-    findings = [each for own in by_machine.values() for each in own]
+            by_machine[name] = [finding("no", f"The etcd member of {name} does not respond.", remedy)]
     fit = [name for name, own in by_machine.items() if all(each["survives"] == "yes" for each in own)]
-    if len(fit) - 1 > len(cluster.machines) // 2:
-        findings = [dict(each, survives="yes", reason=each["reason"].replace(", so the quorum has no spare", "")) for each in findings]
-    elif len(fit) == len(cluster.machines):
+    has_spare = len(fit) - 1 > len(cluster.machines) // 2
+    findings = [
+        dict(each, survives="yes") if has_spare and name not in cluster.sync_standbys else each
+        for name, own in by_machine.items() for each in own
+    ]
+    if len(cluster.machines) < 3:
         findings.append(finding("no", "etcd has fewer than three members.", "Add a machine with `install --join`."))
-    return findings + judge_failover(cluster, fit)
+    return findings + judge_failover(cluster)
 
 
-def judge_failover(cluster, fit):
+def judge_failover(cluster):
     if cluster.leader is None:
         remedy = "Start the other machines. If their copies are lost, see \"All copies of the database are lost\" in disaster-recovery.md."
         return [finding("no", "The database has no primary.", remedy)]
@@ -135,6 +137,6 @@ def judge_failover(cluster, fit):
                 f"Run `install` on every machine, one at a time, and on {name} last.")
         for name in cluster.members if cluster.has_tag(name, "nofailover")
     ]
-    if not any(name in fit for name in cluster.sync_standbys):
-        findings.append(finding("no", "No healthy standby is known to have every commit.", "Patroni chooses one as soon as a standby streams."))
+    if not any(name in cluster.machines for name in cluster.sync_standbys):
+        findings.append(finding("no", "No standby is known to have every commit.", "Patroni chooses one as soon as a standby streams."))
     return findings

@@ -159,8 +159,8 @@ class ServiceProber:
 
     def __init__(self):
         self.findings = [finding("unknown", f"The services of {NAME} have not been checked yet.", "Wait a moment.")]
-        self.patroni = patroni()
-        self.proxies = {"/livez": Endpoint(ADDRESS, 9000), "/minio/health/live": Endpoint(ADDRESS, 9001)}
+        self.patroni, self.patroni_runs = patroni(), False
+        self.proxies = {"/livez": Endpoint(ADDRESS, 9000, timeout=10), "/minio/health/live": Endpoint(ADDRESS, 9001, timeout=10)}
         self.expiries = {}
 
     def run(self):
@@ -170,12 +170,14 @@ class ServiceProber:
 
     def probe(self):
         findings = []
-        if not self.patroni.answers("/liveness"):
+        self.patroni_runs = self.patroni.answers("/liveness")
+        if not self.patroni_runs:
             remedy = f"Run `sudo systemctl start kintsugi-patroni` on {NAME}. If it keeps failing: " + REBUILD.format(NAME)
-            findings.append(finding("no", f"Patroni does not respond on {NAME}.", remedy))
-        if not all(proxy.answers(path) for path, proxy in self.proxies.items()):
+            findings.append(finding("unknown" if self.patroni_runs is None else "no", f"Patroni does not respond on {NAME}.", remedy))
+        proxied = [proxy.answers(path) for path, proxy in self.proxies.items()]
+        if not all(proxied):
             remedy = f"Run `sudo systemctl start kintsugi-haproxy kintsugi` on {NAME}, and read their logs."
-            findings.append(finding("no", f"The proxy of {NAME} does not serve clients.", remedy))
+            findings.append(finding("no" if False in proxied else "unknown", f"The proxy of {NAME} does not serve clients.", remedy))
         if certificate := self.proxies["/livez"].certificate:
             days = (self.read_expiry(certificate) - time.time()) / 86400
             remedy = "Renew it as run-a-cluster.md describes: run `kintsugi cluster init` again, and `install` on each machine."
@@ -262,7 +264,7 @@ class Monitor:
         findings = list(self.prober.findings)
         if copy in (PRIMARY, STREAMING):
             self.rebuilder.on_healthy(cluster, self.lease)
-        elif NAME in cluster.members and not any("Patroni" in each["reason"] for each in findings):
+        elif NAME in cluster.members and self.prober.patroni_runs is not False:
             findings.append(self.rebuilder.on_behind(cluster, self.lease, replayed, processes, self.disk))
         else:
             self.rebuilder.progress = ProgressTracker()

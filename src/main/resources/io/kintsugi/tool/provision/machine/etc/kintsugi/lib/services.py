@@ -46,8 +46,11 @@ class Endpoint:
             raise error if isinstance(error, OSError) else OSError(repr(error))
 
     def answers(self, path):
+        """Returns None after a timeout, because the server may only be busy."""
         try:
             return self.request(path, headers={"Connection": "close"})[0] == 200
+        except TimeoutError:
+            return None
         except OSError:
             return False
 
