@@ -174,7 +174,10 @@ record VerticleSettingsFactory(
 
   private MemberVerticle.Settings member(NodeConfig config) {
     var cluster = config.cluster();
-return new MemberVerticle.Settings(config.dataDir(), database.address().tls().certificate(), cluster == null ? null : cluster.monitorFile());
+    return new MemberVerticle.Settings(
+        config.dataDir(),
+        database.address().tls().certificate(),
+        cluster == null ? null : cluster.monitorFile());
   }
 
   private CacheSettings cache(NodeConfig config) {

@@ -133,7 +133,8 @@ final class GeneratedCluster {
     if (LIMITED_DISKS) {
       machine.addDatabaseDisk();
     }
-    machine.switchOn(); for (var disk : DISKS) {
+    machine.switchOn();
+    for (var disk : DISKS) {
       Files.createDirectory(machine.file(disk));
     }
     if (!RunningNode.PRODUCTION) {
@@ -191,7 +192,8 @@ final class GeneratedCluster {
         .untilAsserted(() -> {
           var verdict = rest.get("/status/health").path("machine_loss");
           assertThat(verdict.path("survives").asText()).as("%s", verdict).isEqualTo(survives);
-          assertThat(verdict.path("findings").findValuesAsText("reason").toString()).contains(reason);
+          assertThat(verdict.path("findings").findValuesAsText("reason").toString())
+              .contains(reason);
         });
   }
 

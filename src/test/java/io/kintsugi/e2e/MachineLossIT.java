@@ -14,8 +14,8 @@ import org.junit.jupiter.api.io.TempDir;
 /// Installs three machines from the files of `kintsugi cluster init`, with real systemd, etcd,
 /// Patroni and HAProxy, and switches off that of the database's primary (F3).
 ///
-/// `-Dkintsugi.machines` selects other [MachineScenarios], separated by commas, or `all`. A
-/// number is the seed of two overlapping faults.
+/// `-Dkintsugi.machines` selects other [MachineScenarios], separated by commas, or `all`. A number
+/// is the seed of two overlapping faults.
 class MachineLossIT {
   private static final Path LOGS = Path.of("target/test-reports/machines").toAbsolutePath();
   private static final long MINUTES_PER_SCENARIO = 15;
@@ -25,7 +25,8 @@ class MachineLossIT {
     new CommandRunner(directory).runChecked("rm", "-rf", LOGS.toString());
     Files.createDirectories(LOGS);
     var scenarios = selectedScenarios();
-var command = new ArrayList<>(
+    var command =
+        new ArrayList<>(
             List.of(
                 TestMachine.SCRIPTS.resolve("isolate").toString(),
                 directory.toString(),
@@ -35,8 +36,10 @@ var command = new ArrayList<>(
                 "-XX:-UsePerfData",
                 "-Xmx1g",
                 "-Dkintsugi.node=" + System.getProperty("kintsugi.node"),
-                "-Dkintsugi.machines.disks=" + scenarios.stream().anyMatch(name -> name.startsWith("FILL") || name.matches("[0-9]+")),
-"-cp",
+                "-Dkintsugi.machines.disks="
+                    + scenarios.stream()
+                        .anyMatch(name -> name.startsWith("FILL") || name.matches("[0-9]+")),
+                "-cp",
                 System.getProperty("java.class.path"),
                 MachineScenarios.class.getName(),
                 directory.toString(),

@@ -1,9 +1,6 @@
 package io.kintsugi.e2e;
-import java.util.Map;
-import java.util.SplittableRandom;
-import software.amazon.awssdk.core.sync.RequestBody;
-import static io.kintsugi.e2e.GeneratedCluster.patiently;
 
+import static io.kintsugi.e2e.GeneratedCluster.patiently;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -16,6 +13,9 @@ import java.time.LocalTime;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import software.amazon.awssdk.core.sync.RequestBody;
 
 /// Applies faults to the machines of a [GeneratedCluster] under [ClusterClients], and prints what
 /// an [AvailabilityProbe] saw. [MachineLossIT] runs it as a process in the machines' network.
@@ -62,7 +62,7 @@ final class MachineScenarios {
   }
 
   /// The arguments are a working directory, a directory for logs, and the scenarios or seeds.
-public static void main(String[] args) throws Exception {
+  public static void main(String[] args) throws Exception {
     Thread.ofPlatform().daemon().start(MachineScenarios::exitWithParent);
     var scenarios = List.of(args).subList(2, args.length);
     var cluster = new GeneratedCluster(Path.of(args[0]), Path.of(args[1]));
@@ -143,7 +143,9 @@ public static void main(String[] args) throws Exception {
         observe("A standby's machine is lost for good", standby::switchOff, standby);
         observeReturn("Another takes its place", () -> replaceUnderNewName(standby), standby);
       }
-      case RETIRE_MACHINE -> observeReturn("A machine is added, and the primary's retired", () -> retire(primary), primary);
+      case RETIRE_MACHINE ->
+          observeReturn(
+              "A machine is added, and the primary's retired", () -> retire(primary), primary);
       case CUT_POWER -> cutPower(primary);
       case CUT_POWER_WHILE_REJOINING -> {
         observe("Primary's machine is cut off", () -> setConnected(primary, false), primary);
@@ -156,22 +158,27 @@ public static void main(String[] args) throws Exception {
       }
       case DAMAGE_STANDBY -> {
         var standby = cluster.synchronousStandby();
-        observeReturn("A standby's control file is damaged", () -> damageDatabase(standby), standby);
+        observeReturn(
+            "A standby's control file is damaged", () -> damageDatabase(standby), standby);
       }
       case DAMAGE_ETCD -> {
         var standby = cluster.synchronousStandby();
         observeReturn("The data of an etcd member is damaged", () -> damageEtcd(standby), standby);
-        observeReturn("The same, with install --replace", () -> {
+        observeReturn(
+            "The same, with install --replace",
+            () -> {
               damageEtcd(standby);
               cluster.runInstall(standby, "--replace");
               standby.run("/etc/kintsugi/bin/etcdctl", "endpoint", "health");
-            }, standby);
+            },
+            standby);
       }
       case FILL_PRIMARY -> fillPrimary(primary);
       case FILL_ALL -> observeReturn("All database disks are full", this::fillAll, primary);
       case STOP_PROXY -> observeReturn("A proxy cannot start", () -> breakProxy(primary), primary);
       case MAINTENANCE -> maintain(primary);
-      case LOSE_ALL_COPIES -> observeReturn("All copies of the database are lost", this::loseAllCopies, primary);
+      case LOSE_ALL_COPIES ->
+          observeReturn("All copies of the database are lost", this::loseAllCopies, primary);
     }
   }
 
@@ -193,18 +200,29 @@ public static void main(String[] args) throws Exception {
         List.of(
             Map.entry(any.name() + " restarts", () -> restart(any)),
             Map.entry("all lose power", this::restartAllMachines),
-            Map.entry(any.name() + " is cut off", () -> {
+            Map.entry(
+                any.name() + " is cut off",
+                () -> {
                   setConnected(any, false);
                   Thread.sleep(Duration.ofSeconds(30));
                   setConnected(any, true);
                 }),
-            Map.entry("the database on " + any.name() + " is killed",
-                () -> any.run("systemctl", "kill", "-s", "KILL", "kintsugi-patroni", "kintsugi-monitor")));
+            Map.entry(
+                "the database on " + any.name() + " is killed",
+                () ->
+                    any.run(
+                        "systemctl",
+                        "kill",
+                        "-s",
+                        "KILL",
+                        "kintsugi-patroni",
+                        "kintsugi-monitor")));
     var first = firstFaults.get(random.nextInt(firstFaults.size()));
     var second = secondFaults.get(random.nextInt(secondFaults.size()));
     var delay = Duration.ofSeconds(random.nextInt(35));
     observeReturn(
-        "With primary %s, %s, and %d s later %s".formatted(primary.name(), first.getKey(), delay.toSeconds(), second.getKey()),
+        "With primary %s, %s, and %d s later %s"
+            .formatted(primary.name(), first.getKey(), delay.toSeconds(), second.getKey()),
         () -> {
           first.getValue().run();
           Thread.sleep(delay);
@@ -275,7 +293,9 @@ public static void main(String[] args) throws Exception {
     cluster.awaitVerdict(primary, "no", "disk on " + successor.name() + " is full");
     var rest = cluster.rest(primary);
     patiently("the alert")
-        .untilAsserted(() -> assertThat(rest.get("/api/v1/monitoring/alerts").toString()).contains("ClusterAtRisk", "is full"));
+        .untilAsserted(() ->
+            assertThat(rest.get("/api/v1/monitoring/alerts").toString())
+                .contains("ClusterAtRisk", "is full"));
     observeReturn("The disks are enlarged", () -> setFreeDatabaseSpace(10 * GIB), primary);
   }
 
@@ -298,11 +318,15 @@ public static void main(String[] args) throws Exception {
       setFreeDatabaseSpace(0);
       patiently("a clear refusal")
           .untilAsserted(() ->
-              assertThatThrownBy(() -> s3.putObject(put -> put.bucket("full").key("new"), RequestBody.empty()))
+              assertThatThrownBy(
+                      () -> s3.putObject(put -> put.bucket("full").key("new"), RequestBody.empty()))
                   .hasMessageContainingAll("disks of the database are full", "507"));
       patiently("a read")
-          .untilAsserted(() -> assertThat(s3.getObjectAsBytes(get -> get.bucket("full").key("old")).asUtf8String()).isEqualTo("old"));
-      patiently("a delete").untilAsserted(() -> s3.deleteObject(delete -> delete.bucket("full").key("old")));
+          .untilAsserted(() ->
+              assertThat(s3.getObjectAsBytes(get -> get.bucket("full").key("old")).asUtf8String())
+                  .isEqualTo("old"));
+      patiently("a delete")
+          .untilAsserted(() -> s3.deleteObject(delete -> delete.bucket("full").key("old")));
       cluster.awaitVerdict(cluster.primary(), "no", "is full");
     }
     setFreeDatabaseSpace(10 * GIB);
@@ -313,29 +337,42 @@ public static void main(String[] args) throws Exception {
     var writeOverride = "mkdir $0; printf '[Service]\\nExecStartPre=/bin/false\\n' >$0/fail.conf";
     machine.run("sh", "-c", writeOverride, override);
     machine.run("systemctl", "stop", "kintsugi-haproxy");
-    cluster.awaitVerdict(cluster.machinesExcept(machine).getFirst(), "no", "proxy of " + machine.name());
-    assertThatThrownBy(() -> cluster.runInstall(machine, "")).hasMessageContaining("kintsugi-haproxy");
+    cluster.awaitVerdict(
+        cluster.machinesExcept(machine).getFirst(), "no", "proxy of " + machine.name());
+    assertThatThrownBy(() -> cluster.runInstall(machine, ""))
+        .hasMessageContaining("kintsugi-haproxy");
     machine.run("rm", "-r", override);
     cluster.runInstall(machine, "");
   }
 
   private void maintain(TestMachine primary) throws Exception {
     var other = cluster.machinesExcept(primary).getFirst();
-    observe("The primary's machine enters maintenance", () -> cluster.maintain(primary, "maintenance start"), primary);
-    assertThatThrownBy(() -> cluster.maintain(other, "maintenance start")).hasMessageContaining("maintenance");
+    observe(
+        "The primary's machine enters maintenance",
+        () -> cluster.maintain(primary, "maintenance start"),
+        primary);
+    assertThatThrownBy(() -> cluster.maintain(other, "maintenance start"))
+        .hasMessageContaining("maintenance");
     restart(primary);
     cluster.awaitVerdict(other, "no", primary.name() + " is in maintenance");
-    observeReturn("Its maintenance ends", () -> cluster.maintain(primary, "maintenance end"), primary);
-    observeReturn("Its standby is rebuilt", () -> cluster.maintain(primary, "rebuild-standby"), primary);
+    observeReturn(
+        "Its maintenance ends", () -> cluster.maintain(primary, "maintenance end"), primary);
+    observeReturn(
+        "Its standby is rebuilt", () -> cluster.maintain(primary, "rebuild-standby"), primary);
     observeReturn("A planned switchover", () -> cluster.maintain(other, "switchover"), primary);
-    assertThat(cluster.maintain(other, "status")).contains("machine: yes", "streaming, synchronous");
+    assertThat(cluster.maintain(other, "status"))
+        .contains("machine: yes", "streaming, synchronous");
   }
 
   /// Follows `docs/how-to/disaster-recovery.md`.
   private void loseAllCopies() throws Exception {
     var machines = cluster.machinesExcept();
     for (var machine : machines) {
-      machine.run("sh", "-c", "systemctl stop kintsugi-patroni; rm -r $0; systemctl start kintsugi-patroni", DATABASE);
+      machine.run(
+          "sh",
+          "-c",
+          "systemctl stop kintsugi-patroni; rm -r $0; systemctl start kintsugi-patroni",
+          DATABASE);
     }
     for (var machine : machines) {
       cluster.maintain(machine, "maintenance start --force");
@@ -361,7 +398,12 @@ public static void main(String[] args) throws Exception {
         if (node.path("name").asText().equals(old.name())) {
           patiently("the drain of " + id)
               .atMost(HEAL_TIMEOUT)
-              .untilAsserted(() -> assertThat(rest.get("/api/v1/origins/" + id.asText() + "/drain").path("state").asText()).isEqualTo("drained"));
+              .untilAsserted(() ->
+                  assertThat(
+                          rest.get("/api/v1/origins/" + id.asText() + "/drain")
+                              .path("state")
+                              .asText())
+                      .isEqualTo("drained"));
         }
       }
     }
@@ -431,8 +473,8 @@ public static void main(String[] args) throws Exception {
 
   /// The former primary returns last, so the other two must manage without it.
   private void cutPower(TestMachine primary) throws Exception {
-switchOffAllMachines();
-observe(
+    switchOffAllMachines();
+    observe(
         "All lose power; two start again, without the primary's",
         () -> {
           for (var machine : cluster.machinesExcept(primary)) {
@@ -447,7 +489,10 @@ observe(
     observe(
         event,
         () -> {
-          action.run(); cluster.awaitHealthy(); cluster.awaitSurvivable(); },
+          action.run();
+          cluster.awaitHealthy();
+          cluster.awaitSurvivable();
+        },
         machine);
   }
 

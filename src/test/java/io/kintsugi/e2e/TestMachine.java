@@ -117,7 +117,8 @@ final class TestMachine {
   /// Gives the database a file system of its own, which `boot` mounts.
   void addDatabaseDisk() throws Exception {
     Files.createDirectories(databaseDisk());
-    commands.runChecked("mount", "-t", "tmpfs", "-o", "size=16g", "none", databaseDisk().toString());
+    commands.runChecked(
+        "mount", "-t", "tmpfs", "-o", "size=16g", "none", databaseDisk().toString());
   }
 
   private Path databaseDisk() {
@@ -131,7 +132,10 @@ final class TestMachine {
     GeneratedCluster.patiently("resizing")
         .until(() -> {
           long size = disk.getTotalSpace() - disk.getUsableSpace() + bytes + (256 << 10);
-          return commands.run("mount", "-o", "remount,size=" + size, databaseDisk().toString()).exitCode() == 0;
+          return commands
+                  .run("mount", "-o", "remount,size=" + size, databaseDisk().toString())
+                  .exitCode()
+              == 0;
         });
   }
 

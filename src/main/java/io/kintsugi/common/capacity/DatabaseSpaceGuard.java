@@ -1,11 +1,12 @@
 package io.kintsugi.common.capacity;
-import java.util.function.Supplier;
-import java.util.List;
+
 import io.kintsugi.contract.node.DatabaseContract;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
+import java.util.List;
+import java.util.function.Supplier;
 
 /// Refuses writes that would enlarge the catalog while the database has no room to fail over to.
 /// What is left is kept for reads, deletes and leases. Confined to the environment's context.

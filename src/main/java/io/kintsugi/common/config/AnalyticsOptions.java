@@ -156,7 +156,9 @@ public final class AnalyticsOptions {
             httpPort + BUS_PORT_OFFSET,
             new ClusterConfig.StaticPeers(peers),
             certs.isEmpty() ? dataDir.resolve("certs").resolve(node) : Path.of(certs),
-            ClusterOptions.parseTimeout(pick(peerTimeout, env, "KINTSUGI_PEER_TIMEOUT", "2s")), /* zone= */ null, /* monitorFile= */ null);
+            ClusterOptions.parseTimeout(pick(peerTimeout, env, "KINTSUGI_PEER_TIMEOUT", "2s")),
+            /* zone= */ null,
+            /* monitorFile= */ null);
     return new Resolved(
         worker,
         node,

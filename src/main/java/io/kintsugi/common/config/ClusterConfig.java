@@ -22,7 +22,7 @@ public record ClusterConfig(
     Path certificatesDir,
     Duration peerTimeout,
     @Nullable String zone,
-@Nullable Path monitorFile) {
+    @Nullable Path monitorFile) {
   /// How a node finds the others.
   public sealed interface Peers {}
 

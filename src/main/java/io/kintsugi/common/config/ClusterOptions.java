@@ -100,7 +100,7 @@ public final class ClusterOptions {
         Path.of(certsDir).toAbsolutePath(),
         parseTimeout(resolveString(peerTimeout, env, "PEER_TIMEOUT", table.peerTimeout(), "2s")),
         zoneLabel.isEmpty() ? null : zoneLabel,
-table.monitorFile() == null ? null : Path.of(table.monitorFile()));
+        table.monitorFile() == null ? null : Path.of(table.monitorFile()));
   }
 
   public static void requireValidNodeName(String node) {

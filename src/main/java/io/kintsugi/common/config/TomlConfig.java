@@ -76,8 +76,8 @@ record TomlConfig(
       @Nullable String certs,
       @JsonProperty("peer_timeout") @Nullable String peerTimeout,
       @Nullable String zone,
-@JsonProperty("monitor_file") @Nullable String monitorFile) {
-static final Cluster EMPTY = new Cluster(null, null, null, null, null, null, null);
+      @JsonProperty("monitor_file") @Nullable String monitorFile) {
+    static final Cluster EMPTY = new Cluster(null, null, null, null, null, null, null);
   }
 
   record S3(

@@ -1,12 +1,11 @@
 package io.kintsugi.common.health;
-import io.kintsugi.contract.node.ClusterContract.Survival;
-import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
-import java.util.stream.Collectors;
 
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
 import io.kintsugi.contract.metrics.NodeSnapshot;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.model.task.SubsystemStatus;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import io.kintsugi.contract.node.ClusterContract.Survival;
 import io.kintsugi.contract.node.MemberContract.ServiceState;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -17,6 +16,7 @@ import io.kintsugi.core.Pure;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -34,7 +34,7 @@ public record ComponentHealth(
 
   private static final int MAX_FINDINGS = 3;
 
-/// Ordered from best to worst.
+  /// Ordered from best to worst.
   public enum Condition {
     HEALTHY("healthy"),
     UNKNOWN("unknown"),
@@ -151,7 +151,8 @@ public record ComponentHealth(
             RunState.DEGRADED,
             verdict.survives() == Survival.UNKNOWN ? Condition.UNKNOWN : Condition.DEGRADED,
             now,
-            "Survives the loss of any one machine: %s. %s".formatted(verdict.survives().label(), text));
+            "Survives the loss of any one machine: %s. %s"
+                .formatted(verdict.survives().label(), text));
   }
 
   private static ComponentHealth unknown(String name, @Nullable String reason, Instant now) {

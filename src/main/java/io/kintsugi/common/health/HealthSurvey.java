@@ -1,12 +1,4 @@
 package io.kintsugi.common.health;
-import io.kintsugi.contract.node.ClusterContract.AssessMachineLoss;
-import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
-import io.kintsugi.contract.node.DatabaseContract.DatabaseReport;
-import io.kintsugi.contract.node.ClusterContract;
-import io.kintsugi.contract.node.DatabaseContract;
-import io.kintsugi.contract.node.DatabaseContract.GetDatabaseStatus;
-import io.kintsugi.contract.node.DatabaseContract.CommitMode;
-import java.util.Objects;
 
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
@@ -26,6 +18,13 @@ import io.kintsugi.contract.metrics.MetricsContract.MetricValues;
 import io.kintsugi.contract.metrics.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.model.task.SubsystemStatus;
+import io.kintsugi.contract.node.ClusterContract;
+import io.kintsugi.contract.node.ClusterContract.AssessMachineLoss;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import io.kintsugi.contract.node.DatabaseContract;
+import io.kintsugi.contract.node.DatabaseContract.CommitMode;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseReport;
+import io.kintsugi.contract.node.DatabaseContract.GetDatabaseStatus;
 import io.kintsugi.contract.node.MemberContract;
 import io.kintsugi.contract.node.MemberContract.GetNode;
 import io.kintsugi.contract.node.MemberContract.NodeInfo;
@@ -45,6 +44,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -76,13 +76,13 @@ public final class HealthSurvey {
   /// The result of a survey.
   ///
   /// @param absent the optional hardware that the host does not have
-/// @param verdict null on a single node
-public record HealthSnapshot(
+  /// @param verdict null on a single node
+  public record HealthSnapshot(
       List<ComponentHealth> components,
       @Nullable NodeInfo node,
       @Nullable Policies policies,
-List<String> absent,
-@Nullable MachineLossVerdict verdict) {
+      List<String> absent,
+      @Nullable MachineLossVerdict verdict) {
     public ComponentHealth.Condition worst() {
       return components.stream()
           .map(ComponentHealth::condition)
@@ -122,13 +122,20 @@ List<String> absent,
     var journal = checkSubsystem("journal", JournalContract.STATUS).map(this::describeJournal);
     var trees = checkSubsystem("trees", TreeMaintenanceContract.STATUS);
     var database = tryRequest(DatabaseContract.GET_STATUS, new GetDatabaseStatus());
-var catalog = checkCritical(
+    var catalog =
+        checkCritical(
                 "catalog",
                 CatalogOriginContract.GET_CLUSTER,
                 new GetCluster(),
                 _ -> ComponentHealth.healthy("catalog", env.clock().instant()))
             .compose(component ->
-                Future.all(gauges, database).map(_ -> component .withWarning(blockedCommitsWarning(gauges.result().value(), database.result().value())) .withWarning(lowSpaceWarning(gauges.result().value()))));
+                Future.all(gauges, database)
+                    .map(_ ->
+                        component
+                            .withWarning(
+                                blockedCommitsWarning(
+                                    gauges.result().value(), database.result().value()))
+                            .withWarning(lowSpaceWarning(gauges.result().value()))));
     var files = tryRequest(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
     var unconfigured = UnconfiguredOriginLookup.list(env);
     var writeRejection = findWriteRejection();
@@ -152,7 +159,10 @@ var catalog = checkCritical(
         env.bus().isClustered()
             ? tryRequest(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss())
             : Future.succeededFuture(new OptionalResponse<MachineLossVerdict>(null));
-    return Future.all( List.of(scanner, heal, gc, metrics, journal, trees, catalog, origins, node, services, verdict))
+    return Future.all(
+            List.of(
+                scanner, heal, gc, metrics, journal, trees, catalog, origins, node, services,
+                verdict))
         .map(_ ->
             new HealthSnapshot(
                 Stream.of(
@@ -165,13 +175,15 @@ var catalog = checkCritical(
                         catalog.result(),
                         origins.result(),
                         services.result(),
-ComponentHealth.cluster(verdict.result().value(), env.clock().instant()))
-.filter(Objects::nonNull)
-.filter(
+                        ComponentHealth.cluster(verdict.result().value(), env.clock().instant()))
+                    .filter(Objects::nonNull)
+                    .filter(
                         component -> !isLeftOut(component, survey.result(), missingNodes.result()))
                     .toList(),
                 node.result().value(),
-                policies.result().value(), List.of(), verdict.result().value()));
+                policies.result().value(),
+                List.of(),
+                verdict.result().value()));
   }
 
   /// Adds the database, the storage and optional hardware, for `/api/v1/health`. Never fails.
@@ -191,15 +203,22 @@ ComponentHealth.cluster(verdict.result().value(), env.clock().instant()))
           var scst = ComponentHealth.hardware("scst", groups.result().value(), now);
           var basic = checked.result();
           var all = new ArrayList<>(basic.components());
-          boolean blocked = all.stream().map(ComponentHealth::errorMessage).anyMatch(text -> text != null && text.contains(COMMITS_WAIT));
-all.add(database.result().withWarning(blocked ? COMMITS_WAIT : null));
+          boolean blocked =
+              all.stream()
+                  .map(ComponentHealth::errorMessage)
+                  .anyMatch(text -> text != null && text.contains(COMMITS_WAIT));
+          all.add(database.result().withWarning(blocked ? COMMITS_WAIT : null));
           all.add(ComponentHealth.storage(origins.result().value(), now));
           // Only the metrics service examines the hardware.
           if (all.stream().anyMatch(component -> component.name().equals("metrics"))) {
             scst.ifPresent(all::add);
           }
           return new HealthSnapshot(
-              all, basic.node(), basic.policies(), scst.isEmpty() ? List.of("scst") : List.of(), basic.verdict());
+              all,
+              basic.node(),
+              basic.policies(),
+              scst.isEmpty() ? List.of("scst") : List.of(),
+              basic.verdict());
         });
   }
 
@@ -286,7 +305,10 @@ all.add(database.result().withWarning(blocked ? COMMITS_WAIT : null));
   private static @Nullable String blockedCommitsWarning(
       @Nullable MetricValues metrics, @Nullable DatabaseReport report) {
     var status = report == null ? null : report.status();
-    boolean blocked = status == null ? metricValue(metrics, COMMITS_BLOCKED, 0) != 0 : status.commits() == CommitMode.BLOCKED;
+    boolean blocked =
+        status == null
+            ? metricValue(metrics, COMMITS_BLOCKED, 0) != 0
+            : status.commits() == CommitMode.BLOCKED;
     return blocked ? COMMITS_WAIT : null;
   }
 

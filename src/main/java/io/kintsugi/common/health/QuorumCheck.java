@@ -40,7 +40,7 @@ public final class QuorumCheck {
   }
 
   /// Returns how many origins a write to the bucket needs.
-public static int minOrigins(Bucket bucket) {
+  public static int minOrigins(Bucket bucket) {
     var settings = BucketLayout.of(bucket);
     return switch (settings.kind()) {
       case DEGRADE -> settings.layout().m() + 1;

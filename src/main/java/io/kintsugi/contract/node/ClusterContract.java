@@ -20,7 +20,10 @@ public final class ClusterContract {
 
   /// Exists only in a cluster. Responds at once, from observations of the last few seconds.
   public static final RpcMethod<AssessMachineLoss, MachineLossVerdict> ASSESS_MACHINE_LOSS =
-      new RpcMethod<>("member.call.assess-machine-loss.v1", AssessMachineLoss.class, MachineLossVerdict.class)
+      new RpcMethod<>(
+              "member.call.assess-machine-loss.v1",
+              AssessMachineLoss.class,
+              MachineLossVerdict.class)
           .local();
 
   public record AssessMachineLoss() {}

@@ -1,11 +1,11 @@
 package io.kintsugi.metadata.catalog;
-import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.PgPoolFactory;
 import io.kintsugi.common.sql.SchemaMigrator;

@@ -1,8 +1,4 @@
 package io.kintsugi.monitoring.metrics;
-import io.kintsugi.contract.node.ClusterContract.AssessMachineLoss;
-import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
-import io.kintsugi.contract.node.ClusterContract.Survival;
-import io.kintsugi.contract.node.ClusterContract;
 
 import static java.util.Objects.requireNonNullElse;
 
@@ -35,6 +31,10 @@ import io.kintsugi.contract.model.scan.ScanMode;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.model.task.SubsystemStatus;
+import io.kintsugi.contract.node.ClusterContract;
+import io.kintsugi.contract.node.ClusterContract.AssessMachineLoss;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import io.kintsugi.contract.node.ClusterContract.Survival;
 import io.kintsugi.contract.node.DatabaseContract;
 import io.kintsugi.contract.node.DatabaseContract.CommitMode;
 import io.kintsugi.contract.node.DatabaseContract.CompletedRepair;
@@ -123,7 +123,7 @@ final class ConditionCollector {
   private @Nullable PoolCapacity pool;
   private @Nullable FenceState fence;
   private @Nullable DatabaseStatus database;
-private Survival survival = Survival.UNKNOWN;
+  private Survival survival = Survival.UNKNOWN;
   private List<CompletedRepair> databaseRepairs = List.of();
 
   /// Null until the scan history has been read.
@@ -175,8 +175,12 @@ private Survival survival = Survival.UNKNOWN;
     poll(this::pollHealRequests);
     poll(this::pollTransfers);
     if (env.bus().isClustered()) {
-poll(() -> request(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss()).map(MachineLossVerdict::survives).otherwise(Survival.UNKNOWN).onSuccess(found -> survival = found));
-}
+      poll(() ->
+          request(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss())
+              .map(MachineLossVerdict::survives)
+              .otherwise(Survival.UNKNOWN)
+              .onSuccess(found -> survival = found));
+    }
     poll(this::pollUnconfiguredOrigins);
     poll(() ->
         request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
@@ -420,10 +424,11 @@ poll(() -> request(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss())
       collectReplication(database, sink);
     }
     if (env.bus().isClustered()) {
-int value = survival == Survival.YES ? 1 : survival == Survival.NO ? 0 : -1;
-sink.accept(ConditionGauge.CLUSTER_SURVIVES_MACHINE_LOSS, Map.of(), value);
-}
-if (fence != null) { sink.accept(ConditionGauge.CATALOG_FENCED, Map.of(), fence.isUnfenced() ? 0 : 1);
+      int value = survival == Survival.YES ? 1 : survival == Survival.NO ? 0 : -1;
+      sink.accept(ConditionGauge.CLUSTER_SURVIVES_MACHINE_LOSS, Map.of(), value);
+    }
+    if (fence != null) {
+      sink.accept(ConditionGauge.CATALOG_FENCED, Map.of(), fence.isUnfenced() ? 0 : 1);
     }
     services.forEach(
         (name, up) -> sink.accept(ConditionGauge.SERVICE_UP, Map.of("service", name), up ? 1 : 0));

@@ -26,8 +26,9 @@ enum ConditionGauge {
   BUCKET_USED_BYTES("Size of the versions and uploaded parts in a bucket with a quota"),
   BUCKET_USED_OBJECTS("Object versions in a bucket with a quota"),
   SERVICE_UP("1 if the service is deployed and has not failed"),
-  CLUSTER_SURVIVES_MACHINE_LOSS("1 if the cluster survives the loss of any one machine, 0 if not, -1 if unknown"),
-NODE_UP("1 if the node is alive"),
+  CLUSTER_SURVIVES_MACHINE_LOSS(
+      "1 if the cluster survives the loss of any one machine, 0 if not, -1 if unknown"),
+  NODE_UP("1 if the node is alive"),
   NODE_CERTIFICATE_REMAINING_SECONDS("Time until the node's bus certificate expires"),
   HTTPS_CERTIFICATE_REMAINING_SECONDS("Time until the node's HTTPS certificate expires"),
   DATABASE_CERTIFICATE_REMAINING_SECONDS("Time until the node's database certificate expires"),

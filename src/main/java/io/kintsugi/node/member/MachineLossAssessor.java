@@ -1,32 +1,33 @@
 package io.kintsugi.node.member;
-import io.kintsugi.contract.node.DatabaseContract.DatabaseSpace;
+
+import static java.util.Objects.requireNonNullElse;
+
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import io.kintsugi.common.health.ServiceSurvey;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.node.ClusterContract.ListNodes;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
 import io.kintsugi.contract.node.ClusterContract.RiskFinding;
 import io.kintsugi.contract.node.ClusterContract.Survival;
-import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
-import org.jspecify.annotations.Nullable;
-import java.util.List;
 import io.kintsugi.contract.node.DatabaseContract;
-import io.kintsugi.contract.node.ClusterContract.ListNodes;
-import java.io.IOException;
-import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseSpace;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
-import io.kintsugi.common.health.ServiceSurvey;
-import java.time.Duration;
-import io.kintsugi.storage.origin.marker.OriginMarkerPolicy.Observation;
-import com.fasterxml.jackson.annotation.JsonProperty;
-import java.nio.file.Files;
 import io.kintsugi.core.RuntimeEnvironment;
-import java.util.HashSet;
-import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
-import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import java.nio.file.Path;
-import io.kintsugi.contract.origin.OriginContract;
-import java.time.Instant;
 import io.vertx.core.json.Json;
-import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
-import static java.util.Objects.requireNonNullElse;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Keeps the observations behind the [MachineLossVerdict] current. One that is missing or too old
 /// makes the verdict unknown.
@@ -115,7 +116,8 @@ final class MachineLossAssessor {
         .executeBlocking(() -> readMonitor(file, now), false)
         .otherwiseEmpty()
         .onSuccess(found -> {
-          var status = requireNonNullElse(found, new MonitorStatus(List.of(SILENT_MONITOR), List.of()));
+          var status =
+              requireNonNullElse(found, new MonitorStatus(List.of(SILENT_MONITOR), List.of()));
           monitorFindings = status.findings();
           var space = new DatabaseSpace(status.fullMachines());
           env.bus().publish(DatabaseContract.SPACE_REPORTED, space);

@@ -1,30 +1,32 @@
 package io.kintsugi.node.member;
+
+import static io.kintsugi.contract.node.ClusterContract.Survival.NO;
+import static io.kintsugi.contract.node.ClusterContract.Survival.UNKNOWN;
+import static io.kintsugi.contract.node.ClusterContract.Survival.YES;
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.health.QuorumCheck;
+import io.kintsugi.common.placement.OriginRank;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import io.kintsugi.contract.node.ClusterContract.NodeList;
+import io.kintsugi.contract.node.ClusterContract.NodeView;
 import io.kintsugi.contract.node.ClusterContract.RiskFinding;
 import io.kintsugi.contract.node.ClusterContract.Survival;
-import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
-import org.jspecify.annotations.Nullable;
-import java.util.List;
-import io.kintsugi.contract.node.MemberContract.NodeInfo;
 import io.kintsugi.contract.node.DatabaseContract.CommitMode;
-import java.util.Set;
-import io.kintsugi.contract.node.ClusterContract.NodeView;
-import java.util.ArrayList;
-import io.kintsugi.contract.node.ClusterContract.NodeList;
-import java.util.TreeSet;
-import io.kintsugi.contract.catalog.CatalogContract.BucketList;
-import io.kintsugi.core.Pure;
-import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
-import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
-import java.util.Comparator;
-import io.kintsugi.common.health.QuorumCheck;
+import io.kintsugi.contract.node.MemberContract.NodeInfo;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.common.placement.OriginRank;
+import io.kintsugi.core.Pure;
 import java.time.Instant;
-import static java.util.Objects.requireNonNullElse;
-import static io.kintsugi.contract.node.ClusterContract.Survival.UNKNOWN;
-import static io.kintsugi.contract.node.ClusterContract.Survival.NO;
-import static io.kintsugi.contract.node.ClusterContract.Survival.YES;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /// Decides whether reads and writes would go on after the loss of any one machine. It judges the
 /// nodes, shards, standbys and certificates; the monitor adds etcd, Patroni, disks and proxies.
@@ -106,7 +108,10 @@ final class MachineLossPolicy {
           database.commits() == CommitMode.UNKNOWN ? UNKNOWN : NO,
           "Commits are %s: %s.".formatted(database.commits().label(), database.reason()),
           remedy);
-    } else if (replication.standbys().stream().filter(each -> "streaming".equals(each.state())).count() < MIN_MACHINES - 1) {
+    } else if (replication.standbys().stream()
+            .filter(each -> "streaming".equals(each.state()))
+            .count()
+        < MIN_MACHINES - 1) {
       add(NO, "The database has only one standby that is up to date.", remedy);
     }
   }
@@ -143,7 +148,8 @@ final class MachineLossPolicy {
         .ifPresent(bucket ->
             add(
                 NO,
-                "Objects in the bucket %s have no shards to spare for a machine.".formatted(bucket.bucket()),
+                "Objects in the bucket %s have no shards to spare for a machine."
+                    .formatted(bucket.bucket()),
                 "Wait for the repair, or run `kintsugi durability` if there is none."));
   }
 
@@ -152,7 +158,11 @@ final class MachineLossPolicy {
     var usable = origins.stream().filter(OriginRank::acceptsShards).toList();
     for (var lost : new TreeSet<>(reachable)) {
       var left = usable.stream().filter(origin -> !lost.equals(origin.attachedNode())).toList();
-      long places = left.stream().map(origin -> requireNonNullElse(origin.attachedNode(), "/" + origin.id())).distinct().count();
+      long places =
+          left.stream()
+              .map(origin -> requireNonNullElse(origin.attachedNode(), "/" + origin.id()))
+              .distinct()
+              .count();
       if (!origins.isEmpty() && (left.size() < needed || places < MIN_MACHINES - 1)) {
         add(
             NO,

@@ -21,7 +21,11 @@ public final class MemberVerticle extends FeatureVerticle<MemberVerticle.Setting
   /// @param databaseCertificate the client certificate whose expiry is reported
   /// @param monitorFile the findings of this machine's monitor, if it has one
   /// @param idleAfterMillis the time without activity after which a single node is idle
-  public record Settings(Path dataDir, @Nullable Path databaseCertificate, @Nullable Path monitorFile, long idleAfterMillis) {
+  public record Settings(
+      Path dataDir,
+      @Nullable Path databaseCertificate,
+      @Nullable Path monitorFile,
+      long idleAfterMillis) {
     public Settings(Path dataDir, @Nullable Path databaseCertificate, @Nullable Path monitorFile) {
       this(dataDir, databaseCertificate, monitorFile, /* idleAfterMillis= */ 120_000);
     }
@@ -47,7 +51,9 @@ public final class MemberVerticle extends FeatureVerticle<MemberVerticle.Setting
     env.bus().handle(ClusterContract.REMOVE_NODE, nodes::remove);
     if (env.bus().isClustered()) {
       var assessor = new MachineLossAssessor(vertx, env, nodes, settings().monitorFile());
-      env.bus().handle(ClusterContract.ASSESS_MACHINE_LOSS, _ -> Future.succeededFuture(assessor.judge()));
+      env.bus()
+          .handle(
+              ClusterContract.ASSESS_MACHINE_LOSS, _ -> Future.succeededFuture(assessor.judge()));
       assessor.start();
     }
     nodes.readRegister();

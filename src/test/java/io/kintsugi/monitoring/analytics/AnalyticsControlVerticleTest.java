@@ -74,7 +74,8 @@ class AnalyticsControlVerticleTest {
     vertx
         .deployVerticle(
             new MemberVerticle()
-                .configure(TestVerticles.PROCESS, new MemberVerticle.Settings(directory, null, null)))
+                .configure(
+                    TestVerticles.PROCESS, new MemberVerticle.Settings(directory, null, null)))
         .await();
     vertx.deployVerticle(TestVerticles.control("node-1", null)).await();
     vertx.deployVerticle(TestVerticles.worker("node-1", directory, new JsonObject())).await();

@@ -81,7 +81,9 @@ class ClusterPortsTest {
         ServerProcess.freePort(),
         new ClusterConfig.StaticPeers(List.of("127.0.0.1:" + peerPort)),
         root.resolve(certificates),
-        TIMEOUT, null, null);
+        TIMEOUT,
+        null,
+        null);
   }
 
   private static List<HazelcastInstance> instances() {

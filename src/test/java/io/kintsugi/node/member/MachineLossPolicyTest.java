@@ -1,40 +1,41 @@
 package io.kintsugi.node.member;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.io.IOException;
-import org.jspecify.annotations.Nullable;
-import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
-import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
-import io.kintsugi.contract.node.ClusterContract.NodeView;
-import java.time.Instant;
-import java.util.List;
-import java.nio.file.Path;
-import java.util.Map;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
-import java.nio.file.attribute.FileTime;
-import java.util.ArrayList;
-import java.util.HashSet;
-import org.junit.jupiter.api.io.TempDir;
-import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.testing.TopologyFixture;
-import org.junit.jupiter.api.Test;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
-import java.util.Set;
-import io.kintsugi.gateway.rest.RestBusStubs;
-import java.util.stream.IntStream;
-import org.junit.jupiter.params.provider.CsvSource;
-import java.nio.file.Files;
+import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
+import io.kintsugi.contract.node.ClusterContract.NodeList;
+import io.kintsugi.contract.node.ClusterContract.NodeState;
+import io.kintsugi.contract.node.ClusterContract.NodeView;
+import io.kintsugi.contract.node.ClusterContract.RiskFinding;
+import io.kintsugi.contract.node.ClusterContract.Survival;
 import io.kintsugi.contract.node.DatabaseContract.CommitMode;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
 import io.kintsugi.contract.node.DatabaseContract.Replication;
 import io.kintsugi.contract.node.DatabaseContract.Standby;
-import io.kintsugi.contract.node.ClusterContract.NodeList;
-import io.kintsugi.contract.node.ClusterContract.NodeState;
-import io.kintsugi.contract.node.ClusterContract.RiskFinding;
-import io.kintsugi.contract.node.ClusterContract.Survival;
-import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
-
-import static org.assertj.core.api.Assertions.assertThat;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.gateway.rest.RestBusStubs;
+import io.kintsugi.testing.TopologyFixture;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests the verdict on the loss of one machine. Each test spoils one part of a healthy cluster.
 class MachineLossPolicyTest {
@@ -52,22 +53,39 @@ class MachineLossPolicyTest {
 
   MachineLossPolicyTest() {
     for (var node : NODES) {
-      IntStream.range(0, 4).forEach(disk -> origins.add(TopologyFixture.disk(node + "-" + disk, node)));
+      IntStream.range(0, 4)
+          .forEach(disk -> origins.add(TopologyFixture.disk(node + "-" + disk, node)));
     }
   }
 
   private NodeView view(String name) {
-    var row = new NodeRow(name, name + ":5701", "1", NOW, NOW, true, List.of(), 1, certificateExpires);
+    var row =
+        new NodeRow(name, name + ":5701", "1", NOW, NOW, true, List.of(), 1, certificateExpires);
     return new NodeView(row, NodeState.UP, List.of(), 4, 0, List.of());
   }
 
   private MachineLossVerdict judge() {
     var standbys =
-        List.of(new Standby("n2", null, "streaming", "sync", 0L), new Standby("n3", null, secondStandbyState, "async", 0L));
-    var database = new DatabaseStatus(commits, "why", List.of(), new Replication("n2", "on", true, 0, 0, standbys));
+        List.of(
+            new Standby("n2", null, "streaming", "sync", 0L),
+            new Standby("n3", null, secondStandbyState, "async", 0L));
+    var database =
+        new DatabaseStatus(
+            commits, "why", List.of(), new Replication("n2", "on", true, 0, 0, standbys));
     var bucket = RestBusStubs.bucket();
     var shards =
-        new BucketDurability("photos", bucket.layout(), 1, 1, 2, Map.of(), null, List.of(), nodeLosses, null, AwaitingUpload.NONE);
+        new BucketDurability(
+            "photos",
+            bucket.layout(),
+            1,
+            1,
+            2,
+            Map.of(),
+            null,
+            List.of(),
+            nodeLosses,
+            null,
+            AwaitingUpload.NONE);
     var seen =
         new MachineLossPolicy.Observation(
             new NodeList("n1", true, NODES.stream().map(this::view).toList(), false, database),
@@ -132,7 +150,8 @@ class MachineLossPolicyTest {
   void missingObservationIsNeverYes() {
     catalogResponds = false;
     assertVerdict(Survival.UNKNOWN, "catalog");
-    assertThat(new MachineLossPolicy(reachable, NOW).judge(null, List.of(), true).survives()).isEqualTo(Survival.UNKNOWN);
+    assertThat(new MachineLossPolicy(reachable, NOW).judge(null, List.of(), true).survives())
+        .isEqualTo(Survival.UNKNOWN);
   }
 
   @Test
@@ -146,11 +165,14 @@ class MachineLossPolicyTest {
   @Test
   void outdatedFileOfTheMonitorIsIgnored(@TempDir Path directory) throws IOException {
     var file = directory.resolve("status.json");
-    var text = "{'copy':'primary','full_machines':['n1'],'findings':[{'survives':'no','reason':'a','remedy':'b'}]}";
+    var text =
+        "{'copy':'primary','full_machines':['n1'],'findings':[{'survives':'no','reason':'a','remedy':'b'}]}";
     Files.setLastModifiedTime(Files.writeString(file, text.replace('\'', '"')), FileTime.from(NOW));
 
     assertThat(MachineLossAssessor.readMonitor(file, NOW))
-        .isEqualTo(new MachineLossAssessor.MonitorStatus(List.of(new RiskFinding(Survival.NO, "a", "b")), List.of("n1")));
+        .isEqualTo(
+            new MachineLossAssessor.MonitorStatus(
+                List.of(new RiskFinding(Survival.NO, "a", "b")), List.of("n1")));
     assertThat(MachineLossAssessor.readMonitor(file, NOW.plusSeconds(60))).isNull();
   }
 }

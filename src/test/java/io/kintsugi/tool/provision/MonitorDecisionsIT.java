@@ -1,7 +1,8 @@
 package io.kintsugi.tool.provision;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import org.junit.jupiter.api.Test;
 
 /// Runs the unit tests of the machines' monitor, which is written in Python like Patroni.

@@ -1,30 +1,35 @@
 package io.kintsugi.metadata.catalog.dispatch;
-import io.kintsugi.contract.catalog.CatalogMultipartContract;
-import io.kintsugi.common.capacity.DatabaseSpaceGuard;
-import io.kintsugi.contract.catalog.CatalogContract;
-import java.util.Set;
 
+import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
 import io.vertx.core.Future;
+import java.util.Set;
 import java.util.function.Function;
 
 /// Registers catalog RPC handlers and wraps them with the fence check and journaling that their
 /// [FenceMode] requires.
 public record CatalogDispatcher(
-    RuntimeEnvironment env, CatalogFence fence, ChangeLogRepository changeLog, DatabaseSpaceGuard space) {
-  /// The calls that begin to add rows for a client. Writes of object data check for room themselves.
+    RuntimeEnvironment env,
+    CatalogFence fence,
+    ChangeLogRepository changeLog,
+    DatabaseSpaceGuard space) {
+  /// The calls that begin to add rows for a client. Writes of object data check for room
+  /// themselves.
   private static final Set<String> NEED_ROOM =
       Set.of(
           CatalogContract.CREATE_BUCKET.address(),
           CatalogMultipartContract.CREATE_UPLOAD.address());
+
   public <Q extends Record, A extends Record> void handle(
       RpcMethod<Q, A> method, FenceMode mode, Function<Q, Future<A>> handler) {
-boolean needsRoom = NEED_ROOM.contains(method.address());
+    boolean needsRoom = NEED_ROOM.contains(method.address());
     env.bus()
         .handle(
             method,
@@ -32,7 +37,8 @@ boolean needsRoom = NEED_ROOM.contains(method.address());
               if (mode != FenceMode.IGNORE_FENCE) {
                 fence.requireUnfenced();
               }
-              var response = needsRoom ? space.ifRoom(() -> handler.apply(request)) : handler.apply(request);
+              var response =
+                  needsRoom ? space.ifRoom(() -> handler.apply(request)) : handler.apply(request);
               if (mode != FenceMode.IGNORE_FENCE && mode != FenceMode.CHECK_FENCE) {
                 // A request that fails may still have committed.
                 response.onComplete(_ -> changeLog.announceEvents());

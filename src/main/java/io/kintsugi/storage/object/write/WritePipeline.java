@@ -1,6 +1,6 @@
 package io.kintsugi.storage.object.write;
-import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 
+import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.shard.WriteSessionManager;
 import io.kintsugi.common.transfer.QuotaReservations;
@@ -67,7 +67,10 @@ public final class WritePipeline {
   }
 
   public <A> Future<A> write(WriteJob job, Body<A> body) {
-    var result = databaseSpace.ifRoom(sessions::acquire).compose(session -> write(job, body, session.reserve()));
+    var result =
+        databaseSpace
+            .ifRoom(sessions::acquire)
+            .compose(session -> write(job, body, session.reserve()));
     if (job.storedBytes() <= context.config().maxPackedBytes()) {
       context.packBatcher().onWriteStarted();
       result.onComplete(_ -> context.packBatcher().onWriteFinished());

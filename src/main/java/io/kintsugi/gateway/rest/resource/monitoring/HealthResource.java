@@ -1,6 +1,4 @@
 package io.kintsugi.gateway.rest.resource.monitoring;
-import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
-import org.jspecify.annotations.Nullable;
 
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.health.ComponentHealth;
@@ -8,6 +6,7 @@ import io.kintsugi.common.health.HealthSurvey;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.ReadinessCheck;
 import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.AnonymousCheck;
@@ -19,6 +18,7 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for node health, liveness and readiness.
 public final class HealthResource {
@@ -75,15 +75,17 @@ public final class HealthResource {
         .put("version", node == null ? version : node.version())
         .put("uptime_seconds", uptime)
         .put("subsystems", subsystems)
-.put("machine_loss", toJson(snapshot.verdict()));
+        .put("machine_loss", toJson(snapshot.verdict()));
   }
 
   private static @Nullable JsonObject toJson(@Nullable MachineLossVerdict verdict) {
     return verdict == null
         ? null
         : JsonObject.of(
-            "survives", verdict.survives().label(),
-            "findings", new JsonArray(verdict.findings().stream().map(JsonObject::mapFrom).toList()));
+            "survives",
+            verdict.survives().label(),
+            "findings",
+            new JsonArray(verdict.findings().stream().map(JsonObject::mapFrom).toList()));
   }
 
   private Future<RestResponse> components(RestRequest httpRequest) {
@@ -104,7 +106,7 @@ public final class HealthResource {
           if (caller != null && AccessPolicy.allows(caller, Permission.MONITORING_READ)) {
             body.put("version", version)
                 .put("components", components(snapshot))
-.put("machine_loss", toJson(snapshot.verdict()))
+                .put("machine_loss", toJson(snapshot.verdict()))
                 .put("absent", new JsonArray(snapshot.absent()));
           }
           int code =

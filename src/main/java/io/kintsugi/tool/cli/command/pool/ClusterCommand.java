@@ -21,8 +21,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi cluster`: generates the files of a cluster's machines, founds a new cluster, and
-/// runs routine work on one of those machines.
+/// `kintsugi cluster`: generates the files of a cluster's machines, founds a new cluster, and runs
+/// routine work on one of those machines.
 @Command(
     name = "cluster",
     mixinStandardHelpOptions = true,
@@ -34,6 +34,7 @@ public final class ClusterCommand extends Subcommand {
 
   /// Longer than a node keeps trying.
   private static final Duration FOUNDING_TIMEOUT = Duration.ofMinutes(6);
+
   private static final Path MACHINE_PROGRAM = Path.of("/etc/kintsugi/bin/machine");
 
   enum MaintenanceAction {
@@ -167,10 +168,15 @@ public final class ClusterCommand extends Subcommand {
   /// These commands need systemd and must work without a node, so they do not use the REST API.
   private static int runOnMachine(String arguments) throws InterruptedException {
     try {
-      return new ProcessBuilder((MACHINE_PROGRAM + " " + arguments).split(" ", -1)).inheritIO().start().waitFor();
+      return new ProcessBuilder((MACHINE_PROGRAM + " " + arguments).split(" ", -1))
+          .inheritIO()
+          .start()
+          .waitFor();
     } catch (IOException e) {
       throw new CliException(
-          "USAGE", "Run this command with sudo on a machine that was installed from the files of 'kintsugi cluster init'.", e);
+          "USAGE",
+          "Run this command with sudo on a machine that was installed from the files of 'kintsugi cluster init'.",
+          e);
     }
   }
 

@@ -57,7 +57,9 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     printSection("Objects", durability, StatusCommand::describeObjects);
     printSection("Durability", durability, StatusCommand::describeDurability);
     if (status.hasNonNull("machine_loss")) {
-      printLine("Cluster", "survives the loss of any one machine: " + status.at("/machine_loss/survives").asText());
+      printLine(
+          "Cluster",
+          "survives the loss of any one machine: " + status.at("/machine_loss/survives").asText());
       for (var finding : status.at("/machine_loss/findings")) {
         printLine("", finding.path("reason").asText() + " " + finding.path("remedy").asText());
       }
@@ -87,7 +89,9 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
           subsystem.getKey(),
           state.path("status").asText(),
           state.path("last_check").asText("-"),
-          subsystem.getKey().equals("cluster") && state.hasNonNull("error_message") ? "see above" : state.path("error_message").asText("-"));
+          subsystem.getKey().equals("cluster") && state.hasNonNull("error_message")
+              ? "see above"
+              : state.path("error_message").asText("-"));
     }
     table.print(out(), "  ");
   }

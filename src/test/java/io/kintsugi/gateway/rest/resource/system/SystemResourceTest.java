@@ -1,8 +1,4 @@
 package io.kintsugi.gateway.rest.resource.system;
-import io.kintsugi.contract.node.DatabaseContract.DatabaseReport;
-import io.kintsugi.contract.node.DatabaseContract;
-import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
-import io.kintsugi.contract.node.DatabaseContract.CommitMode;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -23,6 +19,10 @@ import io.kintsugi.contract.metrics.NodeSnapshot.MetricGroup;
 import io.kintsugi.contract.model.scan.ScanMode;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.model.task.SubsystemStatus;
+import io.kintsugi.contract.node.DatabaseContract;
+import io.kintsugi.contract.node.DatabaseContract.CommitMode;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseReport;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
 import io.kintsugi.contract.node.MemberContract;
 import io.kintsugi.contract.node.MemberContract.NodeInfo;
 import io.kintsugi.contract.node.MemberContract.SetLogLevel;
@@ -309,10 +309,12 @@ class SystemResourceTest extends RestFixture {
     var health = client.get("/api/v1/health").json();
 
     assertThat(health.getString("status")).isEqualTo("degraded");
-    assertThat(health.getJsonObject("components").getJsonObject("database").getString("status")).isEqualTo("degraded");
+    assertThat(health.getJsonObject("components").getJsonObject("database").getString("status"))
+        .isEqualTo("degraded");
   }
 
-  @Test @DisplayName("D5: a stopped system is reported as stopped and degraded")
+  @Test
+  @DisplayName("D5: a stopped system is reported as stopped and degraded")
   void reportsStoppedSystem() {
     stubs.respondWith(
         HealContract.STATUS, new SubsystemStatus("heal", RunState.STOPPED, Instant.EPOCH, null));
