@@ -102,7 +102,7 @@ class StandbyRebuilder:
             self.progress, self.leader = ProgressTracker(), cluster.leader
         self.progress.record(replayed, processes)
         if obstacle or self.progress.idle_checks < self.patience(cluster, processes):
-            activity = "is being rebuilt" if self.attempts else "has not caught up"
+            activity = "is being rebuilt" if cluster.lock_holder == NAME or cluster.reports.get(NAME, {}).get("copy") == COPYING else "has not caught up"
             return finding("no", f"The database's standby on {NAME} {activity}.", "It catches up or is rebuilt by itself.")
         problem = self.rebuild(cluster, lease, disk)
         if problem:
