@@ -7,7 +7,7 @@ from services import Cluster, Process
 
 
 def report(copy, space=OK, available=10 * GIB, findings=()):
-    return {"copy": copy, "space": space, "available": available, "findings": list(findings)}
+    return {"copy": copy, "serving": True, "space": space, "available": available, "findings": list(findings)}
 
 
 def healthy(count=3):
@@ -126,6 +126,9 @@ class SpaceTest(unittest.TestCase):
         cluster = healthy()
         cluster.reports["n1"]["space"] = FULL
         self.assertEqual(machines_without_room(cluster), [])
+        cluster.reports["n2"]["serving"] = False
+        self.assertEqual(machines_without_room(cluster), ["n1"])
+        cluster.reports["n2"]["serving"] = True
         cluster.reports["n3"]["space"] = FULL
         self.assertEqual(machines_without_room(cluster), ["n1", "n3"])
 

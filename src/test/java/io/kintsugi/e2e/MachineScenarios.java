@@ -41,7 +41,8 @@ final class MachineScenarios {
     FILL_PRIMARY,
     FILL_ALL,
     STOP_PROXY,
-    MAINTENANCE,
+SEPARATE_STANDBYS,
+MAINTENANCE,
     LOSE_ALL_COPIES
   }
 
@@ -176,6 +177,12 @@ final class MachineScenarios {
       case FILL_PRIMARY -> fillPrimary(primary);
       case FILL_ALL -> observeReturn("All database disks are full", this::fillAll, primary);
       case STOP_PROXY -> observeReturn("A proxy cannot start", () -> breakProxy(primary), primary);
+      case SEPARATE_STANDBYS -> {
+        var standbys = cluster.machinesExcept(primary);
+        standbys.getFirst().setReaches(standbys.getLast(), false);
+        cluster.awaitVerdict(primary, "no", "cannot connect to the database");
+        observeReturn("The standbys reach each other again", () -> standbys.getFirst().setReaches(standbys.getLast(), true), primary);
+      }
       case MAINTENANCE -> maintain(primary);
       case LOSE_ALL_COPIES ->
           observeReturn("All copies of the database are lost", this::loseAllCopies, primary);
@@ -272,16 +279,16 @@ final class MachineScenarios {
   }
 
   private static void damageDatabase(TestMachine standby) throws Exception {
-    damage(standby, "kintsugi-patroni", DATABASE + "/global/pg_control");
+    damage(standby, "kintsugi-patroni", DATABASE + "/global/pg_control", 8);
   }
 
   private static void damageEtcd(TestMachine machine) throws Exception {
-    damage(machine, "kintsugi-etcd", "/var/lib/kintsugi-etcd/data/member/snap/db");
+    damage(machine, "kintsugi-etcd", "/var/lib/kintsugi-etcd/data/member/snap/db", 8192);
   }
 
-  private static void damage(TestMachine machine, String unit, String file) throws Exception {
+  private static void damage(TestMachine machine, String unit, String file, int bytes) throws Exception {
     machine.run("systemctl", "stop", unit);
-    machine.run("dd", "if=/dev/urandom", "of=" + file, "bs=8192", "count=1", "conv=notrunc");
+    machine.run("dd", "if=/dev/urandom", "of=" + file, "bs=" + bytes, "count=1", "conv=notrunc");
     machine.run("systemctl", "start", unit);
   }
 
@@ -352,7 +359,7 @@ final class MachineScenarios {
         () -> cluster.maintain(primary, "maintenance start"),
         primary);
     assertThatThrownBy(() -> cluster.maintain(other, "maintenance start"))
-        .hasMessageContaining("maintenance");
+        .hasMessageFindingMatch("(is in|entering) maintenance");
     restart(primary);
     cluster.awaitVerdict(other, "no", primary.name() + " is in maintenance");
     observeReturn(
@@ -368,11 +375,10 @@ final class MachineScenarios {
   private void loseAllCopies() throws Exception {
     var machines = cluster.machinesExcept();
     for (var machine : machines) {
-      machine.run(
-          "sh",
-          "-c",
-          "systemctl stop kintsugi-patroni; rm -r $0; systemctl start kintsugi-patroni",
-          DATABASE);
+      machine.run("sh", "-c", "systemctl stop kintsugi-patroni; rm -r $0", DATABASE);
+    }
+    for (var machine : machines) {
+      machine.run("systemctl", "start", "kintsugi-patroni");
     }
     for (var machine : machines) {
       cluster.maintain(machine, "maintenance start --force");

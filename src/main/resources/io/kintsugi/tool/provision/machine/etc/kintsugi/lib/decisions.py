@@ -40,7 +40,8 @@ def roomier_standbys(cluster, own):
 def machines_without_room(cluster):
     """Returns the full machines if they leave fewer than two copies, which every commit needs."""
     full = sorted(name for name, report in cluster.reports.items() if report["space"] == FULL)
-    return full if len(cluster.reports) - len(full) < 2 else []
+    usable = [name for name, report in cluster.reports.items() if report["serving"] and name not in full]
+    return full if len(usable) < 2 else []
 
 
 class ProgressTracker:
@@ -86,12 +87,17 @@ def is_strictly_synchronous(cluster):
 
 
 def may_hold_more(own, primary):
-    """Returns whether a copy is of another database or ahead of the primary, which was then restored.
+    """Returns whether a copy is of another database or ahead of the primary.
 
     Both are (system id, timeline, WAL position); `own` is None if it is unreadable. A former primary
     is on an earlier timeline, and what only it has was never acknowledged.
     """
     return own is not None and (own[0] != primary[0] or own[1:] > primary[1:])
+
+
+def has_room_for_copy(cluster, available):
+    """`available` includes the copy that is discarded."""
+    return available >= cluster.reports[cluster.leader]["database_bytes"] + 3 * GIB // 2
 
 
 def find_other_rebuild(cluster, name):
@@ -111,6 +117,9 @@ def judge_cluster(cluster, etcd_answers):
         elif url and etcd_answers(url):
             remedy = f"Run `sudo systemctl restart kintsugi-monitor` on {name}, and read its log."
             by_machine[name] = [finding("unknown", f"The monitor of {name} does not report.", remedy)]
+        elif url is None:
+            remedy = "Finish the `install` of that machine. If it is gone, run `cluster init` without it, and `install` on another."
+            by_machine[name] = [finding("no", f"The new etcd member {name} has not started.", remedy)]
         else:
             remedy = f"Start {name}, or read `journalctl -u kintsugi-etcd` there. If it is gone, run `install --replace` on its successor."
             by_machine[name] = [finding("no", f"The etcd member of {name} does not respond.", remedy)]

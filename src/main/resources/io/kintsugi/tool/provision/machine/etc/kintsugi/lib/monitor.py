@@ -2,7 +2,7 @@
 
 It publishes a report in etcd, and writes the findings for all machines to a file that the node reads.
 """
-import contextlib, json, os, signal, ssl, subprocess, threading, time, urllib.parse
+import contextlib, json, os, re, signal, ssl, subprocess, threading, time, urllib.parse
 
 from decisions import *
 from services import *
@@ -14,6 +14,8 @@ RESERVE, RESERVE_BYTES = f"{STATE}/reserve", 512 * MIB
 # On a disk that is low, a returning standby is rebuilt rather than waited for.
 SMALL_WAL = {"wal_keep_size": "128MB", "max_wal_size": "128MB"}
 MAX_REBUILDS = 3
+# Keeps Patroni from copying the database over and over.
+NO_COPIES = {"postgresql": {"create_replica_methods": ["none"], "none": {"command": "sh -c 'sleep 10; exit 1'", "no_params": True}}}
 STUCK_CHECKS = 10
 # A copy from the primary first waits for a checkpoint there.
 STUCK_CHECKS_WHILE_COPYING = 90
@@ -81,12 +83,13 @@ class StandbyRebuilder:
         self.etcd = etcd
         self.progress, self.leader = ProgressTracker(), None
         self.attempts, self.good_checks, self.gave_up = 0, 0, False
+        self.copy_runs, self.copy_pids = 0, set()
 
     def on_healthy(self, cluster, lease):
         self.progress, self.gave_up = ProgressTracker(), False
         self.good_checks += 1
         if self.good_checks >= RECOVERED_CHECKS:
-            self.attempts = 0
+            self.attempts = self.copy_runs = 0
         self.release(cluster, lease)
 
     def release(self, cluster, lease):
@@ -101,7 +104,13 @@ class StandbyRebuilder:
         if obstacle or cluster.leader != self.leader:
             self.progress, self.leader = ProgressTracker(), cluster.leader
         self.progress.record(replayed, processes)
-        if obstacle or self.progress.idle_checks < self.patience(cluster, processes):
+        pids = {process.pid for process in processes if "pg_basebackup" in process.command}
+        self.copy_runs += bool(pids and not pids & self.copy_pids)
+        self.copy_pids = pids
+        # Patroni repeats a failed copy by itself, twice per attempt.
+        if not pids and self.copy_runs >= 2 * MAX_REBUILDS and self.progress.idle_checks:
+            self.attempts, self.gave_up = MAX_REBUILDS, True
+        if obstacle or not self.gave_up and self.progress.idle_checks < self.patience(cluster, processes):
             activity = "is being rebuilt" if cluster.lock_holder == NAME or cluster.reports.get(NAME, {}).get("copy") == COPYING else "has not caught up"
             return finding("no", f"The database's standby on {NAME} {activity}.", "It catches up or is rebuilt by itself.")
         problem = self.rebuild(cluster, lease, disk)
@@ -120,13 +129,14 @@ class StandbyRebuilder:
         if self.attempts >= MAX_REBUILDS:
             self.gave_up = True
             return f"rebuilding it has failed {MAX_REBUILDS} times", REBUILD.format(NAME)
+        self.gave_up = False
         primary = identify_primary(cluster)
         if primary is None:
             return "it cannot connect to the primary", f"Check the network and the firewall between {NAME} and port {POSTGRES_PORT} of {cluster.leader}."
         if may_hold_more(read_position(cluster), primary):
             self.gave_up = True
             return "it may hold commits that the primary lacks", f"Run `kintsugi catalog`. If that is ready, run `sudo kintsugi cluster rebuild-standby` on {NAME}."
-        if disk.available + directory_bytes(f"{DATA}/base") < cluster.reports[cluster.leader]["database_bytes"] + 3 * GIB // 2:
+        if not has_room_for_copy(cluster, disk.available + directory_bytes(f"{DATA}/base")):
             return "its disk has no room for a new copy", GROW_DISK.format(NAME)
         if other := find_other_rebuild(cluster, NAME):
             return f"it waits for {other}", "Standbys are rebuilt one at a time."
@@ -140,6 +150,9 @@ class StandbyRebuilder:
             status, text = patroni(timeout=20).request("/reinitialize", {"force": True})
         except OSError as error:
             status, text = None, str(error)
+            if is_damaged():  # Patroni exits at once, and copies the database when it finds none.
+                discard_copy()
+                status = 200
         log(f"Rebuilding the standby primary={cluster.leader} attempt={self.attempts + 1} response=\"{text.strip()}\"")
         self.attempts += 1
         self.progress = ProgressTracker()
@@ -194,17 +207,45 @@ class ServiceProber:
         return self.expiries[certificate]
 
 
+class PeerProber:
+    """Checks the links that only a failover would use, such as that between two standbys."""
+
+    def __init__(self):
+        self.findings, self.cluster = [], None
+        self.etcd = Endpoint(ADDRESS, ETCD_PORT, "patroni")
+
+    def run(self):
+        while True:
+            self.findings = self.probe(self.cluster) if self.cluster else []
+            time.sleep(INTERVAL_SECONDS if self.findings else 5 * INTERVAL_SECONDS)
+
+    def probe(self, cluster):
+        peers = {name: report for name, report in cluster.reports.items() if name != NAME and name in cluster.members}
+        findings = [
+            finding("no", f"{NAME} cannot connect to the database on {name}.", f"Check the network, the firewall for port {POSTGRES_PORT}, and the certificate on {name}.")
+            for name, report in peers.items()
+            if report["copy"] in (PRIMARY, STREAMING) and not query_member(cluster, name, "rewind", "SELECT 1")
+        ]
+        with contextlib.suppress(OSError):
+            active = re.findall(r"^etcd_network_active_peers\{.*} 1$", self.etcd.request("/metrics")[1], re.MULTILINE)
+            if len(active) < len(peers):
+                findings.append(finding("no", f"The etcd member of {NAME} does not reach all others.", "Check the network, and the firewall for port 2480."))
+        return findings
+
+
 class Monitor:
     def __init__(self):
         self.etcd, self.postgres = Etcd(), Postgres()
         self.disk, self.prober, self.rebuilder = DiskWatcher(), ServiceProber(), StandbyRebuilder(self.etcd)
+        self.peer_prober = PeerProber()
         self.lease = self.receiver = self.switchover = None
         self.peers, self.logged, self.behind_checks = {}, None, 0
 
     def run(self):
-        prober = threading.Thread(target=self.prober.run, daemon=True)
-        prober.start()
-        while prober.is_alive():
+        threads = [threading.Thread(target=prober.run, daemon=True) for prober in (self.prober, self.peer_prober)]
+        for thread in threads:
+            thread.start()
+        while all(thread.is_alive() for thread in threads):
             signal.alarm(120)  # Ends the process if PostgreSQL or the disk hangs, so that it is started again.
             status = self.check()
             write_atomically(f"{RUNTIME}/status.json", status)
@@ -230,6 +271,8 @@ class Monitor:
             "copy": copy,
             "space": self.disk.level,
             "maintenance": os.path.exists(MAINTENANCE),
+            # A switchover interrupts every copy for a moment.
+            "serving": copy != COPYING and self.behind_checks <= STUCK_CHECKS,
             # Rounded, so that an unchanged report need not be written.
             "available": self.disk.available >> 28 << 28,
             "database_bytes": self.disk.database_bytes >> 28 << 28,
@@ -239,7 +282,7 @@ class Monitor:
             if not self.lease or not self.etcd.renew_lease(self.lease):
                 self.lease = self.etcd.grant_lease(REPORT_TTL_SECONDS)
                 self.etcd.put_report(dict(report, findings=[finding("unknown", f"The monitor of {NAME} is starting.", "Wait a moment.")]), self.lease)
-            cluster = self.etcd.read()
+            cluster = self.peer_prober.cluster = self.etcd.read()
             report["findings"] += self.check_services(cluster, copy, replayed, processes)
             if cluster.reports.get(NAME) != report:
                 self.etcd.put_report(report, self.lease)
@@ -261,10 +304,10 @@ class Monitor:
         if os.path.exists(MAINTENANCE):
             self.rebuilder.release(cluster, self.lease)
             return [finding("no", f"{NAME} is in maintenance.", f"Run `sudo kintsugi cluster maintenance end` on {NAME}.")]
-        findings = list(self.prober.findings)
+        findings = self.prober.findings + self.peer_prober.findings
         if copy in (PRIMARY, STREAMING):
             self.rebuilder.on_healthy(cluster, self.lease)
-        elif NAME in cluster.members and self.prober.patroni_runs is not False:
+        elif NAME in cluster.members and self.prober.patroni_runs is not False or is_damaged():
             findings.append(self.rebuilder.on_behind(cluster, self.lease, replayed, processes, self.disk))
         else:
             self.rebuilder.progress = ProgressTracker()
@@ -284,9 +327,10 @@ class Monitor:
         # A standby that receives the WAL but cannot replay it would otherwise stay the synchronous one.
         stuck = self.behind_checks > STUCK_CHECKS and (NAME in cluster.sync_standbys or cluster.has_tag(NAME, "nosync"))
         nosync = bool(roomier) or stuck and any(other["copy"] == STREAMING for other in cluster.reports.values())
-        if nosync != cluster.has_tag(NAME, "nosync") and NAME in cluster.members:
+        tags = {"nosync": nosync, "rebuild_stopped": self.rebuilder.gave_up}
+        if NAME in cluster.members and any(value != cluster.has_tag(NAME, tag) for tag, value in tags.items()):
             # Patroni merges this file into its settings.
-            write_atomically(f"{RUNTIME}/tags.yml", {"tags": {"nosync": nosync}})
+            write_atomically(f"{RUNTIME}/tags.yml", {"tags": tags, **(NO_COPIES if self.rebuilder.gave_up else {})})
             with contextlib.suppress(OSError):
                 patroni().request("/reload", {})
         if cluster.leader == NAME and any(name in roomier for name in cluster.sync_standbys):

@@ -1,5 +1,5 @@
 """Clients of the services of {{name}}: etcd, Patroni, PostgreSQL and HAProxy."""
-import base64, dataclasses, glob, http.client, json, os, ssl, subprocess
+import base64, dataclasses, glob, http.client, json, os, shutil, ssl, subprocess
 
 NAME, ADDRESS = "{{name}}", "{{address}}"
 CONFIG = "/etc/kintsugi"
@@ -141,6 +141,11 @@ class Etcd:
         put = {"request_put": {"key": key, "value": encode(NAME), "lease": lease}}
         return self.call("kv/txn", compare=[is_free], success=[put]).get("succeeded", False)
 
+    def forget_database(self, system_id):
+        """Deletes Patroni's keys, unless another machine has just begun a new database."""
+        is_old = {"key": encode(PATRONI_KEYS + "initialize"), "target": "VALUE", "value": encode(system_id)}
+        self.call("kv/txn", compare=[is_old], success=[{"request_delete_range": key_range(PATRONI_KEYS)}])
+
     def unlock(self, lease):
         key = encode(MONITOR_KEYS + "lock")
         is_ours = {"key": key, "target": "LEASE", "lease": lease}
@@ -166,25 +171,48 @@ def read_control_file():
     return None
 
 
-def identify_primary(cluster):
-    """Connects as a standby would. Returns the same as `read_control_file`, or None on failure."""
+def is_damaged():
+    """Returns whether the control file is unreadable, although this machine has the copy's version."""
+    try:
+        with open(f"{DATA}/PG_VERSION", errors="replace") as file:
+            version = file.read().strip()
+    except OSError:
+        return False
+    return (not version.isdigit() or os.path.exists(f"/usr/lib/postgresql/{version}/bin/postgres")) and not read_control_file()
+
+
+def discard_copy():
+    """Renames first, so that Patroni never finds half a copy."""
+    shutil.rmtree(f"{STATE}/discarded", ignore_errors=True)
+    if os.path.exists(DATA):
+        os.rename(DATA, f"{STATE}/discarded")
+        shutil.rmtree(f"{STATE}/discarded")
+
+
+def query_member(cluster, name, role, statement, **options):
+    """Connects to another machine's database as Patroni would. Returns a row, or None on failure."""
     import yaml
     from patroni import psycopg
 
     with open(f"{CONFIG}/patroni/patroni.yml") as file:
-        login = yaml.safe_load(file)["postgresql"]["authentication"]["replication"]
-    url = cluster.members[cluster.leader]["conn_url"]
+        login = yaml.safe_load(file)["postgresql"]["authentication"][role]
     try:
-        connection = psycopg.connect(url, user=login.pop("username"), replication=1, connect_timeout=5, **login)
+        connection = psycopg.connect(cluster.members[name]["conn_url"], user=login.pop("username"), connect_timeout=10,
+                                     tcp_user_timeout=10_000, **login, **options)
         try:
             cursor = connection.cursor()
-            cursor.execute("IDENTIFY_SYSTEM")
-            system_id, timeline, lsn, _ = cursor.fetchone()
-            return system_id, timeline, parse_lsn(lsn)
+            cursor.execute(statement)
+            return cursor.fetchone()
         finally:
             connection.close()
     except psycopg.Error:
         return None
+
+
+def identify_primary(cluster):
+    """Connects as a standby would. Returns the same as `read_control_file`, or None on failure."""
+    row = query_member(cluster, cluster.leader, "replication", "IDENTIFY_SYSTEM", replication=1)
+    return row and (row[0], row[1], parse_lsn(row[2]))
 
 
 class Postgres:
