@@ -41,8 +41,8 @@ final class MachineScenarios {
     FILL_PRIMARY,
     FILL_ALL,
     STOP_PROXY,
-SEPARATE_STANDBYS,
-MAINTENANCE,
+    SEPARATE_STANDBYS,
+    MAINTENANCE,
     LOSE_ALL_COPIES
   }
 
@@ -181,7 +181,10 @@ MAINTENANCE,
         var standbys = cluster.machinesExcept(primary);
         standbys.getFirst().setReaches(standbys.getLast(), false);
         cluster.awaitVerdict(primary, "no", "cannot connect to the database");
-        observeReturn("The standbys reach each other again", () -> standbys.getFirst().setReaches(standbys.getLast(), true), primary);
+        observeReturn(
+            "The standbys reach each other again",
+            () -> standbys.getFirst().setReaches(standbys.getLast(), true),
+            primary);
       }
       case MAINTENANCE -> maintain(primary);
       case LOSE_ALL_COPIES ->
@@ -286,7 +289,8 @@ MAINTENANCE,
     damage(machine, "kintsugi-etcd", "/var/lib/kintsugi-etcd/data/member/snap/db", 8192);
   }
 
-  private static void damage(TestMachine machine, String unit, String file, int bytes) throws Exception {
+  private static void damage(TestMachine machine, String unit, String file, int bytes)
+      throws Exception {
     machine.run("systemctl", "stop", unit);
     machine.run("dd", "if=/dev/urandom", "of=" + file, "bs=" + bytes, "count=1", "conv=notrunc");
     machine.run("systemctl", "start", unit);

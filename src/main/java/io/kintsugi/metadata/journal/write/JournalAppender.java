@@ -20,16 +20,22 @@ public final class JournalAppender {
   /// Short, so that the replicator can switch origins before its callers time out.
   private static final long TIMEOUT_MILLIS = 2_000;
 
+  /// A record may queue behind uploads on a slow line. A remote origin holds a copy only if no
+  /// local one can, so there is rarely another to switch to.
+  private static final long REMOTE_TIMEOUT_MILLIS = 8_000;
+
   private final RuntimeEnvironment env;
   private final Supplier<JournalFileName> fileNames;
   private final String originId;
   private final String incarnation;
+  private final boolean remote;
   private @Nullable JournalFileName file;
   private long sizeBytes;
 
   JournalAppender(RuntimeEnvironment env, OriginState origin, Supplier<JournalFileName> fileNames) {
     this.env = env;
     originId = origin.id();
+    remote = origin.remote();
     incarnation = Objects.requireNonNull(origin.incarnation(), "origin has no incarnation");
     this.fileNames = fileNames;
   }
@@ -54,7 +60,7 @@ public final class JournalAppender {
         .request(
             OriginJournalContract.APPEND_JOURNAL.at(originId),
             new AppendJournal(name.fileName(), incarnation, offset, record, last),
-            TIMEOUT_MILLIS)
+            remote ? REMOTE_TIMEOUT_MILLIS : TIMEOUT_MILLIS)
         .map(appended -> {
           if (Boolean.TRUE.equals(appended.closed())) {
             startNewFile();
@@ -68,8 +74,11 @@ public final class JournalAppender {
     sizeBytes = 0;
   }
 
-  /// Lets the origin check whether it has stalled, after it missed a record that others stored.
+  /// Lets the origin check whether it has stalled, after it missed a record that others stored. A
+  /// remote one also misses records while it logs in again.
   void reportLag() {
-    env.bus().request(OriginContract.CHECK_STALL.at(originId), new CheckOrigin(originId));
+    if (!remote) {
+      env.bus().request(OriginContract.CHECK_STALL.at(originId), new CheckOrigin(originId));
+    }
   }
 }

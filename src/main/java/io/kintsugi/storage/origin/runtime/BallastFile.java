@@ -22,6 +22,10 @@ public final class BallastFile {
   private static final Logger LOG = LoggerFactory.getLogger(BallastFile.class);
   private static final String PATH = JournalFileName.BALLAST_PATH;
   private static final long MAX_BYTES = 4L << 20;
+
+  /// Journal files on a remote origin are not padded, and the line may be slow.
+  private static final long MAX_REMOTE_BYTES = 256L << 10;
+
   private static final int RESERVE_DIVISOR = 16;
   private static final int BLOCK_BYTES = 256 * 1024;
 
@@ -31,7 +35,8 @@ public final class BallastFile {
   public static Future<EmptyResponse> ensure(ShardOrigin origin, EnsureBallast request) {
     origin.requireOwned(request.incarnation());
     var driver = origin.driver();
-    long sizeBytes = Math.min(MAX_BYTES, origin.liveConfig.reserveBytes() / RESERVE_DIVISOR);
+    long maxBytes = origin.liveConfig.remote() ? MAX_REMOTE_BYTES : MAX_BYTES;
+    long sizeBytes = Math.min(maxBytes, origin.liveConfig.reserveBytes() / RESERVE_DIVISOR);
     if (!driver.canAppend()
         || !origin.state().writable()
         || !origin.hasSpaceAboveReserve(sizeBytes)) {
