@@ -278,7 +278,8 @@ class KintsugiCliTest {
     var durability = "{\"buckets\":[],\"warnings\":[\"Encrypt photos\"]}";
     assertThat(runWithData(durability, "durability").out()).contains("WARNING: Encrypt photos");
     assertThat(runStatus(new Response(200, durability)).out()).contains("Encrypt photos");
-    var added = runWithData("{\"warning\":\"It is remote\"}", "origins", "add", "box", "sftp");
+    var checks = "{\"checks\":[{\"status\":\"warning\",\"text\":\"It is remote\"}]}";
+    var added = runWithData(checks, "origins", "add", "box", "sftp");
     assertThat(added.code()).isZero();
     assertThat(added.err()).contains("warning: It is remote");
   }

@@ -31,7 +31,7 @@ public final class RuleEditor {
   private static final Duration DEFAULT_WINDOW = Duration.ofMinutes(5);
   private static final int MAX_TITLE_LENGTH = 256;
   private static final int MAX_TEXT_LENGTH = 2_048;
-  private static final int MAX_INHIBITORS = 16;
+  private static final int MAX_INHIBITORS = 32;
 
   private RuleEditor() {}
 

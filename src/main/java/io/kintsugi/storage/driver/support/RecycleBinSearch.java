@@ -19,6 +19,8 @@ public final class RecycleBinSearch {
 
   private RecycleBinSearch() {}
 
+  /// Looks for recycle bins that would keep deleted files. Blocks.
+  ///
   /// @param root the path of the origin's root, in the form that `lookup` takes
   /// @param emptied whether the driver truncates files as it deletes them
   public static List<OriginFinding> inspect(String root, boolean emptied, Lookup lookup)

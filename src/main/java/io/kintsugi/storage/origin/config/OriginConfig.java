@@ -9,6 +9,7 @@ import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.contract.origin.TrafficBudget;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -57,9 +58,12 @@ public record OriginConfig(
   /// The current definition and probe settings of a running origin. Updated only on its host's
   /// context.
   public static final class LiveConfig {
+    private static final Duration MAX_RECONNECT_TIMEOUT = Duration.ofSeconds(20);
+
     private OriginDefinition definition;
     private @Nullable Duration probeInterval;
     private @Nullable Duration probeTimeout;
+    private volatile Duration reconnectTimeout = Duration.ZERO;
 
     public LiveConfig(OriginDefinition definition) {
       this.definition = definition;
@@ -79,7 +83,15 @@ public record OriginConfig(
     }
 
     public Duration probeTimeout(Duration defaultValue) {
-      return probeTimeout == null ? defaultValue : probeTimeout;
+      var timeout = probeTimeout == null ? defaultValue : probeTimeout;
+      return remote() ? Collections.max(List.of(timeout, reconnectTimeout)) : timeout;
+    }
+
+    /// Extends the timeout of a remote origin. After a dropped connection a probe must log in
+    /// first, which on a slow line takes several times as long as the last one did. Thread-safe.
+    public void recordProbeDuration(long nanos) {
+      reconnectTimeout =
+          Collections.min(List.of(Duration.ofNanos(5 * nanos), MAX_RECONNECT_TIMEOUT));
     }
 
     public void update(OriginDefinition changed) {

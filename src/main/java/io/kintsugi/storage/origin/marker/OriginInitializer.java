@@ -54,8 +54,6 @@ public final class OriginInitializer {
   /// timeout of a request to check the origin.
   private static final Duration RECOVERY_WAIT = Duration.ofSeconds(25);
 
-  private static final Duration MAX_RECONNECT_TIMEOUT = Duration.ofSeconds(20);
-
   private static final Observation ONLY_DATA =
       new Observation.MarkerMissing(OriginMarkerPolicy.RootContent.DATA_DIRECTORIES_ONLY);
 
@@ -142,10 +140,6 @@ public final class OriginInitializer {
 
   /// When the first of the current run of unanswered probes began, or null.
   private @Nullable Instant silentSince;
-
-  /// After a dropped connection a probe must log in first, which on a slow line takes several times
-  /// as long as the last probe did. Zero unless the origin is remote.
-  private volatile Duration reconnectTimeout = Duration.ZERO;
 
   public OriginInitializer(
       RuntimeEnvironment env,
@@ -286,16 +280,14 @@ public final class OriginInitializer {
 
   private Future<ShardOriginProbeResult> probeOnce(Attempt attempt, Duration minTimeout) {
     var markerDecoder = markerDecoder(attempt);
-    boolean remote = liveConfig.remote();
     return executor.run(
-        Collections.max(List.of(minTimeout, probeTimeout.get(), reconnectTimeout)),
+        Collections.max(List.of(minTimeout, probeTimeout.get())),
         () -> {
           long startNanos = env.nanos();
           var result =
               ShardOriginProbeResult.probe(driver, attempt.cluster().clusterId(), markerDecoder);
-          if (remote && result.isAnswered()) {
-            var estimate = Duration.ofNanos(env.nanos() - startNanos).multipliedBy(5);
-            reconnectTimeout = Collections.min(List.of(estimate, MAX_RECONNECT_TIMEOUT));
+          if (result.isAnswered()) {
+            liveConfig.recordProbeDuration(env.nanos() - startNanos);
           }
           // The files of an encrypted origin do not show which store they belong to.
           return result.observation().equals(ONLY_DATA) && keyState.hasForeignSpare()

@@ -182,7 +182,11 @@ public final class FileOrigin extends AbstractOrigin {
   /// dealt with.
   private FileOriginProbeResult probeAndRecover(@Nullable String expectedRoot, boolean inService)
       throws DriverException {
+    long startNanos = env.nanos();
     var result = FileOriginProbeResult.probe(driver);
+    if (result instanceof FileOriginProbeResult.RootFound) {
+      liveConfig.recordProbeDuration(env.nanos() - startNanos);
+    }
     if (!inService
         && (kind() == OriginKind.LOCAL || kind() == OriginKind.NFS)
         && FileOriginProbeResult.classify(result, expectedRoot) == MarkerState.OURS) {

@@ -187,7 +187,7 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
     var pass = awaitMirrorPass();
     assertThat(text("b", "k")).isEqualTo("text");
     assertThat(syncCount("locked/x")).isZero();
-    assertThat(pass.failed()).isEqualTo(1);
+    assertThat(pass.failed()).as("the directory, and the file that belongs in it").isEqualTo(2);
     assertThat(pass.reason()).contains("locked/x", DENIED);
   }
 

@@ -175,7 +175,7 @@ public final class ClusterCommand extends Subcommand {
     } catch (IOException e) {
       throw new CliException(
           "USAGE",
-          "Run this command with sudo on a machine that was installed from the files of 'kintsugi cluster init'.",
+          "Run this command with sudo on a machine that was installed from the files of 'cluster init'.",
           e);
     }
   }
