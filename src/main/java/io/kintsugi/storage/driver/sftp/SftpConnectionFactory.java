@@ -24,6 +24,7 @@ import org.apache.sshd.client.auth.keyboard.UserInteraction;
 import org.apache.sshd.client.auth.password.PasswordIdentityProvider;
 import org.apache.sshd.client.auth.password.UserAuthPassword;
 import org.apache.sshd.client.auth.password.UserAuthPasswordFactory;
+import org.apache.sshd.client.auth.pubkey.UserAuthPublicKey;
 import org.apache.sshd.client.auth.pubkey.UserAuthPublicKeyFactory;
 import org.apache.sshd.client.config.hosts.HostConfigEntryResolver;
 import org.apache.sshd.client.session.ClientSession;
@@ -37,6 +38,7 @@ import org.apache.sshd.common.cipher.Cipher;
 import org.apache.sshd.common.config.keys.FilePasswordProvider;
 import org.apache.sshd.common.config.keys.KeyUtils;
 import org.apache.sshd.common.io.IoSession;
+import org.apache.sshd.common.kex.extension.DefaultClientKexExtensionHandler;
 import org.apache.sshd.common.keyprovider.KeyIdentityProvider;
 import org.apache.sshd.core.CoreModuleProperties;
 import org.apache.sshd.sftp.SftpModuleProperties;
@@ -122,13 +124,23 @@ final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnecti
   private List<UserAuthFactory> authMethods() {
     var methods = new ArrayList<UserAuthFactory>();
     if (settings.keyFile() != null || settings.privateKey() != null) {
-      methods.add(UserAuthPublicKeyFactory.INSTANCE);
+      methods.add(new UnboundPublicKey());
     }
     if (settings.password() != null) {
       methods.add(new RecordingPassword());
       methods.add(new FallbackKeyboardInteractive());
     }
     return methods;
+  }
+
+  /// Avoids OpenSSH's host-bound login, which matters only to agents. It would name the plain key
+  /// of an expired host certificate, and the server would close the connection.
+  private static final class UnboundPublicKey extends UserAuthPublicKeyFactory {
+    @Override
+    public UserAuthPublicKey createUserAuth(ClientSession session) throws IOException {
+      session.removeAttribute(DefaultClientKexExtensionHandler.HOSTBOUND_AUTHENTICATION);
+      return super.createUserAuth(session);
+    }
   }
 
   private static final class RecordingPassword extends UserAuthPasswordFactory {

@@ -96,7 +96,8 @@ class SftpLoginIT {
     certifyHost("", "-n", "elsewhere");
     assertRefused(authority, "is unknown");
     certifyHost("KexAlgorithms diffie-hellman-group-exchange-sha256", "-n", "elsewhere");
-    assertRefused(authority, "is unknown");
+    // Apache SSHD cannot use any certificate in a group exchange, so the handshake itself fails.
+    assertThatThrownBy(() -> assertAccepted(authority)).isInstanceOf(DriverException.class);
   }
 
   @Test
