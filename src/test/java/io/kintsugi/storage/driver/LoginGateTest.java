@@ -1,7 +1,7 @@
 package io.kintsugi.storage.driver;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
 import java.time.Instant;
@@ -68,8 +68,8 @@ class LoginGateTest {
     }
     try (var threads = Executors.newFixedThreadPool(begun.size())) {
       for (var login : begun) {
-        threads.execute(
-            () -> catchThrowableOfType(DriverException.class, () -> present(login, "old")));
+        threads.execute(() ->
+            assertThatThrownBy(() -> present(login, "old")).isInstanceOf(DriverException.class));
       }
     }
     assertThat(attemptSeconds).hasSize(1);
