@@ -307,6 +307,7 @@ final class MachineScenarios {
         .untilAsserted(() ->
             assertThat(rest.get("/api/v1/monitoring/alerts").toString())
                 .contains("ClusterAtRisk", "is full"));
+    assertThat(rest.text("/metrics")).contains("kintsugi_cluster_survives_machine_loss 0");
     observeReturn("The disks are enlarged", () -> setFreeDatabaseSpace(10 * GIB), primary);
   }
 

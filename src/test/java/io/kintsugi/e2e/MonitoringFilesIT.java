@@ -198,9 +198,10 @@ class MonitoringFilesIT {
     // An embedded database has no replication; DatabaseReplicationIT covers these.
     expressions.removeIf(
         expression -> expression.matches("kintsugi_database_(commits|standbys).*"));
-    // This node has no forecast, rebuild, certificate, channel or notification target.
+    // This node has no forecast, rebuild, certificate, channel, notification target or cluster.
     expressions.removeIf(
-        Pattern.compile("full_in_seconds|rebuild_age|certificate_|channel_|notification_")
+        Pattern.compile(
+                "full_in_seconds|rebuild_age|certificate_|channel_|notification_|machine_loss")
             .asPredicate());
     await()
         .atMost(TIMEOUT)
