@@ -27,6 +27,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.openqa.selenium.By;
+import org.openqa.selenium.Keys;
 
 /// Tests the uploads of the dashboard and its System page, which share a node to save its start.
 @ExtendWith(NodeLogs.class)
@@ -170,7 +171,8 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
   void cancelAbortsTheUpload() throws IOException {
     startStuckUpload("cancelled");
     assertThat(unfinishedUploads()).hasSize(1);
-    browser.click("Cancel all");
+    // The panel changes its height with its texts, so a click could miss the button.
+    browser.driver().findElement(By.xpath("//button[.='Cancel all']")).sendKeys(Keys.ENTER);
     awaitTitle("1 cancelled");
     assertThat(call(adminToken, "GET", BUCKET + "/content?key=cancelled", null).status())
         .isEqualTo(404);
