@@ -180,6 +180,44 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Key"}}
 
+  /api/v1/session/keys:
+    get:
+      operationId: listOwnS3Keys
+      summary: List the S3 keys of a user who has signed in with a password
+      tags: [access]
+      x-permission: authenticated
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Keys"}}
+    post:
+      operationId: createOwnS3Key
+      summary: Create an S3 key that has the rights of the caller's policies
+      description: Needs a sign-in with a password. A user can have 100 keys.
+      tags: [access]
+      x-permission: authenticated
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                description: {type: string}
+                policy: {type: string, description: "The JSON text of a policy that must also allow each request"}
+                expires_in: {type: string, description: "A duration or never, which is the default"}
+              additionalProperties: false
+      responses:
+        "201": {description: Created, x-data: {$ref: "#/components/schemas/S3Key"}}
+
+  /api/v1/session/keys/{id}:
+    parameters:
+      - {name: id, in: path, required: true, description: Access key, schema: {type: string}}
+    delete:
+      operationId: removeOwnS3Key
+      summary: Revoke an S3 key of a user who has signed in with a password
+      tags: [access]
+      x-permission: authenticated
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/RemovedS3Key"}}
+
   /api/v1/s3-endpoint:
     get:
       operationId: getS3Endpoint
@@ -188,7 +226,7 @@ paths:
         The URL is derived from the host and port under which the caller has reached this API.
         Fails with 404 on a node that does not serve S3.
       tags: [access]
-      x-permission: monitoring:read
+      x-permission: authenticated
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Endpoint"}}
 

@@ -106,8 +106,10 @@ paths:
               properties:
                 action:
                   type: string
-                  enum: [pause, resume, cancel, sync, verify, finish, force-finish]
-                  description: finish catches up and verifies first; force-finish does neither
+                  enum: [pause, resume, cancel, sync, verify, finish, quick-finish, force-finish]
+                  description: >-
+                    finish catches up and verifies first; quick-finish does so without reading the
+                    copies back; force-finish does neither
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Import"}}
 
@@ -127,6 +129,7 @@ components:
           description: All buckets if omitted
           items: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"}
         merge: {type: boolean, description: Allows importing into buckets that exist here}
+        users: {type: boolean, description: "Also imports MinIO's users, groups, keys and policies"}
         dry_run: {type: boolean, description: Only counts and reports}
         access_key: {type: string, minLength: 1, maxLength: 256}
         secret_key: {type: string, minLength: 1, maxLength: 1024, description: Stored encrypted and never returned}
@@ -140,6 +143,13 @@ components:
     ImportChange:
       type: object
       properties:
+        hidden_keys:
+          type: array
+          maxItems: 2000
+          description: >-
+            BUCKET/KEY of objects that MinIO serves but does not list. The next pass copies them, and
+            later ones follow them even if this list is replaced.
+          items: {type: string, maxLength: 1100, pattern: "^[^/\\x00]+/[^\\x00]+$"}
         access_key: {type: string, minLength: 1, maxLength: 256}
         secret_key: {type: string, minLength: 1, maxLength: 1024, description: Stored encrypted and never returned}
         session_token: {type: string, minLength: 1, maxLength: 8192}
@@ -159,22 +169,33 @@ components:
         ca_certificates: {type: [string, "null"]}
         buckets: {type: array, items: {type: string}, description: Empty for all buckets}
         merge: {type: boolean}
+        users: {type: boolean}
         bytes_per_second: {type: integer}
         interval: {type: string}
         state: {type: string, enum: [running, paused, idle, failed, finished, cancelled]}
         steps:
           type: array
           description: The current step and those that follow
-          items: {type: string, enum: [dry-run, copy, verify, finish]}
+          items: {type: string, enum: [dry-run, copy, compare, verify, finish]}
         reason: {type: [string, "null"], description: Why it has failed or is waiting}
         failed_attempts: {type: integer, description: Interruptions in a row without progress}
         created_at: {type: string, format: date-time}
+        lag_seconds:
+          type: [integer, "null"]
+          description: The time since the start of the last copy pass without errors
+        progress:
+          type: [object, "null"]
+          description: Of the running pass, once the source's total is known
+          properties:
+            fraction: {type: number, description: "From 0 to 1, by bytes and versions"}
+            bytes_per_second: {type: integer}
+            eta_seconds: {type: [integer, "null"]}
         pass:
           type: [object, "null"]
           description: The current or latest pass
           properties:
             number: {type: integer}
-            kind: {type: string, enum: [dry-run, copy, verify]}
+            kind: {type: string, enum: [dry-run, copy, compare, verify]}
             started_at: {type: string, format: date-time}
             ended_at: {type: [string, "null"], format: date-time}
             buckets_done: {type: integer}
@@ -182,6 +203,22 @@ components:
             bucket: {type: [string, "null"], description: The bucket in progress}
             versions: {type: integer, description: Versions and delete markers examined}
             bytes: {type: integer}
+            total_versions: {type: [integer, "null"], description: "At the source, as last counted"}
+            total_bytes: {type: [integer, "null"]}
+            space:
+              type: [object, "null"]
+              description: What the copies of a dry run would take on the origins, with parity
+              properties:
+                layout: {type: string}
+                free_bytes: {type: [integer, "null"], description: Null if there is no known limit}
+                buckets:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      bucket: {type: string}
+                      bytes: {type: integer}
+                      disk_bytes: {type: integer}
             copied: {type: integer}
             copied_bytes: {type: integer}
             updated: {type: integer, description: Versions whose tags or lock were changed}
@@ -199,9 +236,9 @@ components:
           type: string
           enum:
             [customer-key, unreadable, corrupt, refused, conflict, different, changed, new-etag,
-             setting]
+             setting, rights, hidden]
         error: {type: boolean, description: False for a note}
-        bucket: {type: string}
+        bucket: {type: string, description: Empty if the issue concerns no bucket}
         key: {type: [string, "null"]}
         version_id: {type: [string, "null"]}
         message: {type: string}

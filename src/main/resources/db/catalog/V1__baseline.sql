@@ -891,7 +891,11 @@ CREATE TABLE import_task (
   pass             integer NOT NULL,
   error            text,
   created          timestamptz NOT NULL,
-  progress         text
+  progress         text,
+  -- Whether MinIO's users are imported too.
+  users            boolean NOT NULL,
+  -- BUCKET/KEY of objects that MinIO does not list. Null until they have been looked for.
+  hidden_keys      text[]
 );
 
 CREATE TABLE import_bucket (

@@ -100,7 +100,8 @@ record VerticleSettingsFactory(
                 HealVerticle.class, config -> new HealVerticle.Settings(config.clusterKeyFile())),
             new Wiring<>(
                 ImportVerticle.class,
-                config -> new ImportVerticle.Settings(config.clusterKeyFile())),
+                config ->
+                    new ImportVerticle.Settings(config.clusterKeyFile(), s3(config).accessKey())),
             new Wiring<>(
                 TreeVerticle.class,
                 config -> new TreeVerticle.Settings(config.metadataCacheBytes(), spool(config))),

@@ -750,10 +750,9 @@ class AccessControlIT {
             .replace("\"bob", "\"m-bob"));
     var archive = Files.write(temp.resolve("iam.zip"), MinioIamFixture.zip(files)).toString();
     secrets.addAll(List.of("carol/Secret+1", "photos-secret"));
-    assertThat(cli("import", "iam", archive, "--dry-run"))
-        .contains("Would create", "s3:signatureversion");
-    assertThat(cli("import", "iam", archive)).contains("skipped");
-    assertThat(cli("import", "iam", archive)).contains("Created 0,");
+    assertThat(importIam(archive, "--dry-run")).contains("Would create", "s3:signatureversion");
+    assertThat(importIam(archive)).contains("skipped");
+    assertThat(importIam(archive)).contains("Created 0,");
     var account = new Key("m-alice-photos", "photos-secret");
     assertThat(presignedGet(account, "photos").status()).isEqualTo(200);
     assertThat(presignedGet(account, "mine").status()).isEqualTo(403);
@@ -1171,6 +1170,16 @@ class AccessControlIT {
         .map(line -> line.substring(variable.length() + 1))
         .findFirst()
         .orElseThrow();
+  }
+
+  /// Some items of the archive are skipped.
+  private String importIam(String... args) {
+    var command = Stream.concat(Stream.of("import", "iam"), Stream.of(args)).toArray(String[]::new);
+    var result =
+        CliResult.run(
+            Map.of("KINTSUGI_URL", node.httpUrl(), "KINTSUGI_TOKEN", adminToken), command);
+    assertThat(result.code()).as(result.toString()).isOne();
+    return result.out();
   }
 
   private String cli(String... args) {

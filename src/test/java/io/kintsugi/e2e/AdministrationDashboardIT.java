@@ -145,7 +145,7 @@ class AdministrationDashboardIT extends DashboardFixture {
   @Test
   void targetKeepsItsUrlAndTokenWhenEdited() {
     try (var receiver = new WebhookReceiver()) {
-      open("integrations?tab=targets");
+      open("integrations");
       browser.click("Add target");
       browser.type("[name=name]", "PRIMARY");
       browser.type("[name=url]", receiver.url() + "/hook");
@@ -170,7 +170,7 @@ class AdministrationDashboardIT extends DashboardFixture {
   @Test
   void dryRunOfChosenBucketsReportsConflicts() {
     var key = admin("POST", "/api/v1/keys", "{\"grants\": {\"*\": \"owner\"}}");
-    open("integrations");
+    open("import");
     browser.click("New import");
     browser.type("[name=endpoint]", node.s3Url());
     browser.type("[name=access_key]", key.getString("access_key"));
@@ -238,13 +238,13 @@ class AdministrationDashboardIT extends DashboardFixture {
     var archive =
         Files.write(temp.resolve("iam.zip"), MinioIamFixture.zip(MinioIamFixture.files()));
     var users = admin("GET", "/api/v1/users", null);
-    open("users?tab=import");
+    open("import");
     browser.type("[name=archive]", archive.toString());
     browser.click("Check archive");
     browser.awaitText("#iam-report", "Nothing has been imported yet");
     browser.assertAccessible();
     assertThat(admin("GET", "/api/v1/users", null)).isEqualTo(users);
-    browser.click("Import");
+    click("//*[@id='iam-report']//button");
     submit("Import");
     assertThat(admin("GET", "/api/v1/users", null).getJsonArray("users"))
         .hasSizeGreaterThan(users.getJsonArray("users").size());
@@ -300,7 +300,8 @@ class AdministrationDashboardIT extends DashboardFixture {
           List.of(
               "aws s3 cp key.json s3://backups/aws",
               "rclone copyto key.json kintsugi:backups/rclone",
-              "restic init && restic backup key.json");
+              "restic init && restic backup key.json",
+              "mc cp key.json kintsugi/backups/mc");
       for (int i = 0; i < commands.size(); i++) {
         shell()
             .withEnv("RESTIC_PASSWORD", PASSWORD)

@@ -266,6 +266,52 @@ class ImportIT {
   }
 
   @Test
+  void passOverAnUnchangedBucketAsksForNoVersion() {
+    var bucket = source.bucket("unchanged").versioned();
+    addHistory(bucket);
+    var id = begin(0, "unchanged");
+    int requests = source.objectRequests.get();
+
+    assertThat(run(0, "sync " + id).path("lag_seconds").isNumber()).isTrue();
+    assertThat(source.objectRequests).hasValue(requests);
+  }
+
+  @Test
+  void progressCountsTheBytesOfAVersionThatIsStillInTransit() {
+    var only = source.bucket("halfway").add("key", "null", PART);
+    only.fault = Fault.STALL;
+    var id = begin(0, "halfway --detach");
+
+    var task =
+        await()
+            .until(
+                () -> run(0, "status " + id),
+                found -> found.at("/progress/fraction").asDouble() > 0.4);
+    assertThat(task.at("/progress/fraction").asDouble()).isLessThan(0.6);
+    assertThat(task.at("/pass/total_bytes").asInt()).isEqualTo(PART.length);
+    assertThat(cli("import status " + id).out()).contains("0 of 1 versions", "/s", "left");
+    only.fault = Fault.NONE;
+    run(0, "status --wait " + id);
+  }
+
+  @Test
+  void denyOfAnotherServerThanMinioStillAppliesToKeys() {
+    source
+        .bucket("denied")
+        .settings
+        .put(
+            "policy",
+            """
+            {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Principal": "*",
+             "Action": "s3:DeleteObject", "Resource": "arn:aws:s3:::denied/*"}]}
+            """);
+    begin(0, "denied");
+
+    assertThatThrownBy(() -> s3().deleteObject(r -> r.bucket("denied").key("key")))
+        .hasMessageContaining("403");
+  }
+
+  @Test
   void eventsNameVersionsByTheIdsOfTheSource() throws Exception {
     var bucket = source.bucket("announced").versioned();
     var id = begin(0, "announced");

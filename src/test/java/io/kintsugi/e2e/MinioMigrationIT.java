@@ -1,31 +1,28 @@
 package io.kintsugi.e2e;
 
+import static io.kintsugi.e2e.RunningMinio.ROOT;
+import static io.kintsugi.e2e.RunningMinio.connect;
+import static io.kintsugi.e2e.RunningMinio.secretOf;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.tool.cli.CliResult;
-import java.net.InetAddress;
-import java.net.ServerSocket;
+import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
-import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Replaces a real MinIO, after which its clients continue with only the endpoint changed (F6).
@@ -33,74 +30,24 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 @ExtendWith(NodeLogs.class)
 @Tag("long")
 class MinioMigrationIT {
-  private static final String ROOT = "minio-root";
+
   private static final List<String> BUCKETS = List.of("backups", "photos", "records", "site");
 
   @TempDir private Path work;
-  private @Nullable Process minio;
-  private String minioUrl = "";
-  private String mcProgram = "mc";
+  private RunningMinio minio;
+
+  @BeforeEach
+  void startMinio() throws IOException {
+    minio = new RunningMinio(work);
+  }
 
   @AfterEach
-  void stopMinio() throws InterruptedException {
-    if (minio != null) {
-      minio.destroyForcibly().waitFor();
-    }
+  void stopMinio() {
+    minio.close();
   }
 
-  private static String secretOf(String user) {
-    return user + "-secret-key";
-  }
-
-  private static NodeS3Client connect(String url, String user) {
-    return new NodeS3Client(
-        url, StaticCredentialsProvider.create(AwsBasicCredentials.create(user, secretOf(user))));
-  }
-
-  private void startMinio() throws Exception {
-    try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      minioUrl = "http://127.0.0.1:" + socket.getLocalPort();
-    }
-    var builder =
-        new ProcessBuilder(
-                "minio",
-                "server",
-                "--address",
-                URI.create(minioUrl).getAuthority(),
-                "--certs-dir",
-                work.resolve("certs").toString(),
-                work.resolve("minio").toString())
-            .redirectErrorStream(true)
-            .redirectOutput(work.resolve("minio.log").toFile());
-    builder
-        .environment()
-        .putAll(
-            Map.of(
-                "MINIO_ROOT_USER",
-                ROOT,
-                "MINIO_ROOT_PASSWORD",
-                secretOf(ROOT),
-                "MINIO_KMS_SECRET_KEY",
-                "key:" + Base64.getEncoder().encodeToString(new byte[32]),
-                "MINIO_CI_CD",
-                "on",
-                "MINIO_BROWSER",
-                "off",
-                "MINIO_UPDATE",
-                "off"));
-    minio = builder.start();
-    // On Debian, mc is Midnight Commander.
-    if (new CommandRunner(work).run("sh", "-c", "command -v minio-client").exitCode() == 0) {
-      mcProgram = "minio-client";
-    }
-    await().atMost(Duration.ofSeconds(60)).ignoreExceptions().until(() -> mc("ls old") != null);
-  }
-
-  private String mc(String command) throws Exception {
-    return new CommandRunner(work)
-        .withEnv("HOME", work.toString())
-        .withEnv("MC_HOST_old", minioUrl.replace("//", "//" + ROOT + ":" + secretOf(ROOT) + "@"))
-        .runChecked("sh", "-c", "cd \"$HOME\" && " + mcProgram + " " + command);
+  private void mc(String command) throws Exception {
+    minio.run("mc " + command.replaceAll(" old\\b", " s"));
   }
 
   private String restic(String url, String command) throws Exception {
@@ -150,8 +97,8 @@ class MinioMigrationIT {
     old.put("records", "unlocked", new byte[10]);
     mc("retention set --default compliance 30d old/records");
     old.put("records", "contract", new byte[20]);
-    restic(minioUrl, "init");
-    restic(minioUrl, "backup files");
+    restic(minio.url(), "init");
+    restic(minio.url(), "backup files");
   }
 
   private static List<String> describe(NodeS3Client store, String bucket) {
@@ -200,13 +147,12 @@ class MinioMigrationIT {
 
   @Test
   void clientsContinueWithOnlyTheEndpointChanged() throws Exception {
-    startMinio();
     try (var node = RunningNode.start(Files.createDirectory(work.resolve("node")));
-        var old = connect(minioUrl, ROOT);
+        var old = connect(minio.url(), ROOT);
         var admin = new NodeS3Client(node.s3Url())) {
       fillMinio(old);
-      cli(node, "import start --dry-run " + minioUrl);
-      cli(node, "import start " + minioUrl);
+      cli(node, "import start --dry-run " + minio.url());
+      cli(node, "import start " + minio.url());
       // The applications keep working.
       mc("legalhold set old/records/contract");
       mc("retention set governance 5d old/records/unlocked");
@@ -214,10 +160,10 @@ class MinioMigrationIT {
       mc("rm old/photos/summed");
       old.client().deleteObject(r -> r.bucket("photos").key("cat ü+1.jpg").versionId("null"));
       old.put("site", "index.html", "welcome".getBytes(UTF_8));
-      assertThat(cli(node, "import sync import-2")).contains("copied 2", "updated 3, deleted 1");
-      assertThat(cli(node, "import finish import-2")).contains("finished");
+      assertThat(cli(node, "import sync import-2")).contains("copied 2", "deleted 1");
+      assertThat(cli(node, "import finish import-2")).contains("finished", "tags or locks of 3");
       mc("admin cluster iam export old");
-      cli(node, "import iam " + work.resolve("old-iam-info.zip"));
+      cli(node, "import iam " + work.resolve("s-iam-info.zip"));
       for (var bucket : BUCKETS) {
         assertThat(describe(admin, bucket)).containsExactlyElementsOf(describe(old, bucket));
       }

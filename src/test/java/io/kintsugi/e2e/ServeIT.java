@@ -158,10 +158,13 @@ class ServeIT {
 
   @Test
   @Order(1)
-  void cliSuggestsHttpsWhenItIsSentToTheTlsPortInPlainText() throws Exception {
+  void plainHttpOnATlsPortIsToldToUseHttps() throws Exception {
     var url = server.printed("http").replace("https:", "http:");
 
     assertThat(release.run(Map.of(), "status", "--url", url).output()).contains("uses TLS");
+    var s3 = server.printed("s3").replace("https:", "http:");
+    assertThat(new CommandRunner(directory).runChecked("curl", "-s", s3))
+        .contains("<Message>This port uses TLS");
   }
 
   @Test

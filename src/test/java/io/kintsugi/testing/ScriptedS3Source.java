@@ -130,6 +130,7 @@ public final class ScriptedS3Source implements AutoCloseable {
   private final Map<String, SourceData> buckets = new ConcurrentSkipListMap<>();
   public final Set<String> methods = ConcurrentHashMap.newKeySet();
   public final AtomicInteger downloads = new AtomicInteger();
+  public final AtomicInteger objectRequests = new AtomicInteger();
 
   /// If set, every request fails with this error code.
   public volatile @Nullable String error;
@@ -181,6 +182,7 @@ public final class ScriptedS3Source implements AutoCloseable {
     } else if (bucket == null) {
       fail(exchange, 404, "NoSuchBucket", "");
     } else if (path.length == 2) {
+      objectRequests.incrementAndGet();
       serve(exchange, bucket, path[1], query);
     } else if (query.containsKey("versions")) {
       send(exchange, 200, list(bucket, query));

@@ -18,6 +18,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -98,7 +99,31 @@ public final class BucketPolicyParser {
     return denials.isEmpty() ? Optional.empty() : Optional.of(root.toString());
   }
 
-  private static JsonNode readJson(String text) {
+  /// Returns the resources that a valid policy names, without their ARN prefix, and the actions
+  /// that it names for each. A pattern that also matches objects is listed a second time, with
+  /// `/*`.
+  static Map<String, Set<S3Action>> listActionsByResource(String policy) {
+    var named = new TreeMap<String, Set<S3Action>>();
+    var all = readJson(policy).path("Statement");
+    for (var statement : all.isArray() ? all : List.of(all)) {
+      var actions = parseActions(strings(either(statement, "Action"), "Action"));
+      var resources =
+          statement.has("Resource") ? strings(statement.get("Resource"), "Resource") : List.of("*");
+      resources.stream()
+          .map(BucketPolicyParser::pathOf)
+          .flatMap(path ->
+              path.endsWith("*") && !path.contains("/")
+                  ? Stream.of(path, path + "/*")
+                  : Stream.of(path))
+          .forEach(path ->
+              named
+                  .computeIfAbsent(path, _ -> EnumSet.noneOf(S3Action.class))
+                  .addAll(statement.has("NotAction") ? EnumSet.complementOf(actions) : actions));
+    }
+    return named;
+  }
+
+  static JsonNode readJson(String text) {
     try {
       return JSON.readTree(text);
     } catch (JsonProcessingException e) {

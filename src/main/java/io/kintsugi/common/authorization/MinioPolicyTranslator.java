@@ -37,6 +37,9 @@ public final class MinioPolicyTranslator {
 
   private static final String ALL_ACTIONS = "s3:*";
   private static final String ALL_RESOURCES = "arn:aws:s3:::*";
+  private static final String DENIES_SHARING =
+      "It cannot share objects in MinIO, so an ACL such as public-read is denied.";
+  private static final String SOURCE_PREFIX = "Translated from ";
   private static final int MAX_NOTES = 10;
   private static final int MAX_QUOTED_CHARS = 80;
 
@@ -95,6 +98,53 @@ public final class MinioPolicyTranslator {
           List.of("It is malformed or too large, and denies everything instead."));
     }
     return new Translation(document, translator.notes.stream().limit(MAX_NOTES).toList());
+  }
+
+  /// Translates a policy that a script has sent, and may read back to compare it. The result holds
+  /// the original in its `Id`, if that fits. Throws [IllegalArgumentException] if a part would be
+  /// lost.
+  public static String translateFully(String policy) {
+    var source = BucketPolicyParser.readJson(policy);
+    var translation = translate(source);
+    var losses = translation.notes().stream().filter(note -> !note.equals(DENIES_SHARING)).toList();
+    if (!losses.isEmpty()) {
+      throw new IllegalArgumentException(
+          "The policy would allow less than it says. " + String.join(" ", losses));
+    }
+    var document =
+        ((ObjectNode) BucketPolicyParser.readJson(translation.document()))
+            .put("Id", SOURCE_PREFIX + source)
+            .toString();
+    return isValid(document) ? document : translation.document();
+  }
+
+  /// Returns whether the policy of a service account is absent or entirely empty, which means that
+  /// the account has the rights of its parent.
+  public static boolean isEmpty(JsonNode policy) {
+    return policy.isMissingNode()
+        || policy.isNull()
+        || (policy.isObject()
+            && policy.path("Version").asText().isEmpty()
+            && !policy.hasNonNull("Statement"));
+  }
+
+  /// Returns the original of [#translateFully], or the document if that has been edited since.
+  public static String sourceOf(String document) {
+    var id = BucketPolicyParser.readJson(document).path("Id").asText();
+    var source = id.startsWith(SOURCE_PREFIX) ? id.substring(SOURCE_PREFIX.length()) : "";
+    try {
+      return translateFully(source).equals(document) ? source : document;
+    } catch (IllegalArgumentException _) {
+      return document;
+    }
+  }
+
+  /// Returns a document as [#translate] would, whether or not it holds its original.
+  public static String withoutSource(String document) {
+    var source = sourceOf(document);
+    return source.equals(document)
+        ? document
+        : translate(BucketPolicyParser.readJson(source)).document();
   }
 
   private Optional<ObjectNode> statement(JsonNode source) {
@@ -157,7 +207,7 @@ public final class MinioPolicyTranslator {
   }
 
   private ObjectNode denySharing() {
-    notes.add("It cannot share objects in MinIO, so an ACL such as public-read is denied.");
+    notes.add(DENIES_SHARING);
     var statement = denyAll().put("Action", S3Action.PUT_OBJECT_ACL.policyName());
     statement.putObject("Condition").putObject("StringNotEquals").put("s3:x-amz-acl", "private");
     return statement;

@@ -219,6 +219,16 @@ public final class AccessContract {
           id, kind, user, description, permissions, grants, created, expires, policy, value);
     }
 
+    public Credential withOwner(String owner, Map<String, GrantLevel> levels) {
+      return new Credential(
+          id, kind, owner, description, permissions, levels, created, expires, policy, disabled);
+    }
+
+    /// Returns whether this is the key that its user is [named after](AccessSyntax#toUserName).
+    public boolean namesItsUser() {
+      return kind == CredentialKind.S3_KEY && AccessSyntax.toUserName(id).equals(user);
+    }
+
     /// Returns the caller without the policies of the user.
     public Principal toPrincipal() {
       return new Principal(user, id, permissions, grants, expires).narrowedBy(policy);

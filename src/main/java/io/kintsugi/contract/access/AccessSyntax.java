@@ -1,5 +1,6 @@
 package io.kintsugi.contract.access;
 
+import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
 
@@ -32,6 +33,11 @@ public final class AccessSyntax {
 
   public static boolean isUserName(String name) {
     return USER_NAME.matcher(name).matches();
+  }
+
+  /// Returns the name of the user that an access key stands for, as each user's key does in MinIO.
+  public static String toUserName(String accessKey) {
+    return accessKey.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9._@-]", "-");
   }
 
   public static boolean isGroupOrPolicyName(String name) {

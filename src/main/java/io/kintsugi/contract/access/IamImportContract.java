@@ -3,6 +3,7 @@ package io.kintsugi.contract.access;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Bus API for the import of the archive that `mc admin cluster iam export` writes.
@@ -19,7 +20,17 @@ public final class IamImportContract {
   ///
   /// @param archive the ZIP file in Base64
   /// @param rootUser the name of MinIO's root user, whose service accounts are otherwise skipped
-  public record ImportIam(String archive, @Nullable String rootUser, boolean dryRun) {
+  /// @param bucketPolicies the policies here by bucket, if the notes are to list each decision that
+  ///   differs from MinIO's
+  public record ImportIam(
+      String archive,
+      @Nullable String rootUser,
+      boolean dryRun,
+      @Nullable Map<String, String> bucketPolicies) {
+    public ImportIam(String archive, @Nullable String rootUser, boolean dryRun) {
+      this(archive, rootUser, dryRun, null);
+    }
+
     @Override
     public String toString() {
       return "ImportIam[dryRun=" + dryRun + "]";

@@ -1,9 +1,11 @@
 package io.kintsugi.contract.access;
 
+import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.User;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
@@ -50,6 +52,16 @@ public final class IdentityContract {
 
   public static final RpcMethod<SetKeyDisabled, Credential> SET_KEY_DISABLED =
       new RpcMethod<>("access.call.set-key-disabled.v1", SetKeyDisabled.class, Credential.class);
+
+  /// Replaces the secret, description, policy and expiry of an S3 key.
+  public static final RpcMethod<ReplaceKey, Credential> REPLACE_KEY =
+      new RpcMethod<>("access.call.replace-key.v1", ReplaceKey.class, Credential.class);
+
+  /// Creates a user who is [named after](AccessSyntax#toUserName) a key and can sign in with its
+  /// secret, or replaces that secret. Fails with CONFLICT if the key or the name is another's, and
+  /// with `what=name-reserved` if a removed user had the name.
+  public static final RpcMethod<PutKeyUser, UserIdentity> PUT_KEY_USER =
+      new RpcMethod<>("access.call.put-key-user.v1", PutKeyUser.class, UserIdentity.class);
 
   /// Creates or updates the users and keys of a node's configuration, in one transaction. Fails
   /// with CONFLICT if one of them would take over another. Addressed to that node.
@@ -197,6 +209,15 @@ public final class IdentityContract {
   }
 
   public record SetKeyDisabled(String accessKey, boolean disabled) {}
+
+  /// A null secret keeps the present one.
+  public record ReplaceKey(
+      ChosenKey key, String description, @Nullable String policy, @Nullable Instant expires) {}
+
+  /// A user and the key that it is named after.
+  ///
+  /// @param reusesName whether the caller has checked that nothing refers to a removed user's name
+  public record PutKeyUser(ChosenKey key, boolean disabled, boolean reusesName) {}
 
   private IdentityContract() {}
 }

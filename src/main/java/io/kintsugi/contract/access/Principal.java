@@ -36,6 +36,9 @@ public record Principal(
   /// The credential id of the token that a node prints while its catalog is fenced.
   public static final String TEMPORARY_TOKEN_ID = "temporary";
 
+  /// Starts the credential id of a user who has signed in with a password.
+  public static final String PASSWORD_ID_PREFIX = "password:";
+
   public static final String ALL_BUCKETS = "*";
 
   /// The name under which the block store is granted.

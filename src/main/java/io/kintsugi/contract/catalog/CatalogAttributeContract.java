@@ -12,6 +12,12 @@ import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for the configuration documents of buckets and the attributes of object versions.
 public final class CatalogAttributeContract {
+  /// Finds a bucket policy, an ACL or a notification target that may give a right to a user's name.
+  /// Reads every version.
+  public static final RpcMethod<FindUserReference, UserReference> FIND_USER_REFERENCE =
+      new RpcMethod<>(
+          "catalog.call.find-user-reference.v1", FindUserReference.class, UserReference.class);
+
   /// How long a gateway may use documents after it began to load them.
   public static final Duration DOCUMENT_TTL = Duration.ofSeconds(1);
 
@@ -132,6 +138,11 @@ public final class CatalogAttributeContract {
       return updated;
     }
   }
+
+  public record FindUserReference(String user) {}
+
+  /// What refers to a user, such as `bucket photos`; null if nothing does.
+  public record UserReference(@Nullable String place) {}
 
   private CatalogAttributeContract() {}
 }

@@ -45,6 +45,7 @@ public final class CatalogImportContract {
   /// A row of `import_task`.
   ///
   /// @param credentials encrypted with the cluster key; null once the import has ended
+  /// @param hiddenKeys see [ImportContract.ChangeImport]; null if none were looked for
   /// @param pass the number of the current or latest pass
   /// @param progress a `PassReport` as JSON. It may be that of an earlier pass.
   public record ImportRow(
@@ -52,6 +53,7 @@ public final class CatalogImportContract {
       ImportSource source,
       ImportPace pace,
       @Nullable String credentials,
+      @Nullable List<String> hiddenKeys,
       ImportState state,
       List<ImportStep> steps,
       int pass,

@@ -2,6 +2,7 @@ package io.kintsugi.contract.importer;
 
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
@@ -79,10 +80,16 @@ public final class ImportContract {
     /// A pass that counts what [#COPY] would do.
     DRY_RUN,
     COPY,
-    /// A pass that reports every difference, and reads all imported data.
+    /// A pass that follows changed tags and locks, and reports every other difference.
+    COMPARE,
+    /// Like [#COMPARE], and also reads all imported data.
     VERIFY,
     /// Ends the import, unless the preceding verification has found a difference.
-    FINISH
+    FINISH;
+
+    public boolean compares() {
+      return this == COMPARE || this == VERIFY;
+    }
   }
 
   public enum ImportAction implements LabeledEnum {
@@ -94,6 +101,8 @@ public final class ImportContract {
     VERIFY,
     /// Catches up, verifies and ends the import.
     FINISH,
+    /// Like [#FINISH], without reading the copies back.
+    QUICK_FINISH,
     /// Ends the import as it is.
     FORCE_FINISH,
     /// Forgets an import that has ended.
@@ -118,7 +127,11 @@ public final class ImportContract {
     /// The source's ETag is no digest of the content, so the copy has another one.
     NEW_ETAG(false),
     /// A bucket setting, or a part of it, was left out or made stricter.
-    SETTING(false);
+    SETTING(false),
+    /// A user or key of MinIO has other rights here.
+    RIGHTS(false),
+    /// Objects that MinIO does not list were not looked for, or were found without their history.
+    HIDDEN(false);
 
     private final boolean error;
 
@@ -137,13 +150,15 @@ public final class ImportContract {
   /// @param caCertificates in PEM format; null for the default trust store
   /// @param buckets empty for all buckets
   /// @param merge whether buckets that exist here may be imported into
+  /// @param users whether to import MinIO's users, groups, keys and policies too
   public record ImportSource(
       String endpoint,
       String region,
       boolean pathStyle,
       @Nullable String caCertificates,
       List<String> buckets,
-      boolean merge) {
+      boolean merge,
+      boolean users) {
     public ImportSource {
       buckets = List.copyOf(buckets);
     }
@@ -185,11 +200,14 @@ public final class ImportContract {
   }
 
   /// Null members keep their values.
+  ///
+  /// @param hiddenKeys `BUCKET/KEY` of objects that MinIO serves but does not list
   public record ChangeImport(
       String id,
       @Nullable Long bytesPerSecond,
       @Nullable Long intervalMillis,
-      @Nullable SourceCredentials credentials) {}
+      @Nullable SourceCredentials credentials,
+      @Nullable List<String> hiddenKeys) {}
 
   public record ControlImport(String id, ImportAction action) {}
 
@@ -199,6 +217,7 @@ public final class ImportContract {
   /// @param reason why the import has failed or is waiting
   /// @param failedAttempts how often in a row the current pass was interrupted without progress
   /// @param pass the current or latest pass
+  /// @param progress null unless that pass is running and its total is known
   public record ImportStatus(
       String id,
       ImportSource source,
@@ -208,7 +227,8 @@ public final class ImportContract {
       @Nullable String reason,
       int failedAttempts,
       Instant created,
-      @Nullable PassReport pass) {
+      @Nullable PassReport pass,
+      @Nullable PassProgress progress) {
     public ImportStatus {
       steps = List.copyOf(steps);
     }
@@ -219,6 +239,9 @@ public final class ImportContract {
   /// @param bucket the bucket in progress. Those with lower names are done.
   /// @param afterKey the last key of `bucket` that is done; null if none is
   /// @param issues the first of the issues that `counts` includes
+  /// @param totals what the source holds, as last counted; null until then
+  /// @param caughtUp the start of the last copy pass without errors. All older versions are here.
+  /// @param space what the copies of a dry run would need
   public record PassReport(
       int number,
       ImportStep kind,
@@ -229,11 +252,35 @@ public final class ImportContract {
       @Nullable String bucket,
       @Nullable String afterKey,
       PassCounts counts,
-      List<ImportIssue> issues) {
+      List<ImportIssue> issues,
+      @Nullable SourceTotals totals,
+      @Nullable Instant caughtUp,
+      @Nullable SpaceEstimate space) {
     public PassReport {
       issues = List.copyOf(issues);
     }
   }
+
+  public record SourceTotals(long versions, long bytes) {}
+
+  /// How far a running pass has come.
+  ///
+  /// @param fraction from 0 to 1, by bytes and versions
+  /// @param bytesPerSecond the average rate of transfers since the pass started or resumed
+  public record PassProgress(double fraction, long bytesPerSecond, @Nullable Long etaSeconds) {}
+
+  /// The space that new buckets would take, with parity.
+  ///
+  /// @param freeBytes how much of it the origins can still take; null if they report no limit
+  public record SpaceEstimate(
+      ErasureLayout layout, @Nullable Long freeBytes, List<BucketSpace> buckets) {
+    public SpaceEstimate {
+      buckets = List.copyOf(buckets);
+    }
+  }
+
+  /// The size of the versions to copy, and of their shards.
+  public record BucketSpace(String bucket, long bytes, long diskBytes) {}
 
   /// In a dry run, the changes are those that a real pass would make.
   ///
@@ -250,6 +297,7 @@ public final class ImportContract {
       long errors,
       long notes) {}
 
+  /// The bucket is empty if the issue concerns none.
   public record ImportIssue(
       ImportIssueCode code,
       String bucket,

@@ -189,7 +189,11 @@ public final class RestAccessControl {
   }
 
   boolean isAudited(ApiOperation operation) {
-    return rule(operation) instanceof PermissionRequired rule && rule.audited();
+    return switch (rule(operation)) {
+      case PermissionRequired rule -> rule.audited();
+      case Authenticated rule -> rule.audited();
+      default -> false;
+    };
   }
 
   Future<RestResponse> runAudited(

@@ -15,7 +15,9 @@ sealed interface RestAccessRule {
   record Open() implements RestAccessRule {}
 
   /// Any valid token or session. The handler shows only what concerns its caller.
-  record Authenticated() implements RestAccessRule {}
+  ///
+  /// @param audited whether the operation changes the caller's keys
+  record Authenticated(boolean audited) implements RestAccessRule {}
 
   /// A token with a permission.
   ///
@@ -40,7 +42,8 @@ sealed interface RestAccessRule {
       return new Open();
     }
     if (declared.equals("authenticated")) {
-      return new Authenticated();
+      return new Authenticated(
+          !operation.method().equals("GET") && operation.path().contains("/keys"));
     }
     if (declared.startsWith("data:")) {
       boolean blockStore = operation.path().startsWith("/api/v1/blocks");

@@ -171,13 +171,16 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
     routes.addAll(new CatalogResource(env).routes());
     routes.addAll(
         new AccessResource(env, settings().declaredUsers(), settings().declaredKeys()).routes());
-    var proxies = new TrustedProxies(settings().api().listener().trustedProxies(), false);
-    routes.addAll(
-        new S3EndpointResource(HttpServerRegistry.of(vertx), proxies, settings().s3()).routes());
+    routes.addAll(s3Endpoint().routes());
     routes.addAll(new IdentityResource(env).routes());
     routes.addAll(new BackupResource(env).routes());
     routes.addAll(pages.routes());
     return routes;
+  }
+
+  private S3EndpointResource s3Endpoint() {
+    var proxies = new TrustedProxies(settings().api().listener().trustedProxies(), false);
+    return new S3EndpointResource(HttpServerRegistry.of(vertx), proxies, settings().s3());
   }
 
   /// Gives a standalone control or worker its own metrics, and refuses the storage operations.
@@ -268,6 +271,7 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
     var builder =
         RouterBuilder.create(vertx, contract.routing())
             .rootHandler(pipeline::onRequestStart)
+            .rootHandler(s3Endpoint()::refuseS3Client)
             .rootHandler(pipeline::limitFileTransfers);
     bind(contract, routes)
         .forEach((operation, route) -> {

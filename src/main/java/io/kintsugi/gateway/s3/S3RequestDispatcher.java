@@ -4,6 +4,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
+import io.kintsugi.gateway.s3.admin.MinioAdminHandler;
 import io.kintsugi.gateway.s3.auth.AuthenticatedRequest;
 import io.kintsugi.gateway.s3.auth.S3Authenticator;
 import io.kintsugi.gateway.s3.auth.S3KeyResolver;
@@ -39,6 +40,7 @@ import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.http.S3RequestMetrics;
 import io.kintsugi.gateway.s3.http.UnauthorizedBody;
 import io.kintsugi.gateway.s3.notification.NotificationHandlers;
+import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
 import io.kintsugi.gateway.s3.protocol.S3OperationParser;
@@ -51,6 +53,7 @@ import io.kintsugi.gateway.s3.tree.TreeHandlers;
 import io.kintsugi.gateway.s3.tree.TreeMultipartHandlers;
 import io.kintsugi.gateway.s3.tree.TreeWriteHandlers;
 import io.kintsugi.gateway.web.GatewayMemoryLimiter;
+import io.kintsugi.gateway.web.HttpServerRegistry;
 import io.kintsugi.gateway.web.LocalAccessPolicy;
 import io.kintsugi.gateway.web.RequestTurns;
 import io.kintsugi.gateway.web.TenantScheduler;
@@ -109,6 +112,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final ConnectionLimiter connections;
   private final TenantScheduler scheduler;
   private final StsHandler sts;
+  private final MinioAdminHandler minioAdmin;
+  private final HttpServerRegistry servers;
 
   S3RequestDispatcher(
       Vertx vertx,
@@ -170,6 +175,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     this.connections = connections;
     scheduler = TenantScheduler.of(vertx);
     sts = new StsHandler(env, authenticator);
+    minioAdmin = new MinioAdminHandler(vertx, env, authenticator);
+    servers = HttpServerRegistry.of(vertx);
   }
 
   void onRequest(HttpServerRequest request) {
@@ -232,12 +239,21 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     if (probe != null) {
       return UnauthorizedBody.holdDuring(exchange, probeHandlers.handle(exchange, probe));
     }
+    if (hostBucket == null && isForRestPort(head) && servers.ports().containsKey("rest")) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_REQUEST,
+          "This is the S3 port. The dashboard and the REST API are on port %d of this node."
+              .formatted(servers.ports().get("rest")));
+    }
     if (head.method().equals("OPTIONS")) {
       return UnauthorizedBody.holdDuring(
           exchange, corsFilter.preflight(exchange, head, hostBucket));
     }
     return UnauthorizedBody.holdDuring(exchange, corsFilter.apply(exchange, head, hostBucket))
         .compose(_ -> {
+          if (hostBucket == null && head.isMinioAdminCall()) {
+            return minioAdmin.handle(exchange, head);
+          }
           if (StsHandler.accepts(head, hostBucket)) {
             return sts.handle(exchange, head);
           }
@@ -245,6 +261,14 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
               ? formUploads.handle(exchange, head, hostBucket)
               : authenticateAndRoute(exchange, head, hostBucket);
         });
+  }
+
+  /// Recognizes a token, and a browser that asks for the start page.
+  private static boolean isForRestPort(S3RequestHead head) {
+    return head.headers().getOrDefault("authorization", "").startsWith("Bearer ")
+        || (head.path().equals("/")
+            && !S3Authenticator.isSigned(head)
+            && head.headers().getOrDefault("accept", "").startsWith("text/html"));
   }
 
   private Future<Void> authenticateAndRoute(

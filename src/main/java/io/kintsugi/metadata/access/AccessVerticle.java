@@ -100,7 +100,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
         new AccessRequestHandler(
             bus, users, identities, credentials, issuer, resolver, revocations);
     var sessionCodec = new BrowserSessionCodec(keys, env.clock());
-    var passwords = new PasswordRepository(db, keys);
+    var passwords = new PasswordRepository(db, keys, issuer);
     var sealed = new SealedRecords(keys);
     var oidc =
         settings().oidc() == null ? null : new OidcClient(vertx, env, settings().oidc(), sealed);
@@ -158,11 +158,23 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
                       .issue(serving && !resolver.hasConfiguredToken(), needsS3Key)
                       .eventually(resolver::copyInitialToken)
                       .eventually(index::refreshAllNodes));
-          var importer = new IamImporter(vertx, db, issuer, env.clock());
+          var importer = new IamImporter(vertx, db, issuer, passwords, env.clock());
           bus.handle(
               IamImportContract.IMPORT_IAM,
               request ->
-                  journal.write(() -> importer.run(request)).eventually(index::refreshAllNodes));
+                  request.dryRun()
+                      ? importer.run(request)
+                      : journal
+                          .write(() -> importer.run(request))
+                          .eventually(index::refreshAllNodes));
+          var keyWriter = new KeyWriter(db, issuer, passwords);
+          var putUser = journal.journaled(handler.announced(keyWriter::putUser));
+          bus.handle(
+              IdentityContract.PUT_KEY_USER,
+              request -> putUser.apply(request).eventually(index::refreshAllNodes));
+          bus.handle(
+              IdentityContract.REPLACE_KEY,
+              journal.journaled(handler.announced(keyWriter::replace)));
           var declared = new DeclaredUserWriter(db, issuer);
           bus.handle(
               IdentityContract.DECLARE_USERS.at(env.node()),

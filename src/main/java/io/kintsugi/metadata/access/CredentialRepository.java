@@ -69,15 +69,25 @@ final class CredentialRepository {
     return tx.insert(INSERT, toParameters(stored));
   }
 
-  /// Replaces the user, the secret and the grants of a credential.
+  /// Replaces all that can change about a credential, except whether it is disabled.
   static Future<?> update(IdentityTransaction tx, StoredCredential stored) {
     var credential = stored.credential();
+    var expires = credential.expires();
     return tx.query(
-        "UPDATE credential SET user_name = $2, secret = $3, grants = $4 WHERE id = $1",
+        "UPDATE credential SET user_name = $2, secret = $3, grants = $4, description = $5,"
+            + " policy = $6, expires = $7 WHERE id = $1",
         credential.id(),
         credential.user(),
         stored.protectedSecret(),
-        toJson(credential.grants()));
+        toJson(credential.grants()),
+        credential.description(),
+        credential.policy(),
+        expires == null ? null : expires.atOffset(ZoneOffset.UTC));
+  }
+
+  static Future<Optional<StoredCredential>> findForUpdate(IdentityTransaction tx, String id) {
+    return tx.query("SELECT * FROM credential WHERE id = $1 FOR UPDATE", id)
+        .map(CredentialRepository::first);
   }
 
   /// Inserts those credentials whose kind this store has never had an initial one of, and returns

@@ -105,9 +105,9 @@ final class DeclaredUserWriter {
 
   private Future<?> applyKey(
       IdentityTransaction tx, String user, DeclaredKey key, List<String> changes) {
-    return tx.query("SELECT * FROM credential WHERE id = $1 FOR UPDATE", key.accessKey())
-        .compose(rows -> {
-          var stored = rows.stream().findFirst().map(CredentialRepository::toStored).orElse(null);
+    return CredentialRepository.findForUpdate(tx, key.accessKey())
+        .compose(found -> {
+          var stored = found.orElse(null);
           var current = stored == null ? null : stored.credential();
           if (current != null
               && (current.kind() != CredentialKind.S3_KEY
@@ -147,7 +147,11 @@ final class DeclaredUserWriter {
                 changes.add("accessKey=" + key.accessKey() + " user=" + user);
                 return (stored == null
                         ? CredentialRepository.insert(tx, declared)
-                        : CredentialRepository.update(tx, declared))
+                        : CredentialRepository.update(
+                            tx,
+                            new StoredCredential(
+                                stored.credential().withOwner(user, key.grants()),
+                                declared.protectedSecret())))
                     .mapEmpty();
               });
         });

@@ -1,9 +1,13 @@
 package io.kintsugi.metadata.access;
 
+import static java.util.Objects.requireNonNull;
+
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.authorization.MinioDecisionComparison;
 import io.kintsugi.common.authorization.MinioPolicyTranslator;
 import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
+import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.IssuedCredential;
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.CredentialKind;
@@ -12,6 +16,7 @@ import io.kintsugi.contract.access.IamImportContract.IamImportReport;
 import io.kintsugi.contract.access.IamImportContract.IamItem;
 import io.kintsugi.contract.access.IamImportContract.IamItemKind;
 import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
+import io.kintsugi.contract.access.IamImportContract.ImportIam;
 import io.kintsugi.contract.access.IdentityContract.Group;
 import io.kintsugi.contract.access.IdentityContract.UserIdentity;
 import io.kintsugi.contract.access.Principal;
@@ -23,10 +28,8 @@ import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -74,12 +77,14 @@ final class IamImportPlan {
   private final Map<String, Group> groups = new HashMap<>();
   private final Map<String, String> userNames = new HashMap<>();
 
-  private final Set<String> policiesThatUseName = new HashSet<>();
+  private final Map<String, MinioPolicyTranslator.Translation> translations = new HashMap<>();
+  private final Map<String, Set<String>> policiesByUser = new HashMap<>();
   private final Map<String, List<String>> memberships = new HashMap<>();
   private final MinioIamArchive archive;
   private final IdentitySnapshot existing;
   private final CredentialIssuer issuer;
   private final @Nullable String rootUser;
+  private final @Nullable MinioDecisionComparison comparison;
   private final Instant now;
 
   /// Blocks for as long as the translation of all policies takes.
@@ -87,14 +92,19 @@ final class IamImportPlan {
       MinioIamArchive archive,
       IdentitySnapshot existing,
       CredentialIssuer issuer,
-      @Nullable String rootUser,
+      ImportIam request,
       Instant now) {
     this.archive = archive;
     this.existing = existing;
     this.issuer = issuer;
-    this.rootUser = rootUser;
+    rootUser = request.rootUser();
+    var bucketPolicies = request.bucketPolicies();
+    comparison = bucketPolicies == null ? null : new MinioDecisionComparison(bucketPolicies);
     this.now = now;
-    BuiltInPolicies.DOCUMENTS.keySet().forEach(name -> policyNames.put(name, name));
+    BuiltInPolicies.DOCUMENTS.forEach((name, document) -> {
+      policyNames.put(name, name);
+      translations.put(name, new MinioPolicyTranslator.Translation(document, List.of()));
+    });
     archive.groups().forEach(this::addMemberships);
     planAll(IamItemKind.POLICY, archive.policies(), this::planPolicy);
     planAll(IamItemKind.GROUP, archive.groups(), this::planGroup);
@@ -115,7 +125,7 @@ final class IamImportPlan {
     return new IamImportReport(items);
   }
 
-  Future<Void> apply(IdentityTransaction tx) {
+  Future<Void> apply(IdentityTransaction tx, PasswordRepository passwords) {
     var steps = new ArrayList<Supplier<Future<?>>>();
     newPolicies.forEach((name, document) -> steps.add(() -> tx.putPolicy(name, document)));
     newGroups.forEach((name, group) ->
@@ -123,6 +133,11 @@ final class IamImportPlan {
     newUsers.forEach((name, identity) ->
         steps.add(() -> tx.insertUser(name).compose(_ -> tx.putIdentity(name, identity))));
     newKeys.values().forEach(key -> steps.add(() -> CredentialRepository.insert(tx, key)));
+    userNames.forEach((accessKey, name) -> {
+      if (newUsers.containsKey(name)) {
+        steps.add(() -> passwords.followKey(tx, name, accessKey));
+      }
+    });
     return SequentialFutures.forEach(steps, Supplier::get);
   }
 
@@ -173,11 +188,16 @@ final class IamImportPlan {
     policyNames.remove(sourceName);
     var name = toName(builtIn == null ? sourceName : RENAMED_POLICY_PREFIX + sourceName);
     noteRenaming(sourceName, name, notes);
-    var outcome = decide("policy", name, existing.policies().get(name), document, newPolicies);
+    var current = existing.policies().get(name);
+    var outcome =
+        decide(
+            "policy",
+            name,
+            current == null ? null : MinioPolicyTranslator.withoutSource(current),
+            document,
+            newPolicies);
     policyNames.put(sourceName, name);
-    if (USES_NAME.matcher(document).find()) {
-      policiesThatUseName.add(name);
-    }
+    translations.put(name, translation);
     return outcome;
   }
 
@@ -244,7 +264,7 @@ final class IamImportPlan {
   }
 
   private IamItemOutcome planUser(String accessKey, JsonNode source, List<String> notes) {
-    var name = accessKey.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9._@-]", "-");
+    var name = AccessSyntax.toUserName(accessKey);
     require(
         AccessSyntax.isUserName(name)
             && !name.equals(Principal.ADMIN_USER)
@@ -254,7 +274,7 @@ final class IamImportPlan {
         name.equals(accessKey) || !archive.users().containsKey(name),
         "Its name here would be that of another user in the archive.");
     var policies = policiesOf(archive.userMappings().get(accessKey));
-    var effective = new HashSet<>(policies);
+    var effective = new TreeSet<>(policies);
     var groupNames = new TreeSet<String>();
     boolean disabled = !isEnabled(source);
     for (var sourceGroup : memberships.getOrDefault(accessKey, List.of())) {
@@ -269,7 +289,8 @@ final class IamImportPlan {
     require(
         groupNames.size() <= IdentityTransaction.MAX_GROUPS_PER_USER, "It has too many groups.");
     require(
-        name.equals(accessKey) || effective.stream().noneMatch(policiesThatUseName::contains),
+        name.equals(accessKey)
+            || documentsOf(effective).stream().noneMatch(USES_NAME.asPredicate()),
         "It would be named "
             + name
             + ", which changes the meaning of aws:username in its policies.");
@@ -288,7 +309,30 @@ final class IamImportPlan {
       outcome = IamItemOutcome.UNCHANGED;
     }
     userNames.put(accessKey, name);
+    policiesByUser.put(name, effective);
+    noteDifferences(key.credential().withDisabled(disabled), notes);
     return outcome;
+  }
+
+  private List<String> documentsOf(Set<String> policies) {
+    return policies.stream()
+        .map(name -> requireNonNull(translations.get(name)).document())
+        .toList();
+  }
+
+  /// Adds how the rights of a key differ from those that it has in MinIO.
+  private void noteDifferences(Credential key, List<String> notes) {
+    if (comparison == null || key.disabled()) {
+      return;
+    }
+    var policies = policiesByUser.getOrDefault(key.user(), Set.of());
+    for (var name : policies) {
+      requireNonNull(translations.get(name))
+          .notes()
+          .forEach(note -> notes.add("Policy " + name + ": " + note));
+    }
+    notes.addAll(
+        comparison.describe(key.toPrincipal().withAttachedPolicies(documentsOf(policies))));
   }
 
   private IamItemOutcome planServiceAccount(String accessKey, JsonNode source, List<String> notes) {
@@ -296,8 +340,8 @@ final class IamImportPlan {
     boolean ofUser = archive.users().containsKey(parent);
     require(
         ofUser || parent.equals(rootUser),
-        "Its parent is not a user in the archive. If that is MinIO's root user, name it as"
-            + " such.");
+        "Its parent %.64s is not a user in the archive. If that is MinIO's root user, name it as such."
+            .formatted(parent));
     var user = ofUser ? imported(userNames, "user", parent) : Principal.ADMIN_USER;
     var policy = narrowingPolicy(source, notes);
     require(
@@ -308,6 +352,7 @@ final class IamImportPlan {
     var grants =
         ofUser ? Map.<String, GrantLevel>of() : Map.of(Principal.ALL_BUCKETS, GrantLevel.OWNER);
     var key = newKey(accessKey, source, user, grants, expires, policy, !isEnabled(source));
+    noteDifferences(key.credential(), notes);
     if (existing.credentials().containsKey(accessKey)) {
       require(exists(key), DIFFERENT);
       return IamItemOutcome.UNCHANGED;
@@ -324,10 +369,7 @@ final class IamImportPlan {
           "The archive lacks its policy.");
       return null;
     }
-    var statements = policy.path("Statement");
-    if (policy.isObject()
-        && policy.path("Version").asText().isEmpty()
-        && (statements.isNull() || statements.isMissingNode())) {
+    if (MinioPolicyTranslator.isEmpty(policy)) {
       return null;
     }
     var translation = MinioPolicyTranslator.translate(policy);

@@ -16,12 +16,19 @@ final class IamImporter {
   private final Vertx vertx;
   private final FeatureDatabase db;
   private final CredentialIssuer issuer;
+  private final PasswordRepository passwords;
   private final InstantSource clock;
 
   /// One import at a time bounds the memory of parsed archives.
   private final KeyedSerialExecutor imports = new KeyedSerialExecutor();
 
-  IamImporter(Vertx vertx, FeatureDatabase db, CredentialIssuer issuer, InstantSource clock) {
+  IamImporter(
+      Vertx vertx,
+      FeatureDatabase db,
+      CredentialIssuer issuer,
+      PasswordRepository passwords,
+      InstantSource clock) {
+    this.passwords = passwords;
     this.vertx = vertx;
     this.db = db;
     this.issuer = issuer;
@@ -42,15 +49,13 @@ final class IamImporter {
     return IdentitySnapshot.read(tx)
         .compose(existing ->
             vertx.executeBlocking(
-                () ->
-                    new IamImportPlan(
-                        archive, existing, issuer, request.rootUser(), clock.instant()),
+                () -> new IamImportPlan(archive, existing, issuer, request, clock.instant()),
                 false))
         .compose(planned -> {
           var plan = requireNonNull(planned);
           return request.dryRun()
               ? Future.succeededFuture(plan.report())
-              : plan.apply(tx).map(plan.report());
+              : plan.apply(tx, passwords).map(plan.report());
         });
   }
 }

@@ -54,7 +54,7 @@ final class LoginResolver {
         .map(rights ->
             Optional.of(rights)
                 .filter(UserRights::maySignIn)
-                .map(_ -> toPrincipal(user, "password:" + user, rights)));
+                .map(_ -> toPrincipal(user, Principal.PASSWORD_ID_PREFIX + user, rights)));
   }
 
   /// Returns nothing if the groups give no rights or the provider has been replaced.

@@ -2,6 +2,7 @@ package io.kintsugi.metadata.access;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.checksum.Digests;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.text.Normalizer;
@@ -21,6 +22,7 @@ final class PasswordHash {
   private static final String COST = "m=12288,t=3,p=1";
 
   private static final String PREFIX = "$argon2id$v=19$";
+  private static final String SECRET_PREFIX = "$secret$";
   private static final int SALT_BYTES = 16;
   private static final int HASH_BYTES = 32;
   private static final Pattern FORMAT =
@@ -47,7 +49,17 @@ final class PasswordHash {
     return format(salt, derive(password, parse(format(salt, new byte[HASH_BYTES]))));
   }
 
+  /// Stands for a secret that is stored elsewhere. The result is never stored.
+  static String ofSecret(String secret) {
+    return SECRET_PREFIX + Digests.sha256Hex(secret);
+  }
+
   static boolean matches(String password, String hash) {
+    if (hash.startsWith(SECRET_PREFIX)) {
+      // Takes the usual time, so that a client cannot tell which users exist.
+      return !matches(password, UNMATCHABLE)
+          && Digests.constantTimeEquals(ofSecret(password), hash);
+    }
     var fields = parse(hash);
     return MessageDigest.isEqual(derive(password, fields), decode(fields.group(5)));
   }

@@ -2,7 +2,10 @@ package io.kintsugi.metadata.access;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.sql.FeatureDatabase;
+import io.kintsugi.contract.access.AccessContract.Credential;
+import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.SecretCipher;
 import io.vertx.core.Future;
@@ -16,9 +19,13 @@ import org.slf4j.LoggerFactory;
 
 /// Stores password hashes, encrypted with the cluster key and bound to their user. A copy of the
 /// database alone therefore does not allow guessing.
+///
+/// A user from MinIO signs in with the secret of a key. The row then names that key in place of a
+/// hash, so that a secret which is revoked or replaced stops being a password too.
 final class PasswordRepository {
   private static final Logger LOG = LoggerFactory.getLogger(PasswordRepository.class);
   private static final String PURPOSE = "password/";
+  private static final String KEY_PREFIX = "key:";
 
   /// The id is new with each change.
   record StoredPassword(String id, String hash, Instant changed) {
@@ -30,14 +37,52 @@ final class PasswordRepository {
 
   private final FeatureDatabase db;
   private final KeyRing keys;
+  private final CredentialIssuer issuer;
 
-  PasswordRepository(FeatureDatabase db, KeyRing keys) {
+  PasswordRepository(FeatureDatabase db, KeyRing keys, CredentialIssuer issuer) {
     this.db = db;
     this.keys = keys;
+    this.issuer = issuer;
   }
 
   Future<Optional<StoredPassword>> find(String user) {
-    return db.query("SELECT * FROM user_password WHERE user_name = $1", user).map(this::first);
+    return db.query("SELECT * FROM user_password WHERE user_name = $1", user)
+        .map(this::first)
+        .compose(found ->
+            found.isPresent() && found.get().hash().startsWith(KEY_PREFIX)
+                ? resolveKey(user, found.get())
+                : Future.succeededFuture(found));
+  }
+
+  /// Adds the secret's digest to the id, so that sessions end when the secret changes.
+  private Future<Optional<StoredPassword>> resolveKey(String user, StoredPassword row) {
+    return new CredentialRepository(db)
+        .find(CredentialKind.S3_KEY, row.hash().substring(KEY_PREFIX.length()))
+        .map(found ->
+            found
+                .filter(key -> hasAllRightsOf(user, key.credential()))
+                .map(issuer::decryptS3Secret)
+                .map(secret ->
+                    new StoredPassword(
+                        row.id() + "#" + Digests.sha256Hex(row.id() + secret),
+                        PasswordHash.ofSecret(secret),
+                        row.changed())));
+  }
+
+  private static boolean hasAllRightsOf(String user, Credential key) {
+    return key.user().equals(user)
+        && !key.disabled()
+        && key.policy() == null
+        && key.expires() == null;
+  }
+
+  /// Makes the secret of a key the password of a new user.
+  Future<?> followKey(IdentityTransaction tx, String user, String accessKey) {
+    return tx.insert(
+        "INSERT INTO user_password (user_name, id, hash) VALUES ($1, $2, $3)",
+        user,
+        newId(),
+        encrypt(user, KEY_PREFIX + accessKey));
   }
 
   /// Returns nothing if the user does not exist.
@@ -60,7 +105,7 @@ final class PasswordRepository {
   Future<Optional<StoredPassword>> replace(String user, String currentId, String hash) {
     return db.query(
             "UPDATE user_password SET id = $3, hash = $4, changed = now()"
-                + " WHERE user_name = $1 AND id = $2 RETURNING *",
+                + " WHERE user_name = $1 AND id = split_part($2, '#', 1) RETURNING *",
             user,
             currentId,
             newId(),

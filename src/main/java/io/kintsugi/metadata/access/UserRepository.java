@@ -56,10 +56,12 @@ final class UserRepository {
             Future.failedFuture(
                 rows.size() > 0
                     ? KintsugiException.of(FailureCode.CONFLICT, "User " + name + " already exists")
-                    : unavailableName(
-                        name,
-                        "a removed user had this name, and policies, ACLs and owners may still"
-                            + " refer to it")));
+                    : nameOfRemovedUser(name)));
+  }
+
+  static KintsugiException nameOfRemovedUser(String name) {
+    return unavailableName(
+        name, "a removed user had this name, and policies, ACLs and owners may still refer to it");
   }
 
   private static KintsugiException unavailableName(String name, String reason) {

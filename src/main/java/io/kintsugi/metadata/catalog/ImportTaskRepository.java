@@ -43,10 +43,11 @@ final class ImportTaskRepository {
       """
       INSERT INTO import_task (id, endpoint, region, path_style, ca_certificates, buckets, merges,
                                bytes_per_second, interval_millis, credentials, state, steps, pass,
-                               error, created, progress)
-      VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16)
+                               error, created, progress, users, hidden_keys)
+      VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)
       ON CONFLICT (id) DO UPDATE SET bytes_per_second = $8, interval_millis = $9,
-        credentials = $10, state = $11, steps = $12, pass = $13, error = $14, progress = $16
+        credentials = $10, state = $11, steps = $12, pass = $13, error = $14, progress = $16,
+        hidden_keys = $18
       """;
 
   private static final String SAVE_CLAIM =
@@ -87,9 +88,11 @@ final class ImportTaskRepository {
             row.getBoolean("path_style"),
             row.getString("ca_certificates"),
             List.of(row.getArrayOfStrings("buckets")),
-            row.getBoolean("merges")),
+            row.getBoolean("merges"),
+            row.getBoolean("users")),
         new ImportPace(row.getLong("bytes_per_second"), row.getLong("interval_millis")),
         row.getString("credentials"),
+        row.getValue("hidden_keys") == null ? null : List.of(row.getArrayOfStrings("hidden_keys")),
         LabeledEnum.parse(ImportState.class, row.getString("state")),
         Stream.of(row.getArrayOfStrings("steps"))
             .map(step -> LabeledEnum.parse(ImportStep.class, step))
@@ -125,7 +128,9 @@ final class ImportTaskRepository {
                     row.pass(),
                     row.error(),
                     row.created().atOffset(ZoneOffset.UTC),
-                    row.progress())
+                    row.progress(),
+                    source.users(),
+                    row.hiddenKeys() == null ? null : row.hiddenKeys().toArray(String[]::new))
                 .compose(rows ->
                     row.state() == ImportState.FINISHED
                         ? Database.run(

@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
@@ -22,7 +23,6 @@ import io.kintsugi.contract.importer.CatalogImportContract.BucketClaim;
 import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
 import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
-import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
@@ -40,6 +40,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -65,13 +66,16 @@ final class BucketPreparation {
   private final PassContext pass;
   private final String name;
   private final SourceBucket source;
+  private final MinioSource minio;
   private final Map<String, String> local = new HashMap<>();
   private final Map<String, String> imported = new HashMap<>();
   private final List<Map.Entry<ImportIssueCode, String>> issues = new ArrayList<>();
   private @Nullable Bucket bucket;
   private @Nullable BucketClaim claim;
+  private @Nullable String pendingQuota;
 
-  BucketPreparation(PassContext pass, String name, SourceBucket source) {
+  BucketPreparation(PassContext pass, String name, SourceBucket source, MinioSource minio) {
+    this.minio = minio;
     this.pass = pass;
     this.name = name;
     this.source = source;
@@ -79,7 +83,7 @@ final class BucketPreparation {
 
   /// @param reports false if an earlier attempt at this pass has reported the bucket's issues
   Future<BucketContext> run(boolean reports) {
-    return new SourceSettingsReader(pass, name, source)
+    return new SourceSettingsReader(pass, name, source, minio)
         .read()
         .compose(settings -> {
           settings.notes().forEach(note -> issues.add(Map.entry(ImportIssueCode.SETTING, note)));
@@ -116,7 +120,7 @@ final class BucketPreparation {
         .compose(
             this::loadSettings,
             cause ->
-                KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                ImportFailures.isMissing(cause)
                     ? Future.succeededFuture()
                     : Future.failedFuture(cause));
   }
@@ -124,6 +128,7 @@ final class BucketPreparation {
   private Future<Void> loadSettings(Bucket found) {
     bucket = found;
     local.put(SourceSettingsReader.VERSIONING, requireNonNullElse(found.versioning(), ""));
+    local.put(SourceSettingsReader.QUOTA, Objects.toString(found.quota().maxBytes(), ""));
     var all = new GetBucketDocuments(name, List.of(BucketDocumentKind.values()));
     return pass.request(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, all)
         .onSuccess(stored ->
@@ -146,7 +151,7 @@ final class BucketPreparation {
           "The bucket belongs to " + claim.importId() + ". Finish or cancel that first.");
     }
     if (bucket == null) {
-      if (pass.kind() == ImportStep.VERIFY) {
+      if (pass.kind().compares()) {
         throw ImportFailures.issue(ImportIssueCode.DIFFERENT, "The bucket is missing here.");
       }
       return pass.writes() ? create() : Future.succeededFuture();
@@ -209,7 +214,19 @@ final class BucketPreparation {
     } else if (!current.equals(imported.getOrDefault(subject, ""))) {
       var message = subject + ": The one of the bucket here differs, and was kept.";
       issues.add(Map.entry(ImportIssueCode.SETTING, message));
-    } else if (pass.kind() == ImportStep.VERIFY) {
+    } else if (subject.equals(SourceSettingsReader.QUOTA)
+        && !(pass.isFinishing() && pass.kind().compares())) {
+      if (pass.isFinishing()) {
+        pendingQuota = setting.getValue();
+      } else if (!setting.getValue().isEmpty()) {
+        issues.add(
+            Map.entry(
+                ImportIssueCode.SETTING,
+                "quota: `import finish` sets it to "
+                    + setting.getValue()
+                    + " bytes, unless it is forced."));
+      }
+    } else if (pass.kind().compares()) {
       issues.add(Map.entry(ImportIssueCode.DIFFERENT, subject + ": It differs from the source's."));
     } else if (pass.writes()) {
       return write(subject, setting.getValue())
@@ -226,6 +243,21 @@ final class BucketPreparation {
           });
     }
     return Future.succeededFuture();
+  }
+
+  /// Sets the quota after the last copies, since MinIO lets a bucket exceed it.
+  Future<?> applyQuota() {
+    var quota = pendingQuota;
+    if (quota == null) {
+      return Future.succeededFuture();
+    }
+    var change =
+        new QuotaChange(quota.isEmpty() ? QuotaChange.NO_LIMIT : Long.parseLong(quota), null);
+    imported.put(SourceSettingsReader.QUOTA, digest(quota));
+    return pass.request(
+            CatalogContract.UPDATE_BUCKET,
+            new UpdateBucket(name, null, null, null, null, null, null, change))
+        .compose(_ -> saveClaim());
   }
 
   private Future<?> write(String subject, String text) {

@@ -1,5 +1,7 @@
 package io.kintsugi.storage.importer;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.CatalogImportContract;
@@ -8,15 +10,16 @@ import io.kintsugi.contract.importer.CatalogImportContract.KeyHistories;
 import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
-import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -35,19 +38,30 @@ final class BucketWalker {
   private final int bucketsDone;
   private final String startKey;
   private final HistoryAssembler assembler;
+  private final boolean hidesKeys;
+
+  /// The keys that the operator has named as hidden, and that have not been visited yet.
+  private final Set<String> named = new TreeSet<>();
+
   private Future<SourceDocuments.ListingPage> nextPage;
 
   /// Every key up to this one is done.
   private String cursor;
 
   /// @param startKey the key to continue after, or empty
-  BucketWalker(BucketContext bucket, int bucketsDone, String startKey) {
+  /// @param hidesKeys whether the source is MinIO, whose listing leaves out some keys
+  BucketWalker(BucketContext bucket, int bucketsDone, String startKey, boolean hidesKeys) {
+    this.hidesKeys = hidesKeys;
     this.bucket = bucket;
     this.bucketsDone = bucketsDone;
     this.startKey = startKey;
     pass = bucket.pass();
     assembler = new HistoryAssembler(startKey);
     cursor = startKey;
+    var prefix = bucket.name() + "/";
+    requireNonNullElse(pass.row().hiddenKeys(), List.<String>of()).stream()
+        .filter(name -> name.startsWith(prefix))
+        .forEach(name -> named.add(name.substring(prefix.length())));
     nextPage = list(null);
   }
 
@@ -56,7 +70,8 @@ final class BucketWalker {
   }
 
   Future<Void> run() {
-    return SequentialFutures.repeat(() -> nextPage.compose(this::visitPage));
+    return SequentialFutures.repeat(() -> nextPage.compose(this::visitPage))
+        .compose(_ -> visitKeys(List.copyOf(named), Map.of()));
   }
 
   private Future<Boolean> visitPage(SourceDocuments.ListingPage page) {
@@ -137,11 +152,40 @@ final class BucketWalker {
               keys,
               CONCURRENT_KEYS,
               key -> {
-                var versions = source.getOrDefault(key, List.of());
-                return visitKey(key, versions, local.getOrDefault(key, List.of()), 1)
-                    .onSuccess(_ -> versions.forEach(pass.tally()::countExamined));
+                var here = local.getOrDefault(key, List.of());
+                return source.containsKey(key)
+                    ? visitKey(key, source.get(key), here)
+                    : visitUnlistedKey(key, here);
               });
         });
+  }
+
+  /// A key that the source may hide is asked for by name before it counts as deleted.
+  private Future<?> visitUnlistedKey(String key, List<LocalVersion> local) {
+    var copies =
+        local.stream().filter(version -> pass.sourceId().equals(version.source())).toList();
+    if (!named.contains(key) && (!hidesKeys || copies.isEmpty())) {
+      return visitKey(key, List.of(), local);
+    }
+    var versions = new ArrayList<SourceVersion>();
+    return bucket
+        .attempt(
+            key,
+            null,
+            () -> new HiddenKeyReader(bucket, key).read(copies).onSuccess(versions::addAll))
+        .compose(issue -> {
+          if (issue.isEmpty() && versions.isEmpty() && local.isEmpty()) {
+            bucket.report(ImportIssueCode.HIDDEN, key, null, "The source has no such key.");
+          }
+          named.remove(key);
+          return issue.isPresent() ? Future.succeededFuture() : visitKey(key, versions, local);
+        });
+  }
+
+  private Future<Void> visitKey(String key, List<SourceVersion> source, List<LocalVersion> local) {
+    named.remove(key);
+    return visitKey(key, source, local, 1)
+        .onSuccess(_ -> source.forEach(pass.tally()::countExamined));
   }
 
   private Future<Void> visitHalves(List<String> keys, Map<String, List<SourceVersion>> source) {
@@ -171,7 +215,7 @@ final class BucketWalker {
     pass.requireActive();
     pass.recordProgress();
     Future<?> visited =
-        pass.kind() == ImportStep.VERIFY
+        pass.kind().compares()
             ? new KeyVerifier(bucket, key, source, local).run()
             : new KeySynchronizer(bucket, key, source, local).run();
     return visited

@@ -42,6 +42,10 @@ final class ImportFailures {
     };
   }
 
+  static boolean isMissing(Throwable cause) {
+    return KintsugiException.from(cause).is(FailureCode.NOT_FOUND);
+  }
+
   /// Returns whether a key is no longer in the state that its plan was made for.
   static boolean isOutdatedPlan(KintsugiException failure) {
     return failure.is(FailureCode.PRECONDITION_FAILED)

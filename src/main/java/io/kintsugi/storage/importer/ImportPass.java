@@ -2,6 +2,8 @@ package io.kintsugi.storage.importer;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.capacity.BucketLayout;
+import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.importer.CatalogImportContract;
@@ -9,20 +11,29 @@ import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.contract.importer.ImportContract.SourceTotals;
+import io.kintsugi.contract.origin.OriginCapacityContract;
+import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /// One attempt at a pass over all buckets of an import, from its last checkpoint.
 final class ImportPass {
   private final PassContext pass;
   private final SourceConnector connector;
   private final PassReport start;
+  private boolean ended;
 
   ImportPass(PassContext pass, SourceConnector connector) {
     this.pass = pass;
@@ -30,35 +41,123 @@ final class ImportPass {
     start = pass.tally().checkpoint();
   }
 
-  Future<PassReport> run() {
-    return pass.retry(() ->
-            connector.listBuckets(pass.env(), pass.row().source(), connector.decrypt(pass.row())))
+  /// @param configuredKey the access key of this node's configuration
+  Future<PassReport> run(String configuredKey) {
+    var source = pass.row().source();
+    return pass.retry(
+            () -> connector.listBuckets(pass.env(), source, connector.decrypt(pass.row())))
         .compose(names -> {
+          var credentials = connector.decrypt(pass.row());
+          var minio = new MinioSource(pass, connector.openServer(source, credentials));
           pass.tally().setBucketsTotal(names.size());
+          if (start.totals() == null) {
+            countVersions(names);
+          }
           var first = requireNonNullElse(start.bucket(), "");
           var remaining =
               IntStream.range(0, names.size())
                   .filter(i -> names.get(i).compareTo(first) >= 0)
                   .boxed()
                   .toList();
-          return SequentialFutures.forEach(remaining, i -> visitBucket(names.get(i), i))
-              .compose(_ -> noteVanishedBuckets(Set.copyOf(names)));
+          return measurePool()
+              .compose(_ ->
+                  SequentialFutures.forEach(remaining, i -> visitBucket(names.get(i), i, minio)))
+              .compose(_ -> noteVanishedBuckets(Set.copyOf(names)))
+              .compose(_ -> {
+                if (minio.isDetected() && !pass.writes() && pass.row().hiddenKeys() == null) {
+                  pass.tally()
+                      .report(
+                          ImportIssueCode.HIDDEN,
+                          "",
+                          null,
+                          null,
+                          "Objects that MinIO serves but does not list, such as a/b beside a, were not looked for. See `kintsugi import hidden --help`.");
+                }
+                return minio
+                    .reviewUsers(
+                        names,
+                        credentials.accessKey(),
+                        credentials.accessKey().equals(configuredKey))
+                    .mapEmpty();
+              })
+              .andThen(_ -> minio.close());
         })
+        .andThen(_ -> ended = true)
         .map(_ -> pass.tally().end(pass.env().clock().instant()));
   }
 
-  private Future<?> visitBucket(String name, int bucketsDone) {
+  private SourceBucket open(String name) {
+    return connector.open(pass.env(), pass.row().source(), connector.decrypt(pass.row()), name);
+  }
+
+  /// Lists all buckets beside the first pass, so that it can tell its progress. The pass itself
+  /// reports what cannot be listed.
+  private void countVersions(List<String> names) {
+    var sizes = new LongSummaryStatistics();
+    SequentialFutures.forEach(
+            names,
+            name ->
+                Future.succeededFuture(name)
+                    .map(this::open)
+                    .compose(bucket -> {
+                      var assembler = new HistoryAssembler("");
+                      var next = new AtomicReference<@Nullable Map<String, String>>();
+                      return SequentialFutures.repeat(() ->
+                              ended
+                                  ? Future.succeededFuture(false)
+                                  : pass.retry(() -> bucket.listPage("", next.get()))
+                                      .map(page -> {
+                                        assembler
+                                            .add(page)
+                                            .forEach(history ->
+                                                history
+                                                    .versions()
+                                                    .forEach(version ->
+                                                        sizes.accept(version.sizeBytes())));
+                                        next.set(page.next());
+                                        return page.next() != null;
+                                      }))
+                          .andThen(_ -> bucket.close());
+                    })
+                    .otherwiseEmpty())
+        .onSuccess(_ -> pass.tally().setTotals(new SourceTotals(sizes.getCount(), sizes.getSum())));
+  }
+
+  private Future<?> measurePool() {
+    if (pass.kind() != ImportStep.DRY_RUN) {
+      return Future.succeededFuture();
+    }
+    return pass.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace())
+        .onSuccess(space -> {
+          var pool = new PoolCapacity(space);
+          var layout = pool.defaultLayout();
+          double freeBytes =
+              pool.free(new BucketLayout(layout, BucketLayout.Kind.DEGRADE)).usableBytes()
+                  / layout.k()
+                  * (layout.k() + layout.m());
+          pass.tally()
+              .estimateSpace(
+                  layout, Double.isFinite(freeBytes) ? Long.valueOf((long) freeBytes) : null);
+        });
+  }
+
+  private Future<?> visitBucket(String name, int bucketsDone, MinioSource minio) {
     var afterKey = name.equals(start.bucket()) ? start.afterKey() : null;
     return pass.advance(bucketsDone, name, afterKey)
         .compose(_ -> {
-          var source =
-              connector.open(pass.env(), pass.row().source(), connector.decrypt(pass.row()), name);
+          var source = open(name);
+          var preparation = new BucketPreparation(pass, name, source, minio);
           var visited =
-              new BucketPreparation(pass, name, source)
+              preparation
                   .run(afterKey == null)
                   .compose(bucket ->
-                      new BucketWalker(bucket, bucketsDone, requireNonNullElse(afterKey, ""))
-                          .run());
+                      new BucketWalker(
+                              bucket,
+                              bucketsDone,
+                              requireNonNullElse(afterKey, ""),
+                              minio.isDetected())
+                          .run())
+                  .compose(_ -> preparation.applyQuota().mapEmpty());
           return pass.stoppable(visited, source::close).andThen(_ -> source.close());
         })
         .recover(cause -> {
@@ -89,12 +188,11 @@ final class ImportPass {
   /// A claim outlives its bucket, and one that is gone on both sides is no difference.
   private Future<?> noteIfKept(String name) {
     var message = "The source no longer lists the bucket. It was kept here.";
-    var code =
-        pass.kind() == ImportStep.VERIFY ? ImportIssueCode.DIFFERENT : ImportIssueCode.CHANGED;
+    var code = pass.kind().compares() ? ImportIssueCode.DIFFERENT : ImportIssueCode.CHANGED;
     return pass.request(CatalogContract.GET_BUCKET, new GetBucket(name))
         .onSuccess(_ -> pass.tally().report(code, name, null, null, message))
         .recover(cause ->
-            KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+            ImportFailures.isMissing(cause)
                 ? Future.succeededFuture()
                 : Future.failedFuture(cause));
   }

@@ -183,6 +183,7 @@ final class ImportRequestHandler {
             request.source(),
             request.pace(),
             connector.encrypt(id, request.source(), request.credentials()),
+            null,
             ImportState.RUNNING,
             request.dryRun()
                 ? List.of(ImportStep.DRY_RUN, ImportStep.FINISH)
@@ -216,14 +217,17 @@ final class ImportRequestHandler {
             requireNonNullElse(request.intervalMillis(), row.pace().intervalMillis()));
     requireValid(pace);
     var credentials = request.credentials();
+    var hiddenKeys = request.hiddenKeys() == null ? row.hiddenKeys() : request.hiddenKeys();
     // A pass reads the credentials when it begins.
     var next =
         credentials == null
-            ? ImportTransitions.withSettings(row, pace, row.credentials(), row.progress())
+            ? ImportTransitions.withSettings(
+                row, pace, row.credentials(), hiddenKeys, row.progress())
             : ImportTransitions.withSettings(
                 row,
                 pace,
                 connector.encrypt(row.id(), row.source(), credentials),
+                hiddenKeys,
                 scheduler.stop(row).progress());
     return scheduler
         .save(next)

@@ -11,6 +11,8 @@ import io.kintsugi.contract.importer.CatalogImportContract.SaveImportRow;
 import io.kintsugi.contract.importer.ImportContract.ImportAction;
 import io.kintsugi.contract.importer.ImportContract.ImportState;
 import io.kintsugi.contract.importer.ImportContract.ImportStatus;
+import io.kintsugi.contract.importer.ImportContract.ImportStep;
+import io.kintsugi.contract.importer.ImportContract.PassProgress;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.model.task.TaskState;
@@ -34,6 +36,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// Runs the passes of all imports, one at a time, on the node that holds the lease.
 ///
@@ -51,6 +54,7 @@ final class ImportScheduler {
   private final LeaseTerm term;
   private final SourceConnector connector;
   private final Duration retryDelay;
+  private final String configuredKey;
   private final PeriodicJob job;
 
   /// Orders the changes to the rows.
@@ -65,7 +69,9 @@ final class ImportScheduler {
   private Future<?> activeEnded = Future.succeededFuture();
   private Duration nextDelay;
 
-  ImportScheduler(LeaseTerm term, SourceConnector connector, Duration retryDelay) {
+  ImportScheduler(
+      LeaseTerm term, SourceConnector connector, Duration retryDelay, String configuredKey) {
+    this.configuredKey = configuredKey;
     this.term = term;
     this.connector = connector;
     this.retryDelay = retryDelay;
@@ -104,7 +110,7 @@ final class ImportScheduler {
   }
 
   private void remember(ImportRow row) {
-    known.put(row.id(), ImportTransitions.withSettings(row, row.pace(), null, null));
+    known.put(row.id(), ImportTransitions.withSettings(row, row.pace(), null, null, null));
   }
 
   /// Looks for work at once, and without waiting for the import's next attempt.
@@ -163,12 +169,7 @@ final class ImportScheduler {
             ? Future.succeededFuture(next)
             : save(ImportTransitions.apply(next, ImportAction.SYNC));
     return running.map(row -> {
-      var saved = reportOf(row);
-      var start =
-          saved != null && saved.number() == row.pass() && saved.ended() == null
-              ? saved
-              : PassTally.newReport(row.pass(), row.steps().getFirst(), term.clock().instant());
-      var pass = new PassContext(term, row, start, job.monitor()::recordProgress);
+      var pass = new PassContext(term, row, reportOf(row), job.monitor()::recordProgress);
       active = pass;
       return Optional.of(pass);
     });
@@ -198,7 +199,7 @@ final class ImportScheduler {
 
   private Future<?> run(PassContext pass) {
     var start = pass.tally().checkpoint();
-    var attempt = new ImportPass(pass, connector).run();
+    var attempt = new ImportPass(pass, connector).run(configuredKey);
     activeEnded = attempt.otherwiseEmpty();
     return attempt
         .transform(_ ->
@@ -218,11 +219,13 @@ final class ImportScheduler {
 
   private Future<Void> complete(ImportRow row, PassReport report) {
     interruptions.remove(row.id());
-    LOG.info(
-        "Import pass ended import={} kind={} counts={}",
-        row.id(),
-        report.kind().label(),
-        report.counts());
+    boolean routine = row.pace().intervalMillis() > 0 && report.kind() == ImportStep.COPY;
+    LOG.atLevel(routine ? Level.DEBUG : Level.INFO)
+        .log(
+            "Import pass ended import={} kind={} counts={}",
+            row.id(),
+            report.kind().label(),
+            report.counts());
     var next = ImportTransitions.afterPass(row, report);
     return save(ImportTransitions.withProgress(next, JsonCodec.encodeToString(report))).mapEmpty();
   }
@@ -269,6 +272,7 @@ final class ImportScheduler {
     } else if (running && pass == null && active != null) {
       reason = "It waits for the pass of " + active.row().id() + ".";
     }
+    var live = running && pass != null && pass.row().pass() == row.pass() ? pass.tally() : null;
     return new ImportStatus(
         row.id(),
         row.source(),
@@ -278,9 +282,8 @@ final class ImportScheduler {
         reason,
         interruption == null || pass != null ? 0 : interruption.attempts(),
         row.created(),
-        running && pass != null && pass.row().pass() == row.pass()
-            ? pass.tally().live()
-            : reportOf(row));
+        live == null ? reportOf(row) : live.live(),
+        live == null ? null : live.progress(term.nanos()));
   }
 
   private List<TaskSummary> summarize() {
@@ -314,13 +317,20 @@ final class ImportScheduler {
         TaskSummary.of(TaskKind.IMPORT, status.source().endpoint(), state, reason)
             .withId(status.id())
             .withNode(term.node())
-            .withProgress(
-                pass == null
-                    ? null
-                    : new TaskSummary.Progress(pass.counts().versions(), null, "versions", null));
+            .withProgress(pass == null ? null : toProgress(pass, status.progress()));
     // Only a task with runs raises the alert for failing jobs.
     return state == TaskState.FAILING
         ? task.withRuns(new TaskSummary.Runs(null, null, reason, Math.max(1, attempts)))
         : task;
+  }
+
+  private static TaskSummary.Progress toProgress(PassReport pass, @Nullable PassProgress progress) {
+    var totals = pass.totals();
+    if (progress == null || totals == null) {
+      return new TaskSummary.Progress(pass.counts().versions(), null, "versions", null);
+    }
+    long doneBytes = (long) (progress.fraction() * totals.bytes());
+    return new TaskSummary.Progress(
+        doneBytes, totals.bytes() - doneBytes, "bytes", progress.etaSeconds());
   }
 }

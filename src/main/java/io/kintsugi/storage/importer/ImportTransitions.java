@@ -27,7 +27,7 @@ final class ImportTransitions {
           case CANCEL -> state != ImportState.FINISHED;
           case FORCE_FINISH -> state != ImportState.CANCELLED;
           case PAUSE, RESUME -> !state.isEnded();
-          case SYNC, VERIFY, FINISH ->
+          case SYNC, VERIFY, FINISH, QUICK_FINISH ->
               !state.isEnded()
                   && state != ImportState.PAUSED
                   && !row.steps().contains(ImportStep.DRY_RUN);
@@ -56,6 +56,8 @@ final class ImportTransitions {
       case SYNC -> enqueue(row, List.of(ImportStep.COPY));
       case VERIFY -> enqueue(row, List.of(ImportStep.VERIFY));
       case FINISH -> enqueue(row, List.of(ImportStep.COPY, ImportStep.VERIFY, ImportStep.FINISH));
+      case QUICK_FINISH ->
+          enqueue(row, List.of(ImportStep.COPY, ImportStep.COMPARE, ImportStep.FINISH));
     };
   }
 
@@ -71,10 +73,23 @@ final class ImportTransitions {
   static ImportRow afterPass(ImportRow row, PassReport report) {
     var rest = row.steps().subList(1, row.steps().size());
     long errors = report.counts().errors();
-    if (report.kind() == ImportStep.VERIFY && errors > 0) {
+    if (report.kind().compares() && errors > 0) {
       var error = "The verification failed with " + errors + (errors == 1 ? " error." : " errors.");
-      if (rest.isEmpty() || rest.getFirst() == ImportStep.FINISH) {
-        return with(row, ImportState.IDLE, List.of(), row.pass(), error);
+      if (rest.isEmpty()) {
+        return with(row, ImportState.IDLE, rest, row.pass(), error);
+      }
+      if (rest.getFirst() == ImportStep.FINISH) {
+        // The next automatic pass would replace the report before anybody has read it.
+        var manual =
+            withSettings(
+                row,
+                new ImportPace(row.pace().bytesPerSecond(), 0),
+                row.credentials(),
+                row.hiddenKeys(),
+                row.progress());
+        var stopped =
+            row.pace().intervalMillis() == 0 ? "" : " The import no longer follows the source.";
+        return with(manual, ImportState.IDLE, List.of(), row.pass(), error + stopped);
       }
     }
     if (rest.isEmpty()) {
@@ -97,6 +112,7 @@ final class ImportTransitions {
         row.source(),
         row.pace(),
         state.isEnded() ? null : row.credentials(),
+        state.isEnded() ? null : row.hiddenKeys(),
         state,
         steps,
         pass,
@@ -106,12 +122,17 @@ final class ImportTransitions {
   }
 
   static ImportRow withSettings(
-      ImportRow row, ImportPace pace, @Nullable String credentials, @Nullable String progress) {
+      ImportRow row,
+      ImportPace pace,
+      @Nullable String credentials,
+      @Nullable List<String> hiddenKeys,
+      @Nullable String progress) {
     return new ImportRow(
         row.id(),
         row.source(),
         pace,
         credentials,
+        hiddenKeys,
         row.state(),
         row.steps(),
         row.pass(),
@@ -121,6 +142,6 @@ final class ImportTransitions {
   }
 
   static ImportRow withProgress(ImportRow row, String progress) {
-    return withSettings(row, row.pace(), row.credentials(), progress);
+    return withSettings(row, row.pace(), row.credentials(), row.hiddenKeys(), progress);
   }
 }

@@ -13,11 +13,13 @@ public final class ImportVerticle extends FeatureVerticle<ImportVerticle.Setting
   /// The settings of imports.
   ///
   /// @param keyFile holds the cluster key, which encrypts the credentials of the sources
+  /// @param accessKey the node's configured S3 key, or empty
   /// @param sourceTimeoutMillis how long a source may stall
   /// @param retryMillis the delay after the first interruption of a pass, which then doubles
-  public record Settings(Path keyFile, long sourceTimeoutMillis, long retryMillis) {
-    public Settings(Path keyFile) {
-      this(keyFile, /* sourceTimeoutMillis= */ 30_000, /* retryMillis= */ 5_000);
+  public record Settings(
+      Path keyFile, String accessKey, long sourceTimeoutMillis, long retryMillis) {
+    public Settings(Path keyFile, String accessKey) {
+      this(keyFile, accessKey, /* sourceTimeoutMillis= */ 30_000, /* retryMillis= */ 5_000);
     }
   }
 
@@ -36,7 +38,8 @@ public final class ImportVerticle extends FeatureVerticle<ImportVerticle.Setting
                   env,
                   ImportContract.LEASE,
                   term -> {
-                    var scheduler = new ImportScheduler(term, connector, retryDelay);
+                    var scheduler =
+                        new ImportScheduler(term, connector, retryDelay, settings().accessKey());
                     new ImportRequestHandler(term, connector, scheduler).register();
                     scheduler.start();
                     return Future.succeededFuture();

@@ -2,25 +2,22 @@ package io.kintsugi.storage.importer;
 
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.contract.catalog.CatalogAttributeContract;
-import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
-import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
 
-/// Brings one key up to date with the source. In a dry run it only counts the changes.
+/// Brings the versions of one key up to date with the source. In a dry run it only counts the
+/// changes. It sends no request for an unchanged key, and leaves tags and locks to [KeyVerifier].
 ///
 /// It changes only versions that were imported from this source and that no client has changed
 /// since, and adds nothing to a key that a client has written.
@@ -53,45 +50,8 @@ final class KeySynchronizer {
 
   /// Deletes last, so that a key is not absent while it is being replaced.
   Future<?> run() {
-    return SequentialFutures.forEach(comparison.source(), this::updateAttributes)
-        .compose(_ -> addMissing().mapEmpty())
+    return addMissing()
         .compose(_ -> SequentialFutures.forEach(List.copyOf(obsolete), this::deleteIfGone));
-  }
-
-  private Future<?> updateAttributes(SourceVersion version) {
-    var copy = comparison.copyOf(version);
-    if (copy == null || version.isMarker()) {
-      return Future.succeededFuture();
-    }
-    return bucket
-        .attempt(
-            key,
-            version.id(),
-            () ->
-                new VersionTransfer(bucket, version)
-                    .describe()
-                    .compose(metadata -> updateAttributes(copy, metadata).mapEmpty()))
-        .onSuccess(issue -> originalsAvailable &= issue.isEmpty());
-  }
-
-  private Future<?> updateAttributes(LocalVersion copy, SourceMetadata metadata) {
-    var state = ImportAttributes.stateOf(metadata.attributes());
-    if (state.equals(copy.importedState())) {
-      return Future.succeededFuture();
-    }
-    if (copy.isChangedByClient() && !state.equals(copy.state())) {
-      throw conflict("Its tags or lock were changed both here and at the source.");
-    }
-    var values = new HashMap<>(metadata.attributes());
-    values.put(ImportAttributes.STATE, state);
-    var request =
-        new UpdateVersionAttributes(
-            bucket.name(), key, copy.versionId(), ImportAttributes.MUTABLE, values, true);
-    Future<?> updated =
-        pass.writes()
-            ? pass.request(CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES, request)
-            : Future.succeededFuture();
-    return updated.onSuccess(_ -> pass.tally().countUpdated());
   }
 
   private Future<?> addMissing() {
@@ -109,6 +69,8 @@ final class KeySynchronizer {
     var source = comparison.source();
     copyFrom = Math.min(comparison.firstMisplaced(), comparison.appendFrom());
     return SequentialFutures.forEach(IntStream.range(0, copyFrom).boxed().toList(), this::checkGap)
+        .compose(_ ->
+            SequentialFutures.forEach(source.subList(copyFrom, source.size()), this::checkOriginal))
         .compose(_ -> removeLaterCopies().mapEmpty())
         .compose(
             _ -> SequentialFutures.forEach(source.subList(copyFrom, source.size()), this::append));
@@ -134,6 +96,14 @@ final class KeySynchronizer {
     return version.isMarker()
         ? Future.succeededFuture()
         : new VersionTransfer(bucket, version).describe();
+  }
+
+  private Future<?> checkOriginal(SourceVersion version) {
+    return comparison.copyOf(version) == null
+        ? Future.succeededFuture()
+        : bucket
+            .attempt(key, version.id(), () -> inspect(version))
+            .onSuccess(issue -> originalsAvailable &= issue.isEmpty());
   }
 
   private Future<?> removeLaterCopies() {
@@ -165,7 +135,7 @@ final class KeySynchronizer {
         .attempt(key, version.id(), () -> replaceOrAppend(version))
         .onSuccess(issue -> {
           if (issue.isEmpty()) {
-            pass.tally().countCopied(version);
+            pass.tally().countCopied(bucket.name(), version);
           } else if (bucket.locks() && issue.get() != ImportIssueCode.CUSTOMER_KEY) {
             // Later versions may be locked, and the gap before them could then never be filled.
             blocked = issue.get() != ImportIssueCode.CHANGED;

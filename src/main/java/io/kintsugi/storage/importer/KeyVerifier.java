@@ -1,10 +1,13 @@
 package io.kintsugi.storage.importer;
 
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.object.ObjectContract;
@@ -15,12 +18,13 @@ import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import java.util.HashMap;
 import java.util.List;
 
-/// Reports every difference between a key at the source and here, and changes nothing.
+/// Follows the tags and locks of a key's versions, and reports every other difference.
 ///
-/// Each copy is read from its shards, and its ETag is computed anew. The original is downloaded
-/// only if its own ETag does not prove that the content is equal.
+/// A full verification reads each copy from its shards, and computes its ETag anew. The original is
+/// downloaded only if its own ETag does not prove that the content is equal.
 final class KeyVerifier {
   private final BucketContext bucket;
   private final PassContext pass;
@@ -71,18 +75,35 @@ final class KeyVerifier {
           if (copy == null) {
             throw missing();
           }
-          if (!ImportAttributes.stateOf(metadata.attributes()).equals(copy.state())) {
-            throw different("Its tags, retention or legal hold differ.");
-          }
-          return pass.request(
-                  CatalogContract.HEAD_OBJECT, new HeadObject(bucket.name(), key, copy.versionId()))
-              .compose(head -> {
-                if (!metadata.describes(head.info())) {
+          var head = new HeadObject(bucket.name(), key, copy.versionId());
+          return updateAttributes(copy, metadata)
+              .compose(_ -> pass.request(CatalogContract.HEAD_OBJECT, head))
+              .compose(found -> {
+                if (!metadata.describes(found.info())) {
                   throw different("Its content type, headers or metadata differ.");
                 }
-                return compareContent(version, transfer, head);
+                return pass.kind() == ImportStep.VERIFY
+                    ? compareContent(version, transfer, found)
+                    : Future.succeededFuture();
               });
         });
+  }
+
+  private Future<?> updateAttributes(LocalVersion copy, SourceMetadata metadata) {
+    var state = ImportAttributes.stateOf(metadata.attributes());
+    if (copy.isChangedByClient() && !state.equals(copy.state())) {
+      throw different("Its tags, retention or legal hold were changed here.");
+    }
+    if (state.equals(copy.importedState())) {
+      return Future.succeededFuture();
+    }
+    var values = new HashMap<>(metadata.attributes());
+    values.put(ImportAttributes.STATE, state);
+    return pass.request(
+            CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
+            new UpdateVersionAttributes(
+                bucket.name(), key, copy.versionId(), ImportAttributes.MUTABLE, values, true))
+        .onSuccess(_ -> pass.tally().countUpdated());
   }
 
   private Future<Void> compareContent(
@@ -114,6 +135,7 @@ final class KeyVerifier {
     stream.endHandler(_ -> ended.tryComplete());
     stream.handler(bytes -> {
       stream.pause();
+      pass.tally().countTransferred(bytes.length());
       pass.recordProgress();
       pass.env()
           .compute(() -> etag.update(bytes))

@@ -44,13 +44,14 @@ final class PassContext {
   private long savedNanos;
   private boolean stopped;
 
-  PassContext(LeaseTerm term, ImportRow row, PassReport start, Runnable onProgress) {
+  /// @param saved the last report, which may be that of an earlier pass
+  PassContext(LeaseTerm term, ImportRow row, @Nullable PassReport saved, Runnable onProgress) {
     this.term = term;
     this.row = row;
     this.onProgress = onProgress;
-    kind = start.kind();
+    kind = row.steps().getFirst();
     sourceId = Digests.sha256Hex(row.source().endpoint()).substring(0, 12);
-    tally = new PassTally(row.id(), start);
+    tally = new PassTally(row, saved, term.clock().instant(), term.nanos());
     bytesPerSecond = row.pace().bytesPerSecond();
     bandwidth = new ByteRateLimiter(term, () -> bytesPerSecond);
     savedNanos = term.nanos();
@@ -68,7 +69,14 @@ final class PassContext {
     return kind;
   }
 
-  /// Returns whether the pass may change anything here.
+  /// Returns whether `import finish` has asked for this pass.
+  boolean isFinishing() {
+    return row.steps().size() > 1
+        && row.steps().get(writes() && row.steps().size() > 2 ? 2 : 1) == ImportStep.FINISH
+        && kind != ImportStep.DRY_RUN;
+  }
+
+  /// Returns whether the pass may add and delete versions and change settings.
   boolean writes() {
     return kind == ImportStep.COPY;
   }
@@ -88,6 +96,7 @@ final class PassContext {
 
   /// Accounts for bytes that were downloaded from the source.
   Future<Void> throttle(int bytes) {
+    tally.countTransferred(bytes);
     recordProgress();
     return bandwidth.acquire(bytes, () -> stopped);
   }

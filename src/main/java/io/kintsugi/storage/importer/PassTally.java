@@ -2,15 +2,23 @@ package io.kintsugi.storage.importer;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
+import io.kintsugi.contract.importer.ImportContract.BucketSpace;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.PassCounts;
+import io.kintsugi.contract.importer.ImportContract.PassProgress;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.contract.importer.ImportContract.SourceTotals;
+import io.kintsugi.contract.importer.ImportContract.SpaceEstimate;
+import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.core.UntrustedText;
+import io.kintsugi.core.format.ErasureGeometry;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,7 +35,20 @@ final class PassTally {
 
   private static final int MAX_TEXT_CHARS = 1_024;
 
+  /// About what could be transferred in the time that the requests for one version take.
+  private static final int BYTES_PER_VERSION = 256 << 10;
+
   private final String importId;
+  private final PassCounts startCounts;
+  private final long startNanos;
+
+  /// The issues of the previous pass, which are not logged again.
+  private final Set<ImportIssue> logged;
+
+  private @Nullable SourceTotals totals;
+  private @Nullable Instant caughtUp;
+  private @Nullable SpaceEstimate space;
+  private long transferredBytes;
   private final List<ImportIssue> issues;
   private PassReport checkpoint;
   private int bucketsTotal;
@@ -40,9 +61,33 @@ final class PassTally {
   private long errors;
   private long notes;
 
-  PassTally(String importId, PassReport start) {
-    this.importId = importId;
+  /// Continues the saved report if that is of the row's pass and has not ended.
+  PassTally(ImportRow row, @Nullable PassReport saved, Instant now, long nanos) {
+    importId = row.id();
+    var start =
+        saved != null && saved.number() == row.pass() && saved.ended() == null
+            ? saved
+            : new PassReport(
+                row.pass(),
+                row.steps().getFirst(),
+                now,
+                null,
+                0,
+                0,
+                null,
+                null,
+                new PassCounts(0, 0, 0, 0, 0, 0, 0, 0),
+                List.of(),
+                saved == null ? null : saved.totals(),
+                saved == null ? null : saved.caughtUp(),
+                null);
     checkpoint = start;
+    logged = saved == null ? Set.of() : Set.copyOf(saved.issues());
+    totals = start.totals();
+    caughtUp = start.caughtUp();
+    space = start.space();
+    startCounts = start.counts();
+    startNanos = nanos;
     issues = new ArrayList<>(start.issues());
     bucketsTotal = start.bucketsTotal();
     var counts = start.counts();
@@ -56,9 +101,38 @@ final class PassTally {
     notes = counts.notes();
   }
 
-  static PassReport newReport(int number, ImportStep kind, Instant now) {
-    var counts = new PassCounts(0, 0, 0, 0, 0, 0, 0, 0);
-    return new PassReport(number, kind, now, null, 0, 0, null, null, counts, List.of());
+  void setTotals(SourceTotals counted) {
+    totals = counted;
+  }
+
+  /// Makes the tally add up the space that its copies take in this layout.
+  void estimateSpace(ErasureLayout layout, @Nullable Long freeBytes) {
+    space = new SpaceEstimate(layout, freeBytes, space == null ? List.of() : space.buckets());
+  }
+
+  /// Counts bytes that were downloaded or read back, so that a large version shows progress too.
+  void countTransferred(int length) {
+    transferredBytes += length;
+  }
+
+  /// Returns null until the source's total is known. That may be from an earlier pass.
+  @Nullable PassProgress progress(long nanos) {
+    if (totals == null) {
+      return null;
+    }
+    double total = weigh(totals.versions(), totals.bytes());
+    double done =
+        Math.min(total, weigh(versions, Math.max(bytes, startCounts.bytes() + transferredBytes)));
+    double gained = done - weigh(startCounts.versions(), startCounts.bytes());
+    double seconds = Math.max(1, nanos - startNanos) / 1e9;
+    return new PassProgress(
+        total == 0 ? 0 : done / total,
+        (long) (transferredBytes / seconds),
+        gained <= 0 ? null : Long.valueOf(Math.round((total - done) * seconds / gained)));
+  }
+
+  private static double weigh(long versionCount, long sizeBytes) {
+    return (double) versionCount * BYTES_PER_VERSION + sizeBytes;
   }
 
   void setBucketsTotal(int total) {
@@ -70,9 +144,24 @@ final class PassTally {
     bytes += version.sizeBytes();
   }
 
-  void countCopied(SourceVersion version) {
+  void countCopied(String bucket, SourceVersion version) {
+    long size = version.sizeBytes();
     copied++;
-    copiedBytes += version.sizeBytes();
+    copiedBytes += size;
+    if (space != null) {
+      var layout = space.layout();
+      var buckets = new ArrayList<>(space.buckets());
+      var old =
+          !buckets.isEmpty() && buckets.getLast().bucket().equals(bucket)
+              ? buckets.removeLast()
+              : new BucketSpace(bucket, 0, 0);
+      long diskBytes =
+          size <= ErasureGeometry.SMALL_SEGMENT_BYTES
+              ? size * (layout.m() + 1)
+              : size / layout.k() * (layout.k() + layout.m());
+      buckets.add(new BucketSpace(bucket, old.bytes() + size, old.diskBytes() + diskBytes));
+      space = new SpaceEstimate(layout, space.freeBytes(), buckets);
+    }
   }
 
   void countUpdated() {
@@ -101,8 +190,12 @@ final class PassTally {
     } else {
       notes++;
     }
-    if (issues.size() < MAX_ISSUES && (code.isError() || notes <= MAX_NOTES)) {
+    // Notes without a bucket come last, and must not be crowded out by those about versions.
+    if (issues.size() < MAX_ISSUES && (code.isError() || notes <= MAX_NOTES || bucket.isEmpty())) {
       issues.add(issue);
+    }
+    if (logged.contains(issue)) {
+      return;
     }
     LOG.info(
         "Import issue import={} code={} bucket={} object=\"{}\" version={} message=\"{}\"",
@@ -120,6 +213,10 @@ final class PassTally {
   }
 
   PassReport end(Instant now) {
+    totals = new SourceTotals(versions, bytes);
+    if (checkpoint.kind() == ImportStep.COPY && errors == 0) {
+      caughtUp = checkpoint.started();
+    }
     return toReport(now, bucketsTotal, null, null, counts(), issues);
   }
 
@@ -172,6 +269,9 @@ final class PassTally {
         bucket,
         afterKey,
         counts,
-        listed);
+        listed,
+        totals,
+        caughtUp,
+        space);
   }
 }

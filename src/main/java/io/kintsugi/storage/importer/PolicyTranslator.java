@@ -22,6 +22,8 @@ final class PolicyTranslator {
   private static final Pattern SELECTS_USERS =
       Pattern.compile("aws:(username|userid|principal)", Pattern.CASE_INSENSITIVE);
 
+  private static final String PRINCIPAL_TYPE = "aws:PrincipalType";
+
   /// MinIO accepts 20 KiB, but returns a policy in a longer notation.
   private static final int MAX_POLICY_BYTES = 32 * 1024;
 
@@ -30,21 +32,24 @@ final class PolicyTranslator {
 
   private final String bucket;
   private final JsonObject original;
+  private final boolean anonymousOnly;
   private final List<String> omissions = new ArrayList<>();
 
-  private PolicyTranslator(String bucket, JsonObject original) {
+  private PolicyTranslator(String bucket, JsonObject original, boolean anonymousOnly) {
+    this.anonymousOnly = anonymousOnly;
     this.bucket = bucket;
     this.original = original;
   }
 
-  static Translation translate(String bucket, String text) {
+  /// @param anonymousOnly whether the source applies the policy only to anonymous requests
+  static Translation translate(String bucket, String text, boolean anonymousOnly) {
     if (text.getBytes(StandardCharsets.UTF_8).length > MAX_POLICY_BYTES) {
       throw ImportFailures.issue(
           ImportIssueCode.REFUSED,
           "Its policy exceeds the limit of " + MAX_POLICY_BYTES + " bytes.");
     }
     try {
-      return new PolicyTranslator(bucket, new JsonObject(text)).translate(text);
+      return new PolicyTranslator(bucket, new JsonObject(text), anonymousOnly).translate(text);
     } catch (DecodeException | ClassCastException | IllegalArgumentException e) {
       throw ImportFailures.issue(
               ImportIssueCode.REFUSED,
@@ -66,13 +71,14 @@ final class PolicyTranslator {
       if ("Allow".equals(statement.getString("Effect"))) {
         addAllow(name, statement, kept);
       } else {
-        kept.add(toDeny(name, statement));
+        var deny = toDeny(name, statement);
+        kept.add(anonymousOnly ? forAnonymous(deny) : deny);
       }
     }
     if (kept.isEmpty()) {
       return new Translation(null, omissions);
     }
-    var policy = omissions.isEmpty() ? text : withStatements(kept);
+    var policy = kept.equals(statements) ? text : withStatements(kept);
     BucketPolicyParser.parse(bucket, policy);
     return new Translation(policy, omissions);
   }
@@ -120,6 +126,22 @@ final class PolicyTranslator {
     }
     omissions.add(name + " (Deny) now " + change + ": " + problem + ".");
     return stricter;
+  }
+
+  /// An `Allow` gets no such condition: it adds nothing that a caller could not do unsigned, and
+  /// `mc anonymous set private` would not remove it.
+  private static JsonObject forAnonymous(JsonObject deny) {
+    var limited = deny.copy();
+    var conditions = limited.getJsonObject("Condition", new JsonObject());
+    // Values of one key are alternatives, so a condition that uses the key already is left alone.
+    var operator =
+        conditions.getJsonObject("StringEquals", new JsonObject()).containsKey(PRINCIPAL_TYPE)
+            ? "StringLike"
+            : "StringEquals";
+    conditions.put(
+        operator,
+        conditions.getJsonObject(operator, new JsonObject()).put(PRINCIPAL_TYPE, "Anonymous"));
+    return limited.put("Condition", conditions);
   }
 
   private @Nullable String findProblem(JsonObject statement) {

@@ -16,10 +16,14 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.time.DateTimeException;
+import java.time.Instant;
 import java.time.OffsetDateTime;
+import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -51,6 +55,7 @@ final class SourceBucket {
   private boolean locking;
   private boolean listsVersions = true;
   private boolean tagsReadable;
+  private String product = "";
 
   SourceBucket(RuntimeEnvironment env, SourceClient client) {
     this.env = env;
@@ -61,6 +66,15 @@ final class SourceBucket {
   void configure(boolean hasVersioning, boolean hasObjectLock) {
     versioned = hasVersioning;
     locking = hasObjectLock;
+  }
+
+  /// Returns the `Server` header of the last setting that was read.
+  String product() {
+    return product;
+  }
+
+  boolean isVersioned() {
+    return versioned;
   }
 
   /// Fails unless the bucket can be listed.
@@ -74,6 +88,7 @@ final class SourceBucket {
     return client
         .send(S3ClientRequest.get("").withQuery(name, ""), MAX_SETTING_BYTES)
         .compose(response -> {
+          product = response.header("server");
           if (ABSENT.contains(response.status())
               && !SourceClient.errorCode(response).equals("NoSuchBucket")) {
             return Future.succeededFuture(new Setting(null, response.isNotFound()));
@@ -114,6 +129,45 @@ final class SourceBucket {
           }
           listsVersions = false;
           return listPage(afterKey, null);
+        });
+  }
+
+  /// Lists the versions of one key, newest first. Returns none if there are more than a page holds.
+  Future<List<SourceVersion>> listKey(String key) {
+    var request =
+        S3ClientRequest.get("")
+            .withQuery(Map.of("encoding-type", "url", "versions", "", "prefix", key));
+    return list(request, true)
+        .map(page -> {
+          var versions =
+              page.versions().stream().filter(version -> version.key().equals(key)).toList();
+          return page.next() != null && versions.size() == page.versions().size()
+              ? List.of()
+              : versions;
+        });
+  }
+
+  /// Returns the current version or delete marker of a key. Its time is in whole seconds.
+  Future<Optional<SourceVersion>> findCurrent(String key) {
+    return client
+        .send(S3ClientRequest.head(key), 0)
+        .map(response -> {
+          boolean marker = response.header("x-amz-delete-marker").equals("true");
+          if (response.isNotFound() && !marker) {
+            return Optional.empty();
+          }
+          var id = response.header("x-amz-version-id");
+          var time = response.lastModified();
+          return Optional.of(
+              new SourceVersion(
+                  key,
+                  id.isEmpty() ? SourceVersion.NULL_ID : id,
+                  marker ? 0 : client.requireSuccess(response).contentLength(),
+                  marker ? null : SourceVersion.normalizeEtag(response.etag()),
+                  time.equals(Instant.EPOCH)
+                      ? env.clock().instant().truncatedTo(ChronoUnit.SECONDS)
+                      : time,
+                  true));
         });
   }
 

@@ -68,13 +68,17 @@ final class SourceConnector {
     if (!source.buckets().isEmpty()) {
       return Future.succeededFuture(source.buckets().stream().distinct().sorted().toList());
     }
-    var settings = settings(source, credentials, "-");
-    var server = new SourceClient(S3HttpClient.forServer(context, settings, clock), settings);
+    var server = openServer(source, credentials);
     return server
         .send(S3ClientRequest.get(""), S3HttpClient.MAX_LISTING_BYTES)
         .map(server::requireSuccess)
         .compose(response -> env.compute(() -> SourceDocuments.buckets(response.body())))
         .andThen(_ -> server.close());
+  }
+
+  SourceClient openServer(ImportSource source, SourceCredentials credentials) {
+    var settings = settings(source, credentials, "-");
+    return new SourceClient(S3HttpClient.forServer(context, settings, clock), settings);
   }
 
   /// Throws INVALID_REQUEST if the source or the name is not valid.

@@ -6,6 +6,7 @@ import io.kintsugi.common.authorization.PublicAccessBlock;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.TranslateSetting;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
@@ -26,6 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// Reads the settings of a source's bucket in the form in which they are stored here.
 final class SourceSettingsReader {
   static final String VERSIONING = "versioning";
+  static final String QUOTA = "quota";
 
   /// The query parameters and root elements of the settings that have no equivalent to import.
   private static final List<Map.Entry<String, String>> UNSUPPORTED =
@@ -49,10 +51,13 @@ final class SourceSettingsReader {
   private final PassContext pass;
   private final String bucket;
   private final SourceBucket source;
+  private final MinioSource minio;
   private final Map<String, String> texts = new LinkedHashMap<>();
   private final List<String> notes = new ArrayList<>();
+  private boolean ignoresAcls;
 
-  SourceSettingsReader(PassContext pass, String bucket, SourceBucket source) {
+  SourceSettingsReader(PassContext pass, String bucket, SourceBucket source, MinioSource minio) {
+    this.minio = minio;
     this.pass = pass;
     this.bucket = bucket;
     this.source = source;
@@ -69,6 +74,7 @@ final class SourceSettingsReader {
                     BucketDocumentKind.PUBLIC_ACCESS_BLOCK,
                     "publicAccessBlock",
                     "PublicAccessBlockConfiguration"),
+            this::readQuota,
             this::readPolicy,
             () ->
                 read(
@@ -123,7 +129,20 @@ final class SourceSettingsReader {
         });
   }
 
+  private Future<?> readQuota() {
+    return minio
+        .readQuota(bucket, source.product(), ignoresAcls)
+        .onSuccess(quota -> {
+          if (quota == null) {
+            notes.add("quota: The source's key may not read it.");
+          } else {
+            texts.put(QUOTA, quota);
+          }
+        });
+  }
+
   private Future<?> readPolicy() {
+    boolean anonymousOnly = minio.isDetected();
     return fetch("policy", null)
         .compose(setting -> {
           var text = setting.text();
@@ -131,9 +150,14 @@ final class SourceSettingsReader {
               .compute(() ->
                   text == null
                       ? new PolicyTranslator.Translation(null, List.of())
-                      : PolicyTranslator.translate(bucket, text));
+                      : PolicyTranslator.translate(bucket, text, anonymousOnly));
         })
-        .onSuccess(result -> add(BucketDocumentKind.POLICY, result.policy(), result.omissions()));
+        .onSuccess(result -> {
+          add(BucketDocumentKind.POLICY, result.policy(), result.omissions());
+          if (result.policy() != null && pass.kind() == ImportStep.DRY_RUN) {
+            minio.expectPolicy(bucket, result.policy());
+          }
+        });
   }
 
   private Future<?> readOptional(BucketDocumentKind kind, String name, String root) {
@@ -158,10 +182,11 @@ final class SourceSettingsReader {
             return translate(kind, xml);
           }
           // Such a server ignores `x-amz-acl: public-read`, and its clients may rely on that.
-          boolean ignoresAcls =
+          boolean lacksBlock =
               kind == BucketDocumentKind.PUBLIC_ACCESS_BLOCK && !setting.supported();
+          ignoresAcls |= lacksBlock;
           var block = new PublicAccessBlock(Set.of(PublicAccessBlock.Flag.IGNORE_PUBLIC_ACLS));
-          add(kind, ignoresAcls ? block.encode() : null, List.of());
+          add(kind, lacksBlock ? block.encode() : null, List.of());
           return Future.succeededFuture();
         });
   }

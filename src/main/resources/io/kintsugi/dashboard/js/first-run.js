@@ -5,6 +5,7 @@ import { can, request, session, url, useResource } from './api.js';
 import { Card, Copyable, Detail, DialogButton, Empty, Field, FormDialog, Icon } from './components.js';
 import { CreateBucketDialog } from './pages/buckets.js';
 import { ChannelDialog } from './pages/channels.js';
+import { NewImportDialog } from './pages/import-dialogs.js';
 import { CreateKeyDialog } from './pages/keys.js';
 import { PasswordDialog, canHavePassword } from './pages/login.js';
 import { FoundDialog } from './pages/system/catalog.js';
@@ -68,7 +69,7 @@ function useSteps(clusterKey) {
       html`<${PasswordDialog} user=${user.user} reset />`),
     step('Create a bucket', 'Its objects are spread over the disks and repaired automatically.', 'Create bucket', buckets.length > 0,
       html`<${CreateBucketDialog} />`),
-    step('Create an access key', 'It comes with settings for aws, rclone and restic.', 'Create key',
+    step('Create an access key', 'It comes with settings for aws, rclone, restic and mc.', 'Create key',
       keys.some((key) => key.description !== INITIAL_KEY), html`<${CreateKeyDialog} bucket=${buckets[0]?.name} />`),
     step('Get notified', 'Hear about a failing disk by mail or webhook, while there is time to act.', 'Add channel', channels.length > 0,
       html`<${ChannelDialog} />`),
@@ -93,6 +94,10 @@ function Guide({ clusterKey, onHide }) {
               <${DialogButton} style="btn-sm ${step === open[0] ? 'btn-primary' : 'btn-default'}" dialog=${step.dialog}>${step.action}<//>`}
           </li>`)}
       </ol>
+      <footer>
+        <span class="detail me-auto">Moving from MinIO or another S3 server? An import copies its buckets, and MinIO's users and keys.</span>
+        <${DialogButton} dialog=${html`<${NewImportDialog} />`}>Import<//>
+      </footer>
     <//>`;
 }
 

@@ -9,8 +9,9 @@ import { AuditPage } from './pages/audit.js';
 import { BucketsPage } from './pages/buckets.js';
 import { ChartsPage } from './pages/charts.js';
 import { QueryPage } from './pages/query.js';
+import { ImportPage } from './pages/imports.js';
 import { IntegrationsPage } from './pages/integrations.js';
-import { KeysPage } from './pages/keys.js';
+import { KeysPage, OwnKeysPage } from './pages/keys.js';
 import { LoginPage, PasswordDialog, SessionExpiredDialog, canHavePassword, finishProviderLogin } from './pages/login.js';
 import { OriginsPage } from './pages/origins.js';
 import { OverviewPage } from './pages/overview.js';
@@ -23,10 +24,13 @@ import { UsersPage } from './pages/users.js';
 const SESSION_RETRY_MILLIS = 2_000;
 const MONITOR = 'monitoring:read';
 
+const managesOwnKeys = () => session.get().credential.startsWith('password:') && !can('admin');
+
 /** A page needs `monitoring:read` unless it names another permission, or null for none. */
 const PAGES = [
   { name: '', title: 'Overview', icon: 'shield-check', component: OverviewPage },
   { name: 'buckets', title: 'Buckets', icon: 'bucket', component: BucketsPage, permission: null },
+  { name: 'my-keys', title: 'My access keys', icon: 'key', component: OwnKeysPage, permission: null, isOffered: managesOwnKeys },
   { section: 'Storage', name: 'origins', title: 'Nodes and origins', icon: 'hdd-stack', component: OriginsPage },
   { section: 'Storage', name: 'tasks', title: 'Tasks', icon: 'bandaid', component: TasksPage },
   { section: 'Storage', name: 'retention', title: 'Retention', icon: 'hourglass-split', component: RetentionPage },
@@ -36,12 +40,13 @@ const PAGES = [
   { section: 'Monitoring', name: 'query', title: 'Query', icon: 'search', component: QueryPage },
   { section: 'Administration', name: 'keys', title: 'Access keys', icon: 'key', component: KeysPage, permission: 'admin' },
   { section: 'Administration', name: 'users', title: 'Users', icon: 'people', component: UsersPage, permission: 'admin' },
+  { section: 'Administration', name: 'import', title: 'Import', icon: 'box-arrow-in-down', component: ImportPage, permission: 'admin' },
   { section: 'Administration', name: 'integrations', title: 'Integrations', icon: 'plug', component: IntegrationsPage, permission: 'admin' },
   { section: 'Administration', name: 'audit', title: 'Audit log', icon: 'journal-text', component: AuditPage, permission: 'admin' },
   { section: 'Administration', name: 'system', title: 'System', icon: 'gear', component: SystemPage },
 ];
 
-const canOpen = ({ permission = MONITOR }) => permission === null || can(permission);
+const canOpen = ({ permission = MONITOR, isOffered = () => true }) => (permission === null || can(permission)) && isOffered();
 
 /** Parses `#/page?query`. The start page is the first that the user may open. */
 function useRoute() {

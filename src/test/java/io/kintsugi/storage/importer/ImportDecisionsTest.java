@@ -86,7 +86,8 @@ class ImportDecisionsTest {
         "data",
         "{'Version':'2012-10-17','Statement':[{'Effect':'%s','Principal':%s,'Action':'s3:GetObject','Resource':'arn:aws:s3:::data/*'%s}]}"
             .formatted(effect, principal, more)
-            .replace('\'', '"'));
+            .replace('\'', '"'),
+        false);
   }
 
   @Test
@@ -99,7 +100,7 @@ class ImportDecisionsTest {
         .contains("Deny", "s3:GetObject")
         .doesNotContain("Condition");
     assertThat(translate("Deny", "'*'", ",'Unknown':1").policy()).contains("Deny", "s3:*");
-    assertThatThrownBy(() -> PolicyTranslator.translate("data", "{"))
+    assertThatThrownBy(() -> PolicyTranslator.translate("data", "{", false))
         .hasMessageContaining("malformed");
   }
 

@@ -49,7 +49,7 @@ class ImportVerticleTest {
     var keyFile = Files.writeString(directory.resolve("key"), CLUSTER_KEY);
     var settings =
         TestVerticles.override(
-            new ImportVerticle.Settings(keyFile), JsonObject.of("sourceTimeoutMillis", 2_000));
+            new ImportVerticle.Settings(keyFile, ""), JsonObject.of("sourceTimeoutMillis", 2_000));
     vertx.deployVerticle(new ImportVerticle().configure(TestVerticles.PROCESS, settings)).await();
   }
 
@@ -59,7 +59,7 @@ class ImportVerticleTest {
   }
 
   private static ImportSource sourceAt(String endpoint) {
-    return new ImportSource(endpoint, "us-east-1", true, null, List.of(), false);
+    return new ImportSource(endpoint, "us-east-1", true, null, List.of(), false, false);
   }
 
   private void assertRefused(String endpoint, String message) {

@@ -78,6 +78,11 @@ public final class S3Credentials {
     }
   }
 
+  /// Returns the cipher for the bodies of `mc admin`, whose password is the secret.
+  public AdminBodyCipher adminCipher() {
+    return new AdminBodyCipher(secret);
+  }
+
   byte[] stsSigningKey(String date, String region) {
     return SigV4.signingKey(secret, date, region, SigV4Signature.STS_SERVICE);
   }

@@ -364,9 +364,13 @@ public final class S3Exchange {
   }
 
   public void respondJson(String document) {
-    if (tryStartResponse(200)) {
-      putHeader("Content-Type", "application/json");
-      end(document.getBytes(StandardCharsets.UTF_8));
+    respond(200, "application/json", document.getBytes(StandardCharsets.UTF_8));
+  }
+
+  public void respond(int status, String contentType, byte[] body) {
+    if (tryStartResponse(status)) {
+      putHeader("Content-Type", contentType);
+      end(body);
     }
   }
 

@@ -26,13 +26,13 @@ public record S3Region(@Nullable String configured) {
   }
 
   /// Returns the region that a request must be signed for, or null for any. Clients send
-  /// ListBuckets and GetBucketLocation before they know the region.
+  /// ListBuckets and GetBucketLocation before they know the region, and `mc admin` names none.
   public @Nullable String requiredFor(S3RequestHead head, @Nullable String hostBucket) {
     boolean discovery =
         configured != null
             && head.method().equals("GET")
             && (head.hasParam("location") || (hostBucket == null && head.path().equals("/")));
-    return discovery ? null : configured;
+    return discovery || (hostBucket == null && head.isMinioAdminCall()) ? null : configured;
   }
 
   /// Returns the region to name in the response to a request.

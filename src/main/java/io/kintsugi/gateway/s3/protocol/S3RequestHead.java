@@ -106,6 +106,10 @@ public record S3RequestHead(
     return null;
   }
 
+  public boolean isMinioAdminCall() {
+    return path.startsWith("/minio/admin/v");
+  }
+
   public boolean hasParam(String param) {
     return param(param) != null;
   }

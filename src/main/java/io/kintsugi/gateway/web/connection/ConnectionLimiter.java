@@ -8,6 +8,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.netty.channel.Channel;
 import io.netty.channel.FixedRecvByteBufAllocator;
 import io.netty.handler.codec.http.HttpRequestDecoder;
+import io.netty.handler.ssl.SslHandler;
 import io.netty.util.AttributeKey;
 import io.vertx.core.http.Http1ServerConfig;
 import io.vertx.core.http.HttpConnection;
@@ -97,6 +98,9 @@ public final class ConnectionLimiter {
         port,
         channel -> {
           var tracker = track(channel);
+          if (channel.pipeline().get(SslHandler.class) != null) {
+            channel.pipeline().addFirst(new PlainHttpResponder(!monitored));
+          }
           ChannelAccess.afterProtocolDetection(
               channel,
               () -> {

@@ -6,9 +6,11 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.DocumentDigest;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.FindUserReference;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UserReference;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -139,6 +141,28 @@ public final class BucketDocumentRepository {
           var byName = rows.stream().collect(Collectors.groupingBy(row -> row.getString(0)));
           return names.stream().map(name -> byName.getOrDefault(name, List.of())).toList();
         });
+  }
+
+  /// An owner's entry in an ACL allows nothing, and so does not count.
+  public Future<UserReference> findReference(FindUserReference request) {
+    return db.query(
+            """
+            SELECT 'the policy of bucket ' || bucket FROM bucket_document
+             WHERE CASE WHEN kind = 'policy' THEN content::jsonb::text END
+                   LIKE ANY (ARRAY['%"' || $1 || '"%', '%user/' || $1 || '"%', '%:' || $1 || ':root"%'])
+            UNION ALL SELECT 'the ACL of bucket ' || bucket FROM bucket_document
+             WHERE kind = 'acl' AND split_part(content, ';', 1) <> $1
+               AND strpos(',' || split_part(content, ';', 2), ',' || $1 || '=') > 0
+            UNION ALL SELECT 'the notification target ' || name FROM notification_target
+             WHERE $1 = ANY (users)
+            UNION ALL SELECT 'the ACL of object ' || key FROM version
+             WHERE deleted_seq IS NULL AND attributes ->> 'owner' IS DISTINCT FROM $1
+               AND strpos(',' || (attributes ->> 'acl'), ',' || $1 || '=') > 0
+            LIMIT 1
+            """,
+            request.user())
+        .map(rows ->
+            new UserReference(rows.size() == 0 ? null : rows.iterator().next().getString(0)));
   }
 
   public Future<EmptyResponse> set(SetBucketDocument request) {

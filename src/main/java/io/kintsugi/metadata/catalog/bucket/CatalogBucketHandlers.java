@@ -76,6 +76,8 @@ public final class CatalogBucketHandlers {
                 .get(request)
                 .map(stored -> publicAcls ? stored : withInitialBlock(stored)));
     dispatcher.handle(
+        CatalogAttributeContract.FIND_USER_REFERENCE, CHECK_FENCE, documents::findReference);
+    dispatcher.handle(
         CatalogAttributeContract.SET_BUCKET_DOCUMENT,
         JOURNAL_SYNC,
         request -> dispatcher.invalidateDocuments(request.bucket(), documents.set(request)));

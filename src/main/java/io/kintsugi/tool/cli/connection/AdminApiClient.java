@@ -178,11 +178,7 @@ public final class AdminApiClient {
               + " --ca-file or KINTSUGI_CA_FILE",
           e);
     } catch (IOException e) {
-      var hint =
-          "http".equals(request.uri().getScheme())
-              ? "; if the node uses TLS, as 'serve' does, set --url or KINTSUGI_URL to https://..."
-              : "";
-      throw new UncheckedIOException("request to " + base + " failed: " + e.getMessage() + hint, e);
+      throw new UncheckedIOException("request to " + base + " failed: " + e.getMessage(), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CliException("INTERRUPTED", "interrupted", e);
@@ -224,7 +220,12 @@ public final class AdminApiClient {
       }
       return new CliException(
           "FAILED",
-          operation + " returned HTTP " + response.statusCode() + " with a non-JSON body",
+          operation
+              + " returned HTTP "
+              + response.statusCode()
+              + (response.headers().firstValue("x-amz-request-id").isPresent()
+                  ? " from an S3 port; set --url or KINTSUGI_URL to the REST port, by default 9000"
+                  : " with a non-JSON body"),
           e);
     }
     return new CliException("FAILED", operation + " returned HTTP " + response.statusCode());

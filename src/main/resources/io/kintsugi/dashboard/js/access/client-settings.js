@@ -61,4 +61,12 @@ export const CLIENTS = {
     ],
     example: () => 'restic init && restic backup ~/Documents',
   },
+  mc: {
+    note: 'This saves the alias "kintsugi", in place of any with that name.',
+    commands: ({ accessKey, secretKey, endpoint, pem }) => [
+      ...(pem ? ['mkdir -p "$HOME/.mc/certs/CAs"', `printf %s ${quote(pem)} > "$HOME/.mc/certs/CAs/${certificateFileName(pem)}"`] : []),
+      `printf '%s\\n' ${quote(accessKey)} ${quote(secretKey)} | mc alias set kintsugi ${quote(endpoint)} --api s3v4`,
+    ],
+    example: ({ bucket }) => `mc ls ${quote(`kintsugi/${bucket}`)}`,
+  },
 };

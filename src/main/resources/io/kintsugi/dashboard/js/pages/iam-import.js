@@ -55,8 +55,8 @@ export function IamImport() {
   return html`
     <${Form} submitLabel="Check archive" onSubmit=${check}>
       <p class="full">
-        Bring over MinIO's users, groups, keys and policies, so that applications keep their credentials. Export them there with${' '}
-        <code>mc admin cluster iam export ALIAS</code>. To copy buckets, see <a class="text-decoration-underline" href="#/integrations">Integrations</a>.
+        An import brings users along if it has the key of MinIO's root user. Otherwise, export them with${' '}
+        <code>mc admin cluster iam export ALIAS</code>, so that applications keep their credentials.
       </p>
       <${Field} half name="archive" type="file" accept=".zip" label="Exported archive" required onInput=${discardReport} />
       <${Field} half name="root_user" label="MinIO's root user (optional)" placeholder="minioadmin" onInput=${discardReport}

@@ -3,10 +3,10 @@ import { request, url } from '../api.js';
 import { ActionButton, Choices, Field, FormDialog } from '../components.js';
 import * as format from '../format.js';
 
-const INTERVALS = [['off', 'Only when asked'], ['1m', 'Every minute'], ['10m', 'Every 10 minutes'], ['1h', 'Every hour'], ['24h', 'Every day']];
+const INTERVALS = [['off', 'Only when asked'], ['5s', 'Continuously'], ['1m', 'Every minute'], ['10m', 'Every 10 minutes'], ['1h', 'Every hour'], ['24h', 'Every day']];
 const SOURCE_FIELDS = ['endpoint', 'access_key', 'secret_key', 'session_token', 'region', 'ca_certificates'];
 
-export const importLink = (id) => url`#/integrations?import=${id}`;
+export const importLink = (id) => url`#/import?id=${id}`;
 
 export const intervalLabel = (interval) => INTERVALS.find(([value]) => value === interval)?.[1] ?? `Every ${interval}`;
 
@@ -73,6 +73,8 @@ export function NewImportDialog({ previous }) {
         help="The source is only read, and can stay in use. The key must be allowed to read everything, including bucket settings." />
       <${KeyFields} required />
       <${BucketChoice} value=${previous?.buckets} />
+      <${Field} name="users" type="checkbox" label="Also import MinIO's users, groups, keys and policies" value=${previous?.users ?? true}
+        help="Applications then keep their credentials. This needs the key of MinIO's root user." />
       <${PaceFields} job=${previous} />
       <${Field} name="dry_run" type="checkbox" label="Dry run" value=${dryRun} onChange=${(event) => setDryRun(event.target.checked)}
         help="Only counts what would be copied, and lists what would be left out." />

@@ -1,17 +1,18 @@
 import { html } from '../lib.js';
 import { request, url, useResource } from '../api.js';
 import {
-  ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Facts, Loaded, PageHeader, Progress, Stat, Status, Table, Time,
+  ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Facts, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time,
 } from '../components.js';
 import { FilteredTable } from '../filtered-table.js';
 import * as format from '../format.js';
+import { IamImport } from './iam-import.js';
 import { ChangeImportDialog, NewImportDialog, importLink, intervalLabel } from './import-dialogs.js';
 
 const POLL_MILLIS = 2_000;
 
-const ACTIVITIES = { 'dry-run': 'Counting', copy: 'Copying', verify: 'Verifying', finish: 'Finishing' };
-const PASS_NAMES = { 'dry-run': 'Dry run', copy: 'Copy', verify: 'Verification' };
-const ISSUE_NAMES = { 'customer-key': 'Encrypted with SSE-C', 'new-etag': 'New ETag', changed: 'Changed meanwhile', setting: 'Bucket setting' };
+const ACTIVITIES = { 'dry-run': 'Counting', copy: 'Copying', compare: 'Comparing', verify: 'Verifying', finish: 'Finishing' };
+const PASS_NAMES = { 'dry-run': 'Dry run', copy: 'Copy', compare: 'Comparison', verify: 'Verification' };
+const ISSUE_NAMES = { 'customer-key': 'Encrypted with SSE-C', 'new-etag': 'New ETag', changed: 'Changed meanwhile', setting: 'Bucket setting', hidden: 'Not listed' };
 
 const hasEnded = (job) => job.state === 'finished' || job.state === 'cancelled';
 const isDryRun = (job) => job.steps.includes('dry-run') || job.pass?.kind === 'dry-run';
@@ -30,13 +31,15 @@ function State({ job }) {
   return html`<${Status} value=${job.state} />`;
 }
 
-function PassProgress({ pass }) {
+function PassProgress({ job: { pass, progress } }) {
   if (!pass) return html`<${Detail}>Not started<//>`;
+  const left = progress?.eta_seconds != null ? `, ${format.duration(progress.eta_seconds)} left` : '';
   return html`
-    <${Progress} label="Buckets done" fraction=${pass.ended_at ? 1 : pass.buckets_done / pass.buckets_total} />
+    <${Progress} label="Done" fraction=${pass.ended_at ? 1 : progress?.fraction ?? (pass.bytes / pass.total_bytes || 0)} />
     <${Detail}>
-      ${PASS_NAMES[pass.kind]}: ${format.count(pass.buckets_done)} of ${format.plural(pass.buckets_total, 'bucket')}
-      ${pass.bucket && !pass.ended_at && `, now at ${pass.bucket}`}
+      ${PASS_NAMES[pass.kind]}: ${format.count(pass.versions)}${' '}
+      ${pass.total_versions == null ? 'versions so far' : `of ${format.plural(pass.total_versions, 'version')} (${format.bytes(pass.total_bytes)})`}
+      ${progress && `, ${format.bytes(progress.bytes_per_second)}/s${left}`}
     <//>`;
 }
 
@@ -53,10 +56,11 @@ function conclusionOf(job) {
     const size = `${format.plural(pass.copied, 'version')} (${format.bytes(pass.copied_bytes)})`;
     return [pass.errors ? 'warning' : 'success', `Nothing was copied. An import would copy ${size}${pass.errors ? `, with ${errors}` : ''}.`];
   }
-  const verified = complete && pass.kind === 'verify';
+  const verified = complete && pass.kind !== 'copy';
   if (verified && !pass.errors) {
+    const notes = pass.notes ? ` Read its ${format.plural(pass.notes, 'note')} below.` : '';
     const next = state === 'finished' ? 'Applications can switch to this store.' : 'To cut over, stop its writers and choose Finish.';
-    return ['success', `The verification read every copy back and found no difference from the source. ${next}`];
+    return ['success', `The verification ${pass.kind === 'verify' ? 'read every copy back and ' : ''}found no difference from the source.${notes} ${next}`];
   }
   if (state === 'finished') return ['warning', verified ? `Finished although the verification found ${errors}.` : 'Finished without a verification.'];
   if (verified) return ['danger', `The verification found ${errors}. Catch up or remove the causes, then try again.`];
@@ -69,7 +73,7 @@ function ImportActions({ job }) {
   const control = (action) => () => request('POST', url`/api/v1/imports/${id}/actions`, { action });
   async function remove() {
     await request('DELETE', url`/api/v1/imports/${id}`);
-    location.hash = '#/integrations';
+    location.hash = '#/import';
   }
   const lifecycle = 'Lifecycle rules of the imported buckets then apply, counted from the original times, and may delete old objects.';
   if (hasEnded(job)) {
@@ -104,9 +108,9 @@ function PassStats({ pass }) {
   return html`
     <div class="stats">
       <${Stat} label="Versions examined" value=${format.count(pass.versions)}><${Detail}>${format.bytes(pass.bytes)}<//><//>
-      ${pass.kind !== 'verify' && html`
+      ${(dryRun || pass.kind === 'copy') && html`
         <${Stat} label=${dryRun ? 'To copy' : 'Copied in this pass'} value=${format.count(pass.copied)}>
-          <${Detail}>${format.bytes(pass.copied_bytes)}; ${format.count(pass.updated)} updated, ${format.count(pass.deleted)} deleted<//>
+          <${Detail}>${format.bytes(pass.copied_bytes)}; ${format.count(pass.deleted)} deleted<//>
         <//>`}
       <${Stat} label="Errors" value=${format.count(pass.errors)}><${Detail}>${format.plural(pass.notes, 'note')}<//><//>
     </div>`;
@@ -114,7 +118,7 @@ function PassStats({ pass }) {
 
 const ISSUE_COLUMNS = [
   ['Object', ({ bucket, key, version_id: version }) => html`
-    <span class="name">${key == null ? bucket : `${bucket}/${key}`}</span><${Detail}>${version && version !== 'null' && `Version ${version}`}<//>`, 'subject'],
+    <span class="name">${key == null ? bucket || 'All buckets' : `${bucket}/${key}`}</span><${Detail}>${version && version !== 'null' && `Version ${version}`}<//>`, 'subject'],
   ['Kind', ({ code, error }) => html`<${Status} tone=${error ? 'danger' : 'secondary'}>${ISSUE_NAMES[code] ?? format.words(code)}<//>`],
   ['Details', (issue) => issue.message, 'text-break'],
 ];
@@ -129,6 +133,25 @@ function Issues({ pass: { issues, errors, notes } }) {
     <//>`;
 }
 
+function Space({ space: { layout, free_bytes: free, buckets } }) {
+  const fits = (bytes) => free == null || bytes <= free;
+  const total = buckets.reduce((sum, bucket) => sum + bucket.disk_bytes, 0);
+  const columns = [
+    ['Bucket', (row) => html`<span class="name">${row.bucket}</span>`],
+    ['To copy', (row) => format.bytes(row.bytes), 'number'],
+    ['Needs on the disks', (row) => format.bytes(row.disk_bytes), 'number'],
+    ['Fits now', (row) => (fits(row.disk_bytes) ? 'Yes' : html`<${Status} tone="danger">No<//>`)],
+  ];
+  return buckets.length > 0 && html`
+    <${Card} title="Space" id="space">
+      <${Table} rows=${buckets} columns=${columns} rowKey=${(row) => row.bucket} />
+      <footer class="detail">
+        With layout ${layout}, all need ${format.bytes(total)}${free != null && ` of the ${format.bytes(free)} that are free`}.
+        ${!fits(total) && ' Add space, or move one bucket at a time and free its space at the source.'}
+      </footer>
+    <//>`;
+}
+
 function ImportReport({ job }) {
   const [tone, conclusion] = conclusionOf(job) ?? [];
   const next = job.steps.slice(1).map((step) => ACTIVITIES[step].toLowerCase());
@@ -137,20 +160,22 @@ function ImportReport({ job }) {
     <${Card} id="import">
       <${Facts} items=${[
         ['State', html`<${State} job=${job} /><${Detail}>${next.length > 0 && `Then ${next.join(', ')}`}<//>`],
-        [job.pass ? `Pass ${job.pass.number}` : 'Progress', html`<${PassProgress} pass=${job.pass} />`],
+        [job.pass ? `Pass ${job.pass.number}` : 'Progress', html`<${PassProgress} job=${job} />`],
         ['Buckets', job.buckets.join(', ') || 'All'],
+        ['Users and keys', job.users ? 'Imported too' : 'Not imported'],
         ['Bandwidth', job.bytes_per_second ? `At most ${format.bytes(job.bytes_per_second)}/s` : 'No limit'],
         ...(hasEnded(job) ? [] : [['Catches up', intervalLabel(job.interval)]]),
+        ...(job.lag_seconds == null ? [] : [['Lag', format.duration(job.lag_seconds)]]),
         ['Started', html`<${Time} value=${job.created_at} />`],
       ]} />
     <//>
-    ${job.pass && html`<${PassStats} pass=${job.pass} /><${Issues} pass=${job.pass} />`}`;
+    ${job.pass && html`<${PassStats} pass=${job.pass} />${job.pass.space && html`<${Space} space=${job.pass.space} />`}<${Issues} pass=${job.pass} />`}`;
 }
 
-export function ImportDetails({ id }) {
+function ImportDetails({ id }) {
   const job = useResource(url`/api/v1/imports/${id}`, [], POLL_MILLIS);
   return html`
-    <a href="#/integrations">← All imports</a>
+    <a href="#/import">← All imports</a>
     <${PageHeader} title=${id} subtitle=${job.data && `From ${job.data.endpoint}`}>${job.data && html`<${ImportActions} job=${job.data} />`}<//>
     <${Loaded} resource=${job}>${(data) => html`<${ImportReport} job=${data} />`}<//>`;
 }
@@ -158,18 +183,17 @@ export function ImportDetails({ id }) {
 const COLUMNS = [
   ['Import', (job) => html`<a class="name" href=${importLink(job.id)}>${job.id}</a><${Detail}>${job.endpoint}<//>`, 'subject'],
   ['State', (job) => html`<${State} job=${job} /><${Detail}>${job.reason}<//>`],
-  ['Progress', (job) => html`<${PassProgress} pass=${job.pass} />`, 'meter'],
+  ['Progress', (job) => html`<${PassProgress} job=${job} />`, 'meter'],
   ['Errors', (job) => format.count(job.pass?.errors), 'number'],
   ['Started', (job) => html`<${Time} value=${job.created_at} />`],
   ['', (job) => html`<a class="btn btn-sm btn-default" href=${importLink(job.id)}>Manage</a>`, 'row-actions'],
 ];
 
-export function ImportList() {
+function ImportList() {
   const list = useResource('/api/v1/imports', [], POLL_MILLIS);
   const empty = html`
     <${Empty} icon="box-arrow-in-down" title="No imports">
       Copy buckets with their versions and settings from MinIO, AWS or another S3 server, while it stays in use.
-      To keep MinIO's keys too, <a href="#/users?tab=import">import its users</a>.
     <//>`;
   return html`
     <${Card} id="imports">
@@ -177,4 +201,15 @@ export function ImportList() {
         ${({ imports }) => html`<${Table} rows=${imports.toReversed()} columns=${COLUMNS} rowKey=${(job) => job.id} empty=${empty} />`}
       <//>
     <//>`;
+}
+
+export function ImportPage({ query }) {
+  const id = query.get('id') ?? '';
+  if (/^[\w-]+$/.test(id)) return html`<${ImportDetails} id=${id} />`;
+  return html`
+    <${PageHeader} title="Import" subtitle="Move data and users here from MinIO or another S3 server">
+      <${DialogButton} style="btn-primary" dialog=${html`<${NewImportDialog} />`}><${Icon} name="plus-lg" /> New import<//>
+    <//>
+    <${ImportList} />
+    <${Card} title="Users from an archive" id="import"><${IamImport} /><//>`;
 }

@@ -189,3 +189,39 @@ export function KeysPage({ query }) {
       <//>
     <//>`;
 }
+
+const OWN_KEYS = '/api/v1/session/keys';
+
+function CreateOwnKeyDialog() {
+  const create = async (values) => showDialog(html`<${NewKeyDialog} credential=${await request('POST', OWN_KEYS, values)} />`);
+  return html`
+    <${FormDialog} title="Create an S3 key" submitLabel="Create" onSubmit=${create}>
+      <${Field} half name="description" label="Description" placeholder="Nightly backup" maxlength="200" />
+      <${Field} half name="expires_in" label="Expires after" options=${LIFETIMES} value="never" />
+      <details class="full more-fields">
+        <summary>More options</summary>
+        <div class="fields"><${NarrowingPolicyField} /></div>
+      </details>
+    <//>`;
+}
+
+const OwnKeyActions = ({ credential: { access_key: id } }) => html`
+  <${ConfirmButton} label="Revoke" title="Revoke ${id}?" action=${() => request('DELETE', OWN_KEYS + url`/${id}`)} done="Revoked ${id}">
+    Clients that use this key stop working within two seconds. This cannot be undone.
+    ${id.toLowerCase() === session.get().user && html`<${LockoutWarning}>If you sign in with its secret, set a password first.<//>`}
+  <//>`;
+
+export function OwnKeysPage() {
+  const keys = useResource(OWN_KEYS);
+  return html`
+    <${PageHeader} title="My access keys" subtitle="S3 clients that use them can do what your policies allow">
+      <${DialogButton} style="btn-primary" dialog=${html`<${CreateOwnKeyDialog} />`}><${Icon} name="plus-lg" /> Create S3 key<//>
+    <//>
+    <${Card} id="keys">
+      <${Loaded} resource=${keys}>
+        ${(data) => html`
+          <${CredentialTable} heading="Access key" noun="keys" rows=${data.keys} actions=${OwnKeyActions}
+            empty=${html`<${Empty} icon="key" title="No S3 keys" />`} />`}
+      <//>
+    <//>`;
+}

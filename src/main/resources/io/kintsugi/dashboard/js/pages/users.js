@@ -14,7 +14,6 @@ import { grantsOf, grantsPolicy, ownPolicyName } from '../access/policy-template
 import { AccessPolicies, PolicyDialog, policyOptions } from './access-policies.js';
 import { toLimit } from './bucket-general.js';
 import { GroupDialog, Groups } from './groups.js';
-import { IamImport } from './iam-import.js';
 
 const MIN_PASSWORD_LENGTH = 12;
 
@@ -279,7 +278,6 @@ const TABS = [
   { name: 'users', label: 'Users', component: Users, create: ['Create user', CreateUserDialog] },
   { name: 'groups', label: 'Groups', component: Groups, create: ['Create group', GroupDialog] },
   { name: 'policies', label: 'Access policies', component: AccessPolicies, create: ['Create policy', PolicyDialog] },
-  { name: 'import', label: 'Import from MinIO', component: IamImport },
 ];
 
 /** Loads users, groups and access policies as one resource, since each refers to the others. */
@@ -295,10 +293,10 @@ export function UsersPage({ query }) {
   const directory = useDirectory();
   const tab = TABS.find(({ name }) => name === query.get('tab')) ?? TABS[0];
   const link = ({ name }) => `#/users?tab=${name}`;
-  const [createLabel, createDialog] = tab.create ?? [];
+  const [createLabel, createDialog] = tab.create;
   return html`
     <${PageHeader} title="Users" subtitle="Who may sign in, and what people and applications may do">
-      ${createDialog && directory.data && html`
+      ${directory.data && html`
         <${DialogButton} style="btn-primary" dialog=${html`<${createDialog} directory=${directory.data} />`}>
           <${Icon} name="plus-lg" /> ${createLabel}
         <//>`}

@@ -1,13 +1,16 @@
 package io.kintsugi.gateway.rest.resource.access;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.CreateUser;
 import io.kintsugi.contract.access.AccessContract.Credential;
+import io.kintsugi.contract.access.AccessContract.CredentialList;
 import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
 import io.kintsugi.contract.access.AccessContract.ListUsers;
@@ -62,6 +65,8 @@ public final class AccessResource {
   private static final Duration DEFAULT_TOKEN_LIFETIME = Duration.ofDays(90);
   private static final Duration MAX_DURATION = Duration.ofDays(36_500);
   private static final long NEVER = -1;
+  private static final String OWN_KEYS = "/api/v1/session/keys";
+  private static final int MAX_OWN_KEYS = 100;
 
   private final RuntimeEnvironment env;
 
@@ -94,13 +99,25 @@ public final class AccessResource {
             request -> revokeTemporaryKeys(null, request.pathParam("id"))));
     for (var kind : CredentialKind.values()) {
       var path = "/api/v1/" + collection(kind);
-      routes.add(RestRoute.get(path, request -> list(kind, request)));
+      routes.add(
+          RestRoute.get(
+              path,
+              request ->
+                  list(request.query(query -> new ListCredentials(kind, query.text("user"))))));
       routes.add(
           RestRoute.post(path, request -> create(kind, request))
               .withReader(body -> readExpiry(kind, body)));
       routes.add(RestRoute.delete(path + "/{id}", request -> remove(kind, request)));
       routes.add(RestRoute.put(path + "/{id}/grants", request -> setGrants(kind, request)));
     }
+    routes.add(
+        RestRoute.get(
+            OWN_KEYS,
+            request -> list(new ListCredentials(CredentialKind.S3_KEY, ownerOf(request)))));
+    routes.add(
+        RestRoute.post(OWN_KEYS, this::createOwnKey)
+            .withReader(body -> readExpiry(CredentialKind.S3_KEY, body)));
+    routes.add(RestRoute.delete(OWN_KEYS + "/{id}", this::removeOwnKey));
     routes.add(RestRoute.get("/api/v1/audit", this::listAuditEntries));
     return routes;
   }
@@ -222,13 +239,13 @@ public final class AccessResource {
         .map(RestResponse::data);
   }
 
-  private Future<RestResponse> list(CredentialKind kind, RestRequest request) {
-    var filter = request.query(query -> new ListCredentials(kind, query.text("user")));
+  private Future<RestResponse> list(ListCredentials filter) {
     return env.bus()
         .request(AccessContract.LIST_CREDENTIALS, filter)
         .map(list ->
             RestResponse.data(
-                JsonObject.of(collection(kind), array(list.credentials(), this::credential))));
+                JsonObject.of(
+                    collection(filter.kind()), array(list.credentials(), this::credential))));
   }
 
   private Future<RestResponse> create(CredentialKind kind, RestRequest request) {
@@ -248,10 +265,70 @@ public final class AccessResource {
                 body.has("access_key") || body.has("secret_key")
                     ? new ChosenKey(body.text("access_key"), body.text("secret_key"))
                     : null));
-    var secretField = kind == CredentialKind.TOKEN ? "token" : "secret_key";
+    return create(create);
+  }
+
+  private Future<RestResponse> create(CreateCredential create) {
+    var secretField = create.kind() == CredentialKind.TOKEN ? "token" : "secret_key";
     return env.bus()
         .request(AccessContract.CREATE_CREDENTIAL, create)
         .map(issued -> created(credential(issued.credential()).put(secretField, issued.secret())));
+  }
+
+  /// A token may have fewer rights or a shorter life than the keys of its user, so only a password
+  /// counts as proof.
+  private static String ownerOf(RestRequest request) {
+    var caller = requireNonNull(request.principal());
+    AccessPolicy.requireConfirmed(caller);
+    if (!caller.credentialId().startsWith(Principal.PASSWORD_ID_PREFIX)) {
+      throw KintsugiException.of(
+          FailureCode.FORBIDDEN, "Sign in with a password to manage your own keys.");
+    }
+    return caller.user();
+  }
+
+  private Future<List<Credential>> listOwnKeys(RestRequest request) {
+    return env.bus()
+        .request(
+            AccessContract.LIST_CREDENTIALS,
+            new ListCredentials(CredentialKind.S3_KEY, ownerOf(request)))
+        .map(CredentialList::credentials);
+  }
+
+  /// The key has no grants, so only the policies of its user allow it anything.
+  private Future<RestResponse> createOwnKey(RestRequest request) {
+    var create =
+        request.body(body ->
+            new CreateCredential(
+                CredentialKind.S3_KEY,
+                ownerOf(request),
+                requireNonNullElse(body.text("description"), ""),
+                null,
+                Map.of(),
+                readExpiry(CredentialKind.S3_KEY, body),
+                body.text("policy"),
+                null));
+    return listOwnKeys(request)
+        .compose(keys -> {
+          if (keys.size() >= MAX_OWN_KEYS) {
+            throw KintsugiException.of(
+                FailureCode.CONFLICT,
+                "You have " + keys.size() + " keys. Revoke one before you create another.");
+          }
+          return create(create);
+        });
+  }
+
+  private Future<RestResponse> removeOwnKey(RestRequest request) {
+    var id = request.pathParam("id");
+    return listOwnKeys(request)
+        .compose(keys -> {
+          if (keys.stream().noneMatch(key -> key.id().equals(id))) {
+            throw KintsugiException.of(
+                FailureCode.NOT_FOUND, "You have no key with this access key");
+          }
+          return remove(CredentialKind.S3_KEY, request);
+        });
   }
 
   private Future<RestResponse> setGrants(CredentialKind kind, RestRequest request) {

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.rest.resource.access;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.LoginContract.ChangePassword;
 import io.kintsugi.contract.access.LoginContract.FinishOidcLogin;
@@ -30,7 +31,6 @@ import io.kintsugi.gateway.web.auth.SessionCredentials.SessionKey;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -116,7 +116,7 @@ public final class LoginResource {
         new PasswordLogin(
             sessionId,
             proxies.clientOf(request.http()).network(),
-            body.requiredText("user").strip().toLowerCase(Locale.ROOT),
+            AccessSyntax.toUserName(body.requiredText("user").strip()),
             body.requiredText("password")));
   }
 

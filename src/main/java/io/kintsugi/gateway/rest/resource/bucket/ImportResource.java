@@ -17,6 +17,7 @@ import io.kintsugi.contract.importer.ImportContract.ListImports;
 import io.kintsugi.contract.importer.ImportContract.ListSourceBuckets;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
+import io.kintsugi.contract.importer.ImportContract.SpaceEstimate;
 import io.kintsugi.contract.importer.ImportContract.StartImport;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -28,6 +29,7 @@ import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -94,7 +96,8 @@ public final class ImportResource {
         requireNonNullElse(body.flag("path_style"), true),
         body.text("ca_certificates"),
         requireNonNullElse(body.texts("buckets"), List.of()),
-        requireNonNullElse(body.flag("merge"), false));
+        requireNonNullElse(body.flag("merge"), false),
+        requireNonNullElse(body.flag("users"), false));
   }
 
   private static StartImport readStart(JsonFieldReader body) {
@@ -128,7 +131,8 @@ public final class ImportResource {
                 readInterval(body),
                 Stream.of("access_key", "secret_key", "session_token").anyMatch(body::has)
                     ? readCredentials(body)
-                    : null)));
+                    : null,
+                body.texts("hidden_keys"))));
   }
 
   private Future<RestResponse> control(RestRequest request, ImportAction action) {
@@ -142,8 +146,10 @@ public final class ImportResource {
         .map(status -> RestResponse.data(toJson(status, true)));
   }
 
-  private static JsonObject toJson(ImportStatus status, boolean withIssues) {
+  private JsonObject toJson(ImportStatus status, boolean withIssues) {
     var pass = status.pass();
+    var progress = status.progress();
+    var caughtUp = pass == null || status.state().isEnded() ? null : pass.caughtUp();
     long intervalMillis = status.pace().intervalMillis();
     return new JsonObject()
         .put("id", status.id())
@@ -153,6 +159,7 @@ public final class ImportResource {
         .put("ca_certificates", status.source().caCertificates())
         .put("buckets", status.source().buckets())
         .put("merge", status.source().merge())
+        .put("users", status.source().users())
         .put("bytes_per_second", status.pace().bytesPerSecond())
         .put("interval", intervalMillis == 0 ? "off" : DurationFormat.formatExact(intervalMillis))
         .put("state", status.state().label())
@@ -160,11 +167,30 @@ public final class ImportResource {
         .put("reason", status.reason())
         .put("failed_attempts", status.failedAttempts())
         .put("created_at", ResponseEnvelope.timeOrNull(status.created()))
+        .put(
+            "lag_seconds",
+            caughtUp == null
+                ? null
+                : Long.valueOf(
+                    Math.max(0, Duration.between(caughtUp, env.clock().instant()).toSeconds())))
+        .put(
+            "progress",
+            progress == null
+                ? null
+                : JsonObject.of(
+                    "fraction",
+                    progress.fraction(),
+                    "bytes_per_second",
+                    progress.bytesPerSecond(),
+                    "eta_seconds",
+                    progress.etaSeconds()))
         .put("pass", pass == null ? null : toJson(pass, withIssues));
   }
 
   private static JsonObject toJson(PassReport pass, boolean withIssues) {
     var counts = pass.counts();
+    var totals = pass.totals();
+    var space = pass.space();
     var json =
         new JsonObject()
             .put("number", pass.number())
@@ -176,6 +202,9 @@ public final class ImportResource {
             .put("bucket", pass.bucket())
             .put("versions", counts.versions())
             .put("bytes", counts.bytes())
+            .put("total_versions", totals == null ? null : Long.valueOf(totals.versions()))
+            .put("total_bytes", totals == null ? null : Long.valueOf(totals.bytes()))
+            .put("space", space == null ? null : toJson(space))
             .put("copied", counts.copied())
             .put("copied_bytes", counts.copiedBytes())
             .put("updated", counts.updated())
@@ -185,6 +214,17 @@ public final class ImportResource {
     return withIssues
         ? json.put("issues", pass.issues().stream().map(ImportResource::toJson).toList())
         : json;
+  }
+
+  private static JsonObject toJson(SpaceEstimate space) {
+    var buckets =
+        space.buckets().stream()
+            .map(each ->
+                JsonObject.of(
+                    "bucket", each.bucket(), "bytes", each.bytes(), "disk_bytes", each.diskBytes()))
+            .toList();
+    return JsonObject.of(
+        "layout", space.layout().toString(), "free_bytes", space.freeBytes(), "buckets", buckets);
   }
 
   private static JsonObject toJson(ImportIssue issue) {

@@ -16,17 +16,21 @@ import io.kintsugi.gateway.web.TrustedProxies;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.json.JsonObject;
+import io.vertx.ext.web.RoutingContext;
 import java.security.cert.CertificateEncodingException;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.util.Base64;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Tells a caller what an S3 client needs to connect: the URL, the region and whom to trust.
 public final class S3EndpointResource {
   private static final String DEFAULT_REGION = "us-east-1";
   private static final int PEM_LINE_LENGTH = 64;
+  private static final Pattern PRESIGNED =
+      Pattern.compile("(^|&)(X-Amz-Signature|AWSAccessKeyId)=");
 
   /// The tags of host names and IP addresses among a certificate's alternative names.
   private static final List<Integer> HOST_NAME_TAGS = List.of(2, 7);
@@ -49,15 +53,48 @@ public final class S3EndpointResource {
             request -> Future.succeededFuture(RestResponse.data(describe(request.http())))));
   }
 
-  private JsonObject describe(HttpServerRequest request) {
+  /// Answers an S3 client with an S3 error that names the right address, and passes on all other
+  /// requests. MinIO's default ports are ours in reverse.
+  public void refuseS3Client(RoutingContext context) {
+    var request = context.request();
+    var authorization = requireNonNullElse(request.getHeader("Authorization"), "");
+    var query = requireNonNullElse(request.query(), "");
+    var guess =
+        authorization.startsWith("AWS")
+                || PRESIGNED.matcher(query).find()
+                || context.normalizedPath().startsWith("/minio/")
+            ? guess(request)
+            : null;
+    if (guess == null) {
+      context.next();
+      return;
+    }
+    var url = guess.url().replaceAll("[^\\w.:/\\[\\]-]", "");
+    var document =
+        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error><Code>InvalidRequest</Code><Message>This is the port of Kintsugi's dashboard and REST API. Send S3 requests to the S3 port, at %s.</Message></Error>"
+            .formatted(url);
+    context
+        .response()
+        .setStatusCode(400)
+        .putHeader("Content-Type", "application/xml")
+        .end(request.method().name().equals("HEAD") ? "" : document);
+  }
+
+  private @Nullable S3EndpointGuess guess(HttpServerRequest request) {
     var s3Port = servers.ports().get("s3");
-    if (s3Port == null) {
+    return s3Port == null
+        ? null
+        : S3EndpointGuess.of(
+            approachOf(request),
+            new Listeners(request.localAddress().port(), s3Port, request.isSSL(), s3.domain()));
+  }
+
+  private JsonObject describe(HttpServerRequest request) {
+    var guess = guess(request);
+    if (guess == null) {
       throw KintsugiException.of(
           FailureCode.NOT_FOUND, "This node does not serve S3. Ask a node that does.");
     }
-    var listeners =
-        new Listeners(request.localAddress().port(), s3Port, request.isSSL(), s3.domain());
-    var guess = S3EndpointGuess.of(approachOf(request), listeners);
     return new JsonObject()
         .put("url", guess.url())
         .put("direct", guess.direct())

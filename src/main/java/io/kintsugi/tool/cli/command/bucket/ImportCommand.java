@@ -1,6 +1,7 @@
 package io.kintsugi.tool.cli.command.bucket;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -14,6 +15,7 @@ import io.kintsugi.tool.cli.support.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -28,13 +30,15 @@ import picocli.CommandLine.Parameters;
     name = "import",
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "COMMAND",
-    subcommands = ImportIamCommand.class,
+    subcommands = {ImportIamCommand.class, ImportHiddenCommand.class},
     description = "Imports buckets from another S3 server, and the users of MinIO.")
 public final class ImportCommand extends Subcommand {
   public static final String IMPORTS = "/api/v1/imports";
 
   /// The command stops waiting after this many interruptions in a row. The node keeps trying.
   private static final int MAX_FAILED_ATTEMPTS = 3;
+
+  private static final String FOLLOW_INTERVAL = "5s";
 
   /// The secret key is never an argument, because other users can read those.
   static final class SourceKeys {
@@ -88,6 +92,13 @@ public final class ImportCommand extends Subcommand {
     }
   }
 
+  static final class FollowOption {
+    @Option(
+        names = "--follow",
+        description = "Keeps catching up until the import is finished, and shows the lag.")
+    boolean enabled;
+  }
+
   static final class DetachOption {
     @Option(names = "--detach", description = "Returns at once instead of showing the progress.")
     boolean enabled;
@@ -106,6 +117,10 @@ public final class ImportCommand extends Subcommand {
           boolean dryRun,
       @Option(names = "--merge", description = "Also imports into buckets that exist here.")
           boolean merge,
+      @Option(
+              names = "--users",
+              description = "Also imports MinIO's users, groups, keys and policies.")
+          boolean users,
       @Option(names = "--region", paramLabel = "REGION", description = "The signing region.")
           @Nullable String region,
       @Option(names = "--virtual-hosts", description = "Puts the bucket in the source's host name.")
@@ -117,16 +132,20 @@ public final class ImportCommand extends Subcommand {
           @Nullable String caFile,
       @Mixin SourceKeys keys,
       @Mixin PaceOptions pace,
+      @Mixin FollowOption follow,
       @Mixin DetachOption detach) {
     var body = pace.toBody().put("endpoint", endpoint).put("dry_run", dryRun).put("merge", merge);
-    body.put("path_style", !virtualHosts);
+    body.put("path_style", !virtualHosts).put("users", users);
+    if (follow.enabled && pace.interval == null) {
+      body.put("interval", FOLLOW_INTERVAL);
+    }
     putIfPresent(body, "region", region);
     putIfPresent(body, "ca_certificates", caFile == null ? null : read("--source-ca-file", caFile));
     if (buckets != null) {
       buckets.forEach(body.putArray("buckets")::add);
     }
     keys.addTo(body, root().environment());
-    return follow(api().post(IMPORTS, body), detach);
+    return await(api().post(IMPORTS, body), follow.enabled, detach.enabled);
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Lists the imports.")
@@ -155,21 +174,28 @@ public final class ImportCommand extends Subcommand {
       @Option(names = "--wait", description = "Shows the progress until the import stops running.")
           boolean wait) {
     var task = api().get(path(id));
-    return wait ? follow(task, new DetachOption()) : print(task);
+    return await(task, false, !wait);
   }
 
   @Command(
       mixinStandardHelpOptions = true,
       description = "Catches up with the changes and deletions at the source.")
-  int sync(@Parameters(paramLabel = "ID") String id, @Mixin DetachOption detach) {
-    return follow(control(id, "sync"), detach);
+  int sync(
+      @Parameters(paramLabel = "ID") String id,
+      @Mixin FollowOption follow,
+      @Mixin DetachOption detach) {
+    if (follow.enabled && api().get(path(id)).path("interval").asText().equals("off")) {
+      api().patch(path(id), AdminApiClient.object().put("interval", FOLLOW_INTERVAL));
+    }
+    return await(control(id, "sync"), follow.enabled, detach.enabled);
   }
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Reads all imported data and compares everything with the source.")
+      description =
+          "Follows changed tags and locks, reads all copies back and lists each difference.")
   int verify(@Parameters(paramLabel = "ID") String id, @Mixin DetachOption detach) {
-    return follow(control(id, "verify"), detach);
+    return await(control(id, "verify"), false, detach.enabled);
   }
 
   @Command(
@@ -179,8 +205,15 @@ public final class ImportCommand extends Subcommand {
       @Parameters(paramLabel = "ID") String id,
       @Option(names = "--force", description = "Ends it as it is, without reading the source.")
           boolean force,
+      @Option(
+              names = "--quick",
+              description = "Compares everything, but does not read the copies back.")
+          boolean quick,
       @Mixin DetachOption detach) {
-    return force ? print(control(id, "force-finish")) : follow(control(id, "finish"), detach);
+    return await(
+        control(id, force ? "force-finish" : quick ? "quick-finish" : "finish"),
+        false,
+        force || detach.enabled);
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Pauses an import.")
@@ -219,28 +252,33 @@ public final class ImportCommand extends Subcommand {
     return printMessage(api().delete(path(id)), id + " removed");
   }
 
-  private static String path(String id) {
+  static String path(String id) {
     return IMPORTS + "/" + AdminApiClient.escape(id);
   }
 
-  private JsonNode control(String id, String action) {
+  JsonNode control(String id, String action) {
     return api().post(path(id) + "/actions", AdminApiClient.object().put("action", action));
   }
 
   /// Returns 1 unless the passes have ended without an error.
-  private int follow(JsonNode started, DetachOption detach) {
-    if (detach.enabled) {
+  ///
+  /// @param follow whether to wait through the automatic passes too
+  int await(JsonNode started, boolean follow, boolean detach) {
+    if (detach) {
       return print(started);
     }
     var id = started.path("id").asText();
     var bar = new ProgressBar(err(), id);
     var task = started;
-    while (task.path("state").asText().equals("running")
-        && task.path("failed_attempts").asInt() < MAX_FAILED_ATTEMPTS) {
-      var pass = task.path("pass");
+    while (follow
+        ? isFollowing(task)
+        : task.path("state").asText().equals("running")
+            && task.path("failed_attempts").asInt() < MAX_FAILED_ATTEMPTS) {
+      var progress = task.path("progress");
+      boolean idle = task.path("state").asText().equals("idle");
       bar.show(
-          pass.path("buckets_done").asDouble() / Math.max(1, pass.path("buckets_total").asInt()),
-          task.hasNonNull("reason") ? task.path("reason").asText() : describe(pass));
+          idle ? 1 : progress.path("fraction").asDouble(),
+          task.hasNonNull("reason") ? task.path("reason").asText() : describeProgress(task));
       TaskPoller.pause();
       task = api().get(path(id));
     }
@@ -250,6 +288,47 @@ public final class ImportCommand extends Subcommand {
     return ended && task.path("pass").path("errors").asLong() == 0 ? 0 : 1;
   }
 
+  private static boolean isFollowing(JsonNode task) {
+    var state = task.path("state").asText();
+    return state.equals("running")
+        || (state.equals("idle") && !task.path("interval").asText().equals("off"));
+  }
+
+  private static String describeProgress(JsonNode task) {
+    var pass = task.path("pass");
+    var progress = task.path("progress");
+    var parts = new ArrayList<String>();
+    if (progress.isObject()) {
+      parts.add(
+          "%s, %d of %d versions of %s, %s/s"
+              .formatted(
+                  pass.path("kind").asText(),
+                  pass.path("versions").asLong(),
+                  pass.path("total_versions").asLong(),
+                  UnitFormat.bytes(pass.path("total_bytes").asLong()),
+                  UnitFormat.bytes(progress.path("bytes_per_second").asLong())));
+    } else {
+      parts.add(describe(pass));
+    }
+    if (progress.hasNonNull("eta_seconds")) {
+      parts.add(formatSeconds(progress.path("eta_seconds")) + " left");
+    }
+    if (pass.path("errors").asLong() > 0) {
+      parts.add(UnitFormat.count(pass.path("errors").asLong(), "error"));
+    }
+    if (task.hasNonNull("lag_seconds")) {
+      parts.add("lag " + formatSeconds(task.path("lag_seconds")));
+    }
+    return String.join("; ", parts);
+  }
+
+  private static String formatSeconds(JsonNode value) {
+    long seconds = value.asLong();
+    return seconds < 120
+        ? seconds + " s"
+        : seconds < 7_200 ? seconds / 60 + " min" : seconds / 3_600 + " h";
+  }
+
   private static String describe(JsonNode pass) {
     var examined =
         "%s (%s)"
@@ -257,17 +336,17 @@ public final class ImportCommand extends Subcommand {
                 UnitFormat.count(pass.path("versions").asLong(), "version"),
                 UnitFormat.bytes(pass.path("bytes").asLong()));
     var kind = pass.path("kind").asText();
-    if (kind.equals("verify")) {
-      return "compared " + examined;
+    if (kind.equals("verify") || kind.equals("compare")) {
+      return "compared %s; updated the tags or locks of %d"
+          .formatted(examined, pass.path("updated").asLong());
     }
     return (kind.equals("dry-run")
-            ? "examined %s; would copy %d (%s), update %d and delete %d"
-            : "examined %s; copied %d (%s), updated %d, deleted %d")
+            ? "examined %s; would copy %d (%s) and delete %d"
+            : "examined %s; copied %d (%s), deleted %d")
         .formatted(
             examined,
             pass.path("copied").asLong(),
             UnitFormat.bytes(pass.path("copied_bytes").asLong()),
-            pass.path("updated").asLong(),
             pass.path("deleted").asLong());
   }
 
@@ -284,6 +363,16 @@ public final class ImportCommand extends Subcommand {
               }
               if (task.hasNonNull("pass")) {
                 printPass(task.path("pass"));
+                printSpace(task.at("/pass/space"));
+              }
+              if (task.hasNonNull("progress")) {
+                out()
+                    .printf(
+                        "%d %% done: %s%n",
+                        (int) (100 * task.at("/progress/fraction").asDouble()),
+                        describeProgress(task));
+              } else if (task.hasNonNull("lag_seconds")) {
+                out().println("Lag: " + formatSeconds(task.path("lag_seconds")));
               }
               var advice =
                   switch (state) {
@@ -332,6 +421,33 @@ public final class ImportCommand extends Subcommand {
     }
   }
 
+  private void printSpace(JsonNode space) {
+    var free = space.path("free_bytes");
+    var table = new TextTable("BUCKET", "TO COPY", "NEEDS ON DISKS", "FITS NOW");
+    long totalBytes = 0;
+    for (var bucket : space.path("buckets")) {
+      long diskBytes = bucket.path("disk_bytes").asLong();
+      totalBytes += diskBytes;
+      table.row(
+          bucket.path("bucket").asText(),
+          UnitFormat.bytes(bucket.path("bytes").asLong()),
+          UnitFormat.bytes(diskBytes),
+          diskBytes <= free.asLong(Long.MAX_VALUE) ? "yes" : "no");
+    }
+    if (!table.isEmpty()) {
+      table.print(out(), "");
+      out()
+          .printf(
+              "With layout %s, all need %s; free: %s.%s%n",
+              space.path("layout").asText(),
+              UnitFormat.bytes(totalBytes),
+              free.isNull() ? "no known limit" : UnitFormat.bytes(free.asLong()),
+              totalBytes <= free.asLong(Long.MAX_VALUE)
+                  ? ""
+                  : " Add space, or move one --bucket at a time and free its space at the source.");
+    }
+  }
+
   private static void putIfPresent(ObjectNode body, String name, @Nullable String value) {
     if (value != null && !value.isEmpty()) {
       body.put(name, value);
@@ -339,7 +455,7 @@ public final class ImportCommand extends Subcommand {
   }
 
   /// The error leaves out the name, which may be a secret that was passed in place of a file.
-  private static String read(String option, String file) {
+  static String read(String option, String file) {
     try {
       return file.equals("-")
           ? new String(System.in.readAllBytes(), UTF_8)

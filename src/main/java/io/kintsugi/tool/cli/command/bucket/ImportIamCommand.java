@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
     mixinStandardHelpOptions = true,
     description = {
       "Imports the archive of 'mc admin cluster iam export'.",
-      "Nothing that exists is changed. What cannot be translated is listed."
+      "Nothing that exists is changed. Exits with 1 if something was skipped."
     })
 public final class ImportIamCommand extends Subcommand implements Callable<Integer> {
   private static final int MAX_ARCHIVE_BYTES = 4 << 20;
@@ -35,14 +35,18 @@ public final class ImportIamCommand extends Subcommand implements Callable<Integ
   @Option(
       names = "--root-user",
       paramLabel = "NAME",
-      description = "MinIO's root user, whose service accounts become keys of admin.")
+      description =
+          "MinIO's root user, whose service accounts become keys of admin (default: $KINTSUGI_SOURCE_ACCESS_KEY).")
   private @Nullable String rootUser;
 
   @Override
   public Integer call() {
-    var query = new QueryString().add("dry_run", dryRun).add("root_user", rootUser);
+    var rootName =
+        rootUser == null ? root().environment().get("KINTSUGI_SOURCE_ACCESS_KEY") : rootUser;
+    var query = new QueryString().add("dry_run", dryRun).add("root_user", rootName);
     var data = api().postBytes("/api/v1/iam/import" + query, readArchive());
-    return root().print(data, () -> print(data));
+    root().print(data, () -> print(data));
+    return data.at("/outcomes/skipped").asInt() == 0 ? 0 : 1;
   }
 
   private byte[] readArchive() {

@@ -1,0 +1,211 @@
+package io.kintsugi.gateway.s3.admin;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.MemoryBudgets;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.s3.auth.AdminBodyCipher;
+import io.kintsugi.gateway.s3.auth.S3Authenticator;
+import io.kintsugi.gateway.s3.http.BufferedRequestBody;
+import io.kintsugi.gateway.s3.http.S3Exchange;
+import io.kintsugi.gateway.s3.http.S3RequestContext;
+import io.kintsugi.gateway.s3.http.UnauthorizedBody;
+import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
+import io.kintsugi.gateway.s3.protocol.S3GatewayException;
+import io.kintsugi.gateway.s3.protocol.S3RequestHead;
+import io.kintsugi.gateway.web.GatewayMemoryLimiter;
+import io.kintsugi.gateway.web.TenantScheduler.Lane;
+import io.kintsugi.gateway.web.auth.AuditRecorder;
+import io.kintsugi.gateway.web.document.BucketDocuments;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.WorkerExecutor;
+import io.vertx.core.json.Json;
+/// Authenticates, audits and routes the calls of MinIO's admin API on the S3 port.
+///
+/// They need the permission `admin`, which among S3 keys only the configured one has.
+import io.vertx.core.json.JsonObject;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+public final class MinioAdminHandler {
+  private static final int MAX_BODY_BYTES = 64 * 1024;
+
+  /// The parameters and fields that say what a call changes. None of them holds a secret.
+  private static final List<String> AUDITED =
+      List.of(
+          "accessKey",
+          "targetUser",
+          "user",
+          "group",
+          "members",
+          "isRemove",
+          "name",
+          "policies",
+          "policyName",
+          "userOrGroup",
+          "status",
+          "newStatus",
+          "bucket",
+          "quota",
+          "size");
+
+  private final RuntimeEnvironment env;
+  private final S3Authenticator authenticator;
+  private final AuditRecorder audit;
+  private final List<MinioAdminRoute> routes = new ArrayList<>();
+  private final KeyedSerialExecutor decryptions = new KeyedSerialExecutor();
+
+  /// The one thread of the process for password hashes, which bounds their memory.
+  private final WorkerExecutor hashing;
+
+  public MinioAdminHandler(Vertx vertx, RuntimeEnvironment env, S3Authenticator authenticator) {
+    this.env = env;
+    this.authenticator = authenticator;
+    audit = new AuditRecorder(env, "s3");
+    hashing = vertx.createSharedWorkerExecutor("kintsugi-password", 1);
+    routes.addAll(new MinioIdentityCalls(env.bus()).routes());
+    routes.addAll(new MinioKeyCalls(env.bus()).routes());
+    routes.addAll(new MinioStoreCalls(env).routes());
+  }
+
+  public Future<Void> handle(S3Exchange exchange, S3RequestHead head) {
+    var path = String.valueOf(exchange.request().path());
+    return Future.succeededFuture()
+        .compose(_ ->
+            UnauthorizedBody.holdDuring(
+                exchange, authenticator.authenticate(exchange.loginAttempt(), head, path, null)))
+        .compose(
+            request -> authorize(new S3RequestContext(exchange, request, BucketDocuments.NONE)))
+        .recover(cause -> refuse(exchange, cause));
+  }
+
+  private Future<Void> authorize(S3RequestContext context) {
+    var head = context.head();
+    var caller = context.authenticated().principal();
+    var name = head.path().replaceFirst("^/minio/admin/v\\d+/", "");
+    var route =
+        routes.stream()
+            .filter(each -> each.name().equals(name) && each.method().equals(head.method()))
+            .findFirst()
+            .orElseThrow(() ->
+                S3GatewayException.of(
+                    S3ErrorCode.NOT_IMPLEMENTED,
+                    "Kintsugi has not implemented this call of MinIO's admin API. It has those for info, users, groups, policies, access keys and quotas; for all else, see kintsugi --help."));
+    // A presigned URL does not cover the body, and a temporary key must not outlive its expiry.
+    if (AccessPolicy.allows(caller, Permission.ADMIN)
+        && head.header("authorization") != null
+        && head.header("x-amz-security-token") == null) {
+      var exchange = context.exchange();
+      exchange.turns().assign(caller.user(), Lane.METADATA);
+      exchange.onAuthorizationExpired(() -> authenticator.refresh(context.authenticated()));
+      return BufferedRequestBody.read(env, context, MAX_BODY_BYTES, true)
+          .compose(body -> run(context, route, body));
+    }
+    Future<?> recorded =
+        caller.isAnonymous() || head.method().equals("GET")
+            ? Future.succeededFuture()
+            : audit.recordEvent(
+                caller,
+                context.exchange().client(),
+                route.action(),
+                head.path(),
+                FailureCode.FORBIDDEN.name());
+    return UnauthorizedBody.holdDuring(context.exchange(), recorded)
+        .compose(_ ->
+            Future.failedFuture(
+                S3GatewayException.of(
+                    S3ErrorCode.ACCESS_DENIED,
+                    "Access denied. Only the key that is configured in KINTSUGI_S3_ACCESS_KEY may administer.")));
+  }
+
+  private Future<Void> run(S3RequestContext context, MinioAdminRoute route, byte[] body) {
+    var exchange = context.exchange();
+    var caller = context.authenticated().principal();
+    var cipher = requireNonNull(context.authenticated().key()).adminCipher();
+    return (route.encrypted() && body.length > 0
+            ? decrypt(cipher, body)
+            : Future.succeededFuture(body))
+        .compose(plain -> {
+          var call =
+              new MinioAdminRoute.Call(
+                  context.head(), new String(plain, UTF_8), caller.credentialId());
+          Supplier<Future<Optional<Object>>> work =
+              () -> route.handler().apply(call).map(Optional::ofNullable);
+          return route.method().equals("GET")
+              ? work.get()
+              : audit.record(caller, exchange.client(), route.action(), () -> targetOf(call), work);
+        })
+        .compose(result ->
+            result.isEmpty()
+                ? Future.succeededFuture(new byte[0])
+                : env.compute(() -> {
+                  var json = Json.encodeToBuffer(result.get()).getBytes();
+                  return route.encrypted() ? cipher.encrypt(json) : json;
+                }))
+        .onSuccess(response -> {
+          exchange.addResponseHeader("Cache-Control", "no-store");
+          // Clients accept only the status that MinIO sends.
+          if (route.name().matches("(update|delete)-service-account")) {
+            exchange.respond(204);
+          } else {
+            exchange.respond(200, "application/json", response);
+          }
+        })
+        .mapEmpty();
+  }
+
+  private Future<byte[]> decrypt(AdminBodyCipher cipher, byte[] body) {
+    long costBytes =
+        Math.min(AdminBodyCipher.MEMORY_BYTES, MemoryBudgets.PROCESS.gatewayBytes() / 4);
+    return decryptions.submit(() ->
+        GatewayMemoryLimiter.SHARED.runUrgent(
+            Principal.ADMIN_USER,
+            costBytes,
+            () -> hashing.executeBlocking(() -> cipher.decrypt(body), false)));
+  }
+
+  private static String targetOf(MinioAdminRoute.Call call) {
+    var target = new StringBuilder(call.head().path());
+    var json = call.json();
+    for (var name : AUDITED) {
+      var value = json.has(name) ? json.get(name).toString() : call.param(name);
+      if (!value.isEmpty()) {
+        target.append(' ').append(name).append('=').append(value);
+      }
+    }
+    return target.toString();
+  }
+
+  /// Sends an error in JSON. Server errors are left to the exchange, which logs them.
+  private static Future<Void> refuse(S3Exchange exchange, Throwable cause) {
+    var error = S3GatewayException.from(cause);
+    int status = error.code().status();
+    if (status >= 500 && error.code() != S3ErrorCode.NOT_IMPLEMENTED) {
+      return Future.failedFuture(cause);
+    }
+    var json = JsonObject.of("Code", error.code().wireName(), "Message", error.text());
+    if (cause instanceof KintsugiException failure && !failure.is(FailureReason.BUCKET)) {
+      json.put(
+              "Code",
+              requireNonNullElse(
+                  failure.detail(MinioAdminRoute.CODE), "XMinioAdminInvalidArgument"))
+          .put("Message", failure.text());
+      status = failure.is(FailureCode.NOT_FOUND) ? 404 : 400;
+    }
+    exchange.respond(
+        status, "application/json", json.put("RequestId", exchange.id()).toBuffer().getBytes());
+    return Future.succeededFuture();
+  }
+}

@@ -1,0 +1,69 @@
+package io.kintsugi.gateway.s3.admin;
+
+import static java.util.Objects.requireNonNullElse;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.gateway.s3.protocol.S3RequestHead;
+import io.vertx.core.Future;
+import io.vertx.core.json.jackson.DatabindCodec;
+/// One call of MinIO's admin API.
+///
+/// @param action the id of the REST operation that does the same, for the audit log
+/// @param encrypted whether the bodies of the request and the response are encrypted
+/// @param handler returns what to send as JSON, or null for no body
+import java.util.List;
+import java.util.function.Function;
+
+record MinioAdminRoute(
+    String method,
+    String name,
+    String action,
+    boolean encrypted,
+    Function<Call, Future<?>> handler) {
+  /// The detail of a failure that holds MinIO's code for it, on which clients branch.
+  static final String CODE = "minio_code";
+
+  /// A request of the administrator.
+  ///
+  /// @param rootKey the access key with which it was signed
+  record Call(S3RequestHead head, String body, String rootKey) {
+    /// Returns an empty text for an absent parameter.
+    String param(String name) {
+      return requireNonNullElse(head.param(name), "");
+    }
+
+    List<String> params(String name) {
+      return head.params().stream()
+          .filter(param -> param.name().equals(name))
+          .map(S3RequestHead.Param::value)
+          .toList();
+    }
+
+    JsonNode json() {
+      try {
+        return DatabindCodec.mapper().readTree(body);
+      } catch (JsonProcessingException _) {
+        throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not valid JSON.");
+      }
+    }
+
+    @Override
+    public String toString() {
+      return "Call[" + head.path() + "]";
+    }
+  }
+
+  static MinioAdminRoute plain(String request, String action, Function<Call, Future<?>> handler) {
+    var parts = request.split(" ", 2);
+    return new MinioAdminRoute(parts[0], parts[1], action, false, handler);
+  }
+
+  static MinioAdminRoute encrypted(
+      String request, String action, Function<Call, Future<?>> handler) {
+    var parts = request.split(" ", 2);
+    return new MinioAdminRoute(parts[0], parts[1], action, true, handler);
+  }
+}

@@ -1,0 +1,152 @@
+package io.kintsugi.gateway.s3.admin;
+
+import io.kintsugi.common.authorization.MinioPolicyTranslator;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.Credential;
+import io.kintsugi.contract.access.AccessContract.ListCredentials;
+import io.kintsugi.contract.access.AccessContract.ListUsers;
+import io.kintsugi.contract.access.AccessContract.User;
+/// The users, groups, policies and keys under the names that MinIO's clients use.
+///
+/// In MinIO a user is an access key. Here that is the key which the user is named after, and the
+/// user's other keys are service accounts. The keys of `admin` are those of the root user.
+///
+/// @param users by their key, or by their name if they have no such key; without `admin`
+/// @param names the inverse of `users`, and the root key for `admin`
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.IdentityContract;
+import io.kintsugi.contract.access.IdentityContract.Group;
+import io.kintsugi.contract.access.IdentityContract.ListAccessPolicies;
+import io.kintsugi.contract.access.IdentityContract.ListGroups;
+import io.kintsugi.contract.access.IdentityContract.NamedPolicy;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.gateway.s3.admin.MinioAdminRoute.Call;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+
+record MinioDirectory(
+    Map<String, User> users,
+    Map<String, String> names,
+    List<Group> groups,
+    List<NamedPolicy> policies,
+    List<Credential> accounts) {
+
+  /// Returns a handler that first loads the directory.
+  static Function<Call, Future<?>> using(
+      MessageBus bus, BiFunction<Call, MinioDirectory, Future<?>> handler) {
+    return call -> {
+      var users = bus.request(AccessContract.LIST_USERS, new ListUsers());
+      var keys =
+          bus.request(
+              AccessContract.LIST_CREDENTIALS, new ListCredentials(CredentialKind.S3_KEY, null));
+      var groups = bus.request(IdentityContract.LIST_GROUPS, new ListGroups());
+      var policies = bus.request(IdentityContract.LIST_ACCESS_POLICIES, new ListAccessPolicies());
+      return Future.all(users, keys, groups, policies)
+          .compose(_ -> {
+            var names = new HashMap<>(Map.of(Principal.ADMIN_USER, call.rootKey()));
+            var accounts = new ArrayList<Credential>();
+            for (var key : keys.result().credentials()) {
+              if (!key.namesItsUser() || names.putIfAbsent(key.user(), key.id()) != null) {
+                accounts.add(key);
+              }
+            }
+            var byKey = new TreeMap<String, User>();
+            users.result().users().stream()
+                .filter(user -> !user.name().equals(Principal.ADMIN_USER))
+                .forEach(user -> byKey.put(names.computeIfAbsent(user.name(), name -> name), user));
+            return handler.apply(
+                call,
+                new MinioDirectory(
+                    byKey,
+                    names,
+                    groups.result().groups(),
+                    policies.result().policies(),
+                    accounts));
+          });
+    };
+  }
+
+  /// Returns a handler that answers from the directory alone.
+  static Function<Call, Future<?>> reading(
+      MessageBus bus, BiFunction<Call, MinioDirectory, Object> handler) {
+    return using(bus, (call, directory) -> Future.succeededFuture(handler.apply(call, directory)));
+  }
+
+  User user(String accessKey) {
+    return Optional.ofNullable(users.get(accessKey))
+        .orElseThrow(() -> missing("XMinioAdminNoSuchUser", "The specified user does not exist."));
+  }
+
+  /// Returns the name here of a service account's parent, which is the root user if it is empty.
+  String parent(String accessKey) {
+    return accessKey.isEmpty() || accessKey.equals(nameOf(Principal.ADMIN_USER))
+        ? Principal.ADMIN_USER
+        : user(accessKey).name();
+  }
+
+  String nameOf(String user) {
+    return names.getOrDefault(user, user);
+  }
+
+  List<String> namesOf(List<String> localNames) {
+    return localNames.stream().map(this::nameOf).toList();
+  }
+
+  Optional<Group> findGroup(String name) {
+    return groups.stream().filter(group -> group.name().equals(name)).findFirst();
+  }
+
+  Group group(String name) {
+    return findGroup(name)
+        .orElseThrow(
+            () -> missing("XMinioAdminNoSuchGroup", "The specified group does not exist."));
+  }
+
+  NamedPolicy policy(String name) {
+    return policies.stream()
+        .filter(policy -> policy.name().equals(name))
+        .findFirst()
+        .orElseThrow(() ->
+            missing(
+                "XMinioAdminNoSuchPolicy",
+                "The canned policy does not exist."
+                    + (name.matches("consoleAdmin|diagnostics")
+                        ? " Keys cannot administer here; attach readwrite instead."
+                        : "")));
+  }
+
+  Credential account(String accessKey) {
+    return accounts.stream()
+        .filter(key -> key.id().equals(accessKey))
+        .findFirst()
+        .orElseThrow(() ->
+            missing("XMinioInvalidIAMCredentials", "The specified service account is not found."));
+  }
+
+  private static KintsugiException missing(String code, String message) {
+    return KintsugiException.of(FailureCode.NOT_FOUND, message, MinioAdminRoute.CODE, code);
+  }
+
+  /// Throws INVALID_REQUEST if a part of the policy has no equivalent here.
+  static String translate(String policy) {
+    try {
+      return MinioPolicyTranslator.translateFully(policy);
+    } catch (IllegalArgumentException e) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST,
+          String.valueOf(e.getMessage()),
+          MinioAdminRoute.CODE,
+          "XMinioMalformedIAMPolicy");
+    }
+  }
+}

@@ -1,0 +1,351 @@
+package io.kintsugi.gateway.s3.admin;
+
+import static io.kintsugi.gateway.s3.admin.MinioAdminRoute.encrypted;
+import static io.kintsugi.gateway.s3.admin.MinioAdminRoute.plain;
+import static io.kintsugi.gateway.s3.admin.MinioDirectory.reading;
+import static io.kintsugi.gateway.s3.admin.MinioDirectory.using;
+import static java.util.Objects.requireNonNull;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.authorization.MinioPolicyTranslator;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.ChosenKey;
+import io.kintsugi.contract.access.AccessContract.RemoveUser;
+import io.kintsugi.contract.access.AccessContract.User;
+/// Translates `mc admin user`, `group` and `policy`.
+import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.access.IdentityContract;
+import io.kintsugi.contract.access.IdentityContract.AccessPolicyRef;
+import io.kintsugi.contract.access.IdentityContract.ChangeGroup;
+import io.kintsugi.contract.access.IdentityContract.ChangeUser;
+import io.kintsugi.contract.access.IdentityContract.Group;
+import io.kintsugi.contract.access.IdentityContract.NameChanges;
+import io.kintsugi.contract.access.IdentityContract.NamedPolicy;
+import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
+import io.kintsugi.contract.access.IdentityContract.PutKeyUser;
+import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.FindUserReference;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
+import io.kintsugi.contract.catalog.CatalogContract.SetUserQuota;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.gateway.s3.admin.MinioAdminRoute.Call;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+final class MinioIdentityCalls {
+  private final MessageBus bus;
+
+  MinioIdentityCalls(MessageBus bus) {
+    this.bus = bus;
+  }
+
+  List<MinioAdminRoute> routes() {
+    return List.of(
+        encrypted("PUT add-user", "createUser", this::addUser),
+        encrypted("GET list-users", "listUsers", reading(bus, (_, all) -> listUsers(all))),
+        plain(
+            "GET user-info",
+            "listUsers",
+            reading(bus, (call, all) -> describe(all.user(call.param("accessKey"))))),
+        plain(
+            "PUT set-user-status",
+            "changeUser",
+            using(
+                bus,
+                (call, all) ->
+                    change(
+                        all.user(call.param("accessKey")),
+                        isDisabled(call.param("status")),
+                        NameChanges.NONE))),
+        plain("DELETE remove-user", "removeUser", using(bus, this::removeUser)),
+        plain("PUT update-group-members", "changeGroup", using(bus, this::updateMembers)),
+        plain(
+            "GET groups",
+            "listGroups",
+            reading(bus, (_, all) -> all.groups().stream().map(Group::name).toList())),
+        plain("GET group", "listGroups", reading(bus, MinioIdentityCalls::describeGroup)),
+        plain(
+            "PUT set-group-status",
+            "changeGroup",
+            using(
+                bus,
+                (call, all) ->
+                    change(
+                        all.group(call.param("group")),
+                        isDisabled(call.param("status")),
+                        NameChanges.NONE))),
+        plain("PUT add-canned-policy", "putAccessPolicy", this::putPolicy),
+        plain("GET info-canned-policy", "getAccessPolicy", using(bus, this::describePolicy)),
+        plain(
+            "GET list-canned-policies",
+            "listAccessPolicies",
+            using(bus, (_, all) -> listPolicies(all))),
+        plain(
+            "DELETE remove-canned-policy",
+            "removeAccessPolicy",
+            using(
+                bus,
+                (call, all) ->
+                    bus.request(
+                            IdentityContract.REMOVE_ACCESS_POLICY,
+                            new AccessPolicyRef(all.policy(call.param("name")).name()))
+                        .mapEmpty())),
+        encrypted(
+            "POST idp/builtin/policy/attach",
+            "attachPolicy",
+            using(bus, (call, all) -> attach(call.json(), all, true))),
+        encrypted(
+            "POST idp/builtin/policy/detach",
+            "detachPolicy",
+            using(bus, (call, all) -> attach(call.json(), all, false))),
+        plain("PUT set-user-or-group-policy", "attachPolicy", using(bus, this::setPolicies)),
+        encrypted(
+            "GET idp/builtin/policy-entities",
+            "listAccessPolicies",
+            reading(bus, MinioIdentityCalls::listAttachments)));
+  }
+
+  private static boolean isDisabled(String status) {
+    if (!status.matches("enabled|disabled")) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "The status must be enabled or disabled.");
+    }
+    return status.equals("disabled");
+  }
+
+  private static String statusOf(boolean disabled) {
+    return disabled ? "disabled" : "enabled";
+  }
+
+  private static List<String> texts(JsonNode array) {
+    return array.valueStream().map(JsonNode::asText).toList();
+  }
+
+  /// Scripts remove a user and add it again, which is safe if nothing still names the old one.
+  private Future<?> addUser(Call call) {
+    var body = call.json();
+    var accessKey = call.param("accessKey");
+    if (accessKey.equals(call.rootKey())) {
+      throw KintsugiException.of(FailureCode.CONFLICT, "This is the access key of the root user.");
+    }
+    var key = new ChosenKey(accessKey, body.path("secretKey").asText());
+    boolean disabled = isDisabled(body.path("status").asText("enabled"));
+    return bus.request(IdentityContract.PUT_KEY_USER, new PutKeyUser(key, disabled, false))
+        .recover(cause -> {
+          if (!KintsugiException.from(cause).is(FailureReason.NAME_RESERVED)) {
+            return Future.failedFuture(cause);
+          }
+          return bus.request(
+                  CatalogAttributeContract.FIND_USER_REFERENCE,
+                  new FindUserReference(AccessSyntax.toUserName(accessKey)))
+              .compose(found -> {
+                if (found.place() != null) {
+                  throw KintsugiException.of(
+                      FailureCode.CONFLICT,
+                      "A removed user had this name, and %s still names it. Change that, or choose another name."
+                          .formatted(found.place()));
+                }
+                return bus.request(
+                    IdentityContract.PUT_KEY_USER, new PutKeyUser(key, disabled, true));
+              });
+        })
+        .mapEmpty();
+  }
+
+  private static JsonObject listUsers(MinioDirectory all) {
+    var users = new JsonObject();
+    all.users().forEach((accessKey, user) -> users.put(accessKey, describe(user)));
+    return users;
+  }
+
+  private static JsonObject describe(User user) {
+    var identity = user.identity();
+    return JsonObject.of(
+        "status",
+        statusOf(identity.disabled()),
+        "policyName",
+        String.join(",", identity.policies()),
+        "memberOf",
+        identity.groups());
+  }
+
+  private Future<?> change(User user, @Nullable Boolean disabled, NameChanges policies) {
+    return bus.request(
+            IdentityContract.CHANGE_USER,
+            new ChangeUser(user.name(), disabled, policies, NameChanges.NONE))
+        .mapEmpty();
+  }
+
+  private Future<?> change(Group group, @Nullable Boolean disabled, NameChanges policies) {
+    return bus.request(
+            IdentityContract.CHANGE_GROUP,
+            new ChangeGroup(group.name(), disabled, null, policies, NameChanges.NONE))
+        .mapEmpty();
+  }
+
+  /// The user's buckets stay, and nobody could change the limit on them afterwards.
+  private Future<?> removeUser(Call call, MinioDirectory all) {
+    var name = all.user(call.param("accessKey")).name();
+    return bus.request(AccessContract.REMOVE_USER, new RemoveUser(name))
+        .compose(_ ->
+            bus.request(
+                CatalogContract.SET_USER_QUOTA, new SetUserQuota(name, QuotaChange.NO_LIMIT, null)))
+        .mapEmpty();
+  }
+
+  /// Adding members creates the group, and removing no members removes it.
+  private Future<?> updateMembers(Call call, MinioDirectory all) {
+    var body = call.json();
+    var name = body.path("group").asText();
+    var members =
+        texts(body.path("members")).stream().map(member -> all.user(member).name()).toList();
+    if (!body.path("isRemove").asBoolean()) {
+      var method =
+          all.findGroup(name).isPresent()
+              ? IdentityContract.CHANGE_GROUP
+              : IdentityContract.CREATE_GROUP;
+      return bus.request(
+              method,
+              new ChangeGroup(name, null, null, NameChanges.NONE, NameChanges.adding(members)))
+          .mapEmpty();
+    }
+    var group = all.group(name);
+    if (!members.isEmpty()) {
+      return bus.request(
+              IdentityContract.CHANGE_GROUP,
+              new ChangeGroup(
+                  name, null, null, NameChanges.NONE, new NameChanges(List.of(), members)))
+          .mapEmpty();
+    }
+    if (!group.members().isEmpty()) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "The group is not empty. Remove its members first.",
+          MinioAdminRoute.CODE,
+          "XMinioAdminGroupNotEmpty");
+    }
+    return bus.request(IdentityContract.REMOVE_GROUP, new RemoveGroup(name)).mapEmpty();
+  }
+
+  private static JsonObject describeGroup(Call call, MinioDirectory all) {
+    var group = all.group(call.param("group"));
+    return JsonObject.of(
+        "name",
+        group.name(),
+        "status",
+        statusOf(group.disabled()),
+        "members",
+        all.namesOf(group.members()),
+        "policy",
+        String.join(",", group.policies()));
+  }
+
+  private Future<?> putPolicy(Call call) {
+    return bus.request(
+            IdentityContract.PUT_ACCESS_POLICY,
+            new PutAccessPolicy(call.param("name"), MinioDirectory.translate(call.body())))
+        .mapEmpty();
+  }
+
+  private Future<JsonObject> readPolicy(NamedPolicy policy) {
+    return bus.request(IdentityContract.GET_ACCESS_POLICY, new AccessPolicyRef(policy.name()))
+        .map(found ->
+            new JsonObject(MinioPolicyTranslator.sourceOf(requireNonNull(found.document()))));
+  }
+
+  private Future<?> describePolicy(Call call, MinioDirectory all) {
+    var name = call.param("name");
+    return readPolicy(all.policy(name))
+        .map(document ->
+            call.param("v").isEmpty()
+                ? document
+                : JsonObject.of("PolicyName", name, "Policy", document));
+  }
+
+  private Future<?> listPolicies(MinioDirectory all) {
+    var documents = new JsonObject();
+    return SequentialFutures.forEach(
+            all.policies(),
+            policy ->
+                readPolicy(policy).onSuccess(document -> documents.put(policy.name(), document)))
+        .map(documents);
+  }
+
+  /// Unlike MinIO's, this also succeeds if nothing changes, so that a script can run again.
+  private Future<?> attach(JsonNode body, MinioDirectory all, boolean attach) {
+    var names = texts(body.path("policies")).stream().map(name -> all.policy(name).name()).toList();
+    var changes = attach ? NameChanges.adding(names) : new NameChanges(List.of(), names);
+    var group = body.path("group").asText("");
+    var changed =
+        group.isEmpty()
+            ? change(all.user(body.path("user").asText()), null, changes)
+            : change(all.group(group), null, changes);
+    return changed.map(JsonObject.of(attach ? "policiesAttached" : "policiesDetached", names));
+  }
+
+  /// Replaces all policies, as older clients do.
+  private Future<?> setPolicies(Call call, MinioDirectory all) {
+    var wanted =
+        Stream.of(call.param("policyName").split(",", -1))
+            .filter(name -> !name.isBlank())
+            .map(name -> all.policy(name.strip()).name())
+            .toList();
+    var others =
+        all.policies().stream()
+            .map(NamedPolicy::name)
+            .filter(name -> !wanted.contains(name))
+            .toList();
+    var subject = call.param("userOrGroup");
+    return call.param("isGroup").equals("true")
+        ? change(all.group(subject), null, new NameChanges(wanted, others))
+        : change(all.user(subject), null, new NameChanges(wanted, others));
+  }
+
+  private static JsonObject listAttachments(Call call, MinioDirectory all) {
+    var users =
+        call.params("user").stream()
+            .map(all::user)
+            .map(user ->
+                JsonObject.of(
+                    "user",
+                    all.nameOf(user.name()),
+                    "policies",
+                    user.identity().policies(),
+                    "memberOfMappings",
+                    user.identity().groups().stream()
+                        .map(name -> toMapping(all.group(name)))
+                        .toList()))
+            .toList();
+    var groups = call.params("group").stream().map(name -> toMapping(all.group(name))).toList();
+    boolean listsAll = call.head().params().isEmpty();
+    var policies =
+        all.policies().stream()
+            .filter(policy ->
+                (listsAll || call.params("policy").contains(policy.name()))
+                    && !(policy.users().isEmpty() && policy.groups().isEmpty()))
+            .map(policy ->
+                JsonObject.of(
+                    "policy",
+                    policy.name(),
+                    "users",
+                    all.namesOf(policy.users()),
+                    "groups",
+                    policy.groups()))
+            .toList();
+    return JsonObject.of(
+        "userMappings", users, "groupMappings", groups, "policyMappings", policies);
+  }
+
+  private static JsonObject toMapping(Group group) {
+    return JsonObject.of("group", group.name(), "policies", group.policies());
+  }
+}

@@ -1,0 +1,182 @@
+package io.kintsugi.storage.importer;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.common.s3client.S3ClientRequest;
+import io.kintsugi.common.s3client.S3HttpClient;
+import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IamImportContract.IamItem;
+import io.kintsugi.contract.access.IamImportContract.IamItemKind;
+import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
+import io.kintsugi.contract.access.IamImportContract.ImportIam;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.SequentialFutures;
+import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.json.jackson.DatabindCodec;
+/// Reads what only MinIO's admin API tells: quotas and users. Kintsugi answers the former too.
+import java.io.IOException;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+final class MinioSource {
+  private static final String PATH = "minio/admin/v3/";
+  private static final int MAX_ARCHIVE_BYTES = 4 << 20;
+
+  private final PassContext pass;
+  private final SourceClient server;
+  private final Map<String, String> policies = new HashMap<>();
+  private boolean detected;
+
+  MinioSource(PassContext pass, SourceClient server) {
+    this.pass = pass;
+    this.server = server;
+  }
+
+  /// Returns whether the source has turned out to be MinIO.
+  boolean isDetected() {
+    return detected;
+  }
+
+  /// Returns the bucket's limit in bytes, an empty text if it has none, or null if the key may not
+  /// read it. Other servers are not asked, since the path would name a stranger's bucket.
+  ///
+  /// @param product the response's `Server` header, which a proxy may have replaced
+  /// @param ignoresAcls whether the source lacks public access blocks, as MinIO does
+  Future<@Nullable String> readQuota(String bucket, String product, boolean ignoresAcls) {
+    detected |= product.startsWith("MinIO");
+    if (!detected && !ignoresAcls && !product.startsWith("Kintsugi")) {
+      return Future.succeededFuture("");
+    }
+    var request = S3ClientRequest.get(PATH + "get-bucket-quota").withQuery("bucket", bucket);
+    return pass.retry(() ->
+        server
+            .send(request, S3HttpClient.MAX_RESPONSE_BYTES)
+            .map(response -> {
+              var json = parseOrNull(response.body());
+              detected |= ignoresAcls && json != null && (json.has("quota") || json.has("Code"));
+              if (json != null && response.status() >= 500) {
+                throw server.toFailure(response);
+              }
+              if (json == null || (!response.isSuccess() && !response.isNotFound())) {
+                return json != null || detected ? null : "";
+              }
+              long bytes = Math.max(json.path("quota").asLong(), json.path("size").asLong());
+              return bytes > 0 ? Long.toString(bytes) : "";
+            }));
+  }
+
+  private static @Nullable JsonNode parseOrNull(Buffer body) {
+    try {
+      return DatabindCodec.mapper().readTree(body.getBytes()) instanceof ObjectNode json
+          ? json
+          : null;
+    } catch (IOException _) {
+      return null;
+    }
+  }
+
+  /// Remembers the policy that a dry run would give to a bucket.
+  void expectPolicy(String bucket, String policy) {
+    policies.put(bucket, policy);
+  }
+
+  /// Imports the users if that is wanted. Any other pass lists how their rights differ here.
+  ///
+  /// @param sourceKey the import's access key, which is usually that of the root user
+  /// @param knownHere whether that key is this node's configured one
+  Future<?> reviewUsers(List<String> buckets, String sourceKey, boolean knownHere) {
+    boolean wanted = pass.row().source().users();
+    if (wanted && !detected && !buckets.isEmpty()) {
+      note("No users were imported, because the source is not MinIO.");
+      return Future.succeededFuture();
+    }
+    if (!wanted && (!detected || pass.writes())) {
+      return Future.succeededFuture();
+    }
+    var export = S3ClientRequest.get(PATH + "export-iam");
+    return SequentialFutures.forEach(pass.kind().compares() ? buckets : List.of(), this::loadPolicy)
+        .compose(_ ->
+            pass.retry(() -> server.send(export, MAX_ARCHIVE_BYTES).map(server::requireSuccess)))
+        .compose(response -> {
+          var archive = Base64.getEncoder().encodeToString(response.body().getBytes());
+          return pass.request(
+                  IamImportContract.IMPORT_IAM,
+                  new ImportIam(archive, sourceKey, true, pass.writes() ? null : policies))
+              .compose(report ->
+                  pass.writes()
+                          && report.items().stream()
+                              .anyMatch(item -> item.outcome() == IamItemOutcome.CREATED)
+                      ? pass.request(
+                          IamImportContract.IMPORT_IAM, new ImportIam(archive, sourceKey, false))
+                      : Future.succeededFuture(report));
+        })
+        .onSuccess(report -> {
+          if (!knownHere
+              && !pass.writes()
+              && report.items().stream().noneMatch(item -> item.name().equals(sourceKey))) {
+            note(
+                "MinIO's root user cannot sign requests here. To keep it, set KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY to its credentials.");
+          }
+          report.items().forEach(item -> report(item, wanted));
+        })
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          if (ImportFailures.issueOf(failure) == null || RetryPolicy.isRetryable(failure)) {
+            return Future.failedFuture(cause);
+          }
+          pass.tally()
+              .report(
+                  wanted ? ImportIssueCode.UNREADABLE : ImportIssueCode.RIGHTS,
+                  "",
+                  null,
+                  null,
+                  "The users were neither imported nor compared, which needs the key of MinIO's root user. "
+                      + failure.text());
+          return Future.succeededFuture();
+        });
+  }
+
+  private Future<?> loadPolicy(String bucket) {
+    return pass.request(
+            CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
+            new GetBucketDocuments(bucket, List.of(BucketDocumentKind.POLICY)))
+        .onSuccess(stored ->
+            policies.compute(bucket, (_, _) -> stored.documents().get(BucketDocumentKind.POLICY)))
+        .recover(cause ->
+            ImportFailures.isMissing(cause)
+                ? Future.succeededFuture()
+                : Future.failedFuture(cause));
+  }
+
+  /// Policies and groups matter only through the users who have them.
+  private void report(IamItem item, boolean wanted) {
+    if (item.kind() == IamItemKind.POLICY || item.kind() == IamItemKind.GROUP) {
+      return;
+    }
+    var subject = item.kind().label() + " " + item.name() + ": ";
+    if (item.outcome() == IamItemOutcome.SKIPPED) {
+      note(subject + "It was not imported as it is in MinIO. " + String.join(" ", item.notes()));
+    } else if (item.outcome() == IamItemOutcome.CREATED && !(wanted && !pass.kind().compares())) {
+      note(subject + "It does not exist here, and loses all rights. Run `kintsugi import iam`.");
+    } else if (!pass.writes()) {
+      item.notes().forEach(text -> note(subject + text));
+    }
+  }
+
+  private void note(String message) {
+    pass.tally().report(ImportIssueCode.RIGHTS, "", null, null, message);
+  }
+
+  void close() {
+    server.close();
+  }
+}

@@ -1,0 +1,213 @@
+package io.kintsugi.e2e;
+
+import static io.kintsugi.e2e.RunningMinio.ROOT;
+import static io.kintsugi.e2e.RunningMinio.connect;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.openqa.selenium.By;
+import org.openqa.selenium.Keys;
+import software.amazon.awssdk.core.sync.RequestBody;
+
+/// Runs MinIO's own `mc` against a node that is set up as `deploy/minio/compose.yaml` does it.
+
+@ExtendWith(NodeLogs.class)
+class MinioAdminIT {
+  @TempDir private static Path work;
+  private static RunningNode node;
+
+  @BeforeAll
+  static void start() throws Exception {
+    node = RunningMinio.startReplacement(work.resolve("node"), 0);
+    mc("curl -fsS $MINIO_URL/minio/health/live; sh $INIT");
+  }
+
+  @AfterAll
+  static void stop() {
+    node.close();
+    assertThat(node.outputLines()).noneMatch(line -> line.contains("-secret-key"));
+  }
+
+  private static String mc(String script) throws Exception {
+    return RunningMinio.administer(work, node.s3Url(), script);
+  }
+
+  private static String refusal(String user, String script) throws Exception {
+    var result = RunningMinio.shell(work, node.s3Url(), user, script);
+    assertThat(result.exitCode()).as("%s: %s", script, result).isNotZero();
+    return result.output();
+  }
+
+  private static void awaitUpload(String user, String path, boolean allowed) {
+    await()
+        .atMost(Duration.ofSeconds(20))
+        .until(() ->
+            allowed
+                == (RunningMinio.shell(work, node.s3Url(), user, "mc cp $INIT s/" + path).exitCode()
+                    == 0));
+  }
+
+  @Test
+  void initScriptCanRunAgainAndReadsBackWhatItHasSet() throws Exception {
+    mc("sh $INIT");
+
+    awaitUpload("app", "uploads/a", true);
+    awaitUpload("app", "public/a", false);
+    assertThat(RunningMinio.shell(work, node.s3Url(), "app", "mc ls s/uploads").exitCode())
+        .isZero();
+    assertThat(mc("mc quota info s/uploads")).contains("10 GiB");
+    assertThat(mc("mc admin policy info s uploads")).contains("[\"arn:aws:s3:::uploads/*\"]");
+    assertThat(mc("mc admin policy list s; mc admin user list s"))
+        .contains("readwrite")
+        .containsPattern("enabled +app +uploads");
+    assertThat(mc("mc admin info s")).contains("3 drives online", "Kintsugi");
+    assertThat(RunningMinio.cli(node, "audit").out())
+        .contains("createUser", "accessKey=app", "policies=[\"uploads\"]")
+        .doesNotContain("-secret-key");
+  }
+
+  @Test
+  void groupGivesItsPolicyToUsersUnderTheirOwnNames() throws Exception {
+    mc(
+        "mc admin user add s Bob Bob-secret-key; mc admin group add s staff Bob; mc admin policy attach s uploads --group staff");
+    awaitUpload("Bob", "uploads/b", true);
+    assertThat(mc("mc admin group info s staff; mc admin policy entities s --user Bob"))
+        .contains("Members: Bob", "Effective Policies");
+    assertThat(refusal(ROOT, "mc admin user add s bob other-secret-key"))
+        .contains("Choose another name");
+    assertThat(refusal(ROOT, "mc admin group remove s staff")).contains("not empty");
+
+    mc("mc admin user disable s Bob");
+    awaitUpload("Bob", "uploads/b", false);
+    mc("mc admin user enable s Bob; mc admin group disable s staff");
+    assertThat(mc("mc admin user info s Bob; mc admin group info s staff"))
+        .contains("Status: enabled", "Status: disabled");
+    mc(
+        "mc admin policy detach s uploads --group staff; mc admin group remove s staff Bob; mc admin group remove s staff");
+    assertThat(mc("mc admin group list s")).doesNotContain("staff");
+  }
+
+  @Test
+  void nameOfARemovedUserIsFreeOnlyIfNothingNamesIt() throws Exception {
+    mc(
+        "mc admin user add s carol first-secret-key; mc admin user remove s carol; mc admin user add s carol carol-secret-key");
+    try (var root = connect(node.s3Url(), ROOT)) {
+      root.client()
+          .putObject(
+              r -> r.bucket("public").key("shared").grantRead("id=carol"), RequestBody.empty());
+      mc("mc admin user remove s carol");
+
+      assertThat(refusal(ROOT, "mc admin user add s carol carol-secret-key"))
+          .contains("the ACL of object shared");
+    }
+  }
+
+  @Test
+  void serviceAccountHasItsParentsRightsWithinItsPolicy() throws Exception {
+    Files.writeString(
+        work.resolve("logs.json"),
+        """
+        {"Version": "2012-10-17", "Statement": [
+          {"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::uploads", "arn:aws:s3:::uploads/logs/*"]}]}
+        """);
+    mc(
+        "mc admin user svcacct add s app --access-key logger --secret-key first-secret-key --policy logs.json --name log --description nightly;"
+            + " mc admin accesskey edit s logger --secret-key logger-secret-key;"
+            + " mc admin accesskey create s --access-key rooted --secret-key rooted-secret-key");
+
+    awaitUpload("logger", "uploads/logs/a", true);
+    awaitUpload("logger", "uploads/other", false);
+    awaitUpload("rooted", "public/a", true);
+    assertThat(mc("mc admin accesskey info s logger; mc admin accesskey list s"))
+        .contains("nightly", "embedded", "rooted");
+    mc("mc admin user svcacct disable s logger");
+    awaitUpload("logger", "uploads/logs/a", false);
+    assertThat(mc("mc admin user svcacct remove s logger; mc admin user svcacct list s app"))
+        .doesNotContain("| no-expiry");
+    assertThat(refusal("rooted", "mc admin user add s mallory mallory-secret-key"))
+        .contains("Access denied");
+  }
+
+  @Test
+  void refusalsSayWhy() throws Exception {
+    Files.writeString(
+        work.resolve("admin.json"),
+        "{\"Version\": \"2012-10-17\", \"Statement\": [{\"Effect\": \"Allow\", \"Action\": [\"admin:*\"]}]}");
+
+    assertThat(refusal(ROOT, "mc admin config get s api")).contains("not implemented");
+    assertThat(refusal(ROOT, "mc admin policy create s boss admin.json"))
+        .contains("admin: actions");
+    assertThat(refusal(ROOT, "mc admin policy attach s absent --user app"))
+        .contains("does not exist");
+    assertThat(refusal(ROOT, "mc quota info s/absent")).contains("bucket does not exist");
+    assertThat(refusal("app", "mc admin policy attach s readwrite --user app"))
+        .contains("Access denied");
+    assertThat(RunningMinio.cli(node, "audit").out()).contains("FORBIDDEN");
+    assertThat(mc("curl -s $MINIO_URL/minio/admin/v3/list-users")).contains("AccessDenied");
+  }
+
+  @Test
+  void wrongPortNamesTheRightOne() throws Exception {
+    assertThat(RunningMinio.shell(work, node.httpUrl(), ROOT, "mc ls s").output())
+        .contains(node.s3Url());
+    assertThat(RunningMinio.shell(work, node.httpUrl(), ROOT, "mc admin user list s").output())
+        .contains(node.s3Url());
+    assertThat(mc("curl -s -H 'Accept: text/html' $MINIO_URL"))
+        .contains("port " + URI.create(node.httpUrl()).getPort());
+  }
+
+  @Test
+  void userSignsInWithTheSecretOfTheirKeyAndManagesOnlyTheirOwnKeys() throws Exception {
+    mc("mc admin user add s Dave short-pw; mc admin policy attach s uploads --user Dave");
+    try (var browser = new HeadlessBrowser(work)) {
+      browser.driver().get(node.httpUrl());
+      browser.type("[name=user]", "Dave");
+      browser.type("[name=password]", "short-pw", Keys.ENTER);
+      browser.click("My access keys");
+      browser.click("Create S3 key");
+      browser.click("Create");
+      browser.click("mc");
+      browser.assertAccessible();
+      mc(
+          browser.driver().findElement(By.cssSelector("#settings-mc code")).getText()
+              + "\nmc cp $INIT kintsugi/uploads/d");
+      var foreign =
+          browser
+              .driver()
+              .executeAsyncScript(
+                  "import('/ui/js/api.js').then((api) => api.send('DELETE', '/api/v1/session/keys/app')).catch((e) => e.status).then(arguments[0])");
+      assertThat(foreign).isEqualTo(404L);
+      assertThat(RunningMinio.cli(node, "audit").out()).contains("createOwnS3Key");
+
+      mc("mc admin user add s Dave another-secret-key");
+      await()
+          .atMost(Duration.ofSeconds(10))
+          .until(() ->
+              Long.valueOf(401)
+                  .equals(
+                      browser
+                          .driver()
+                          .executeAsyncScript(
+                              "import('/ui/js/api.js').then((api) => api.send('GET', '/api/v1/session/keys')).catch((e) => e.status).then(arguments[0])")));
+    }
+    var token =
+        RunningMinio.cli(node, "--json tokens create --user app").json().path("token").asText();
+    assertThat(
+            mc(
+                "curl -s -XPOST -H 'Authorization: Bearer "
+                    + token
+                    + "' "
+                    + node.httpUrl()
+                    + "/api/v1/session/keys"))
+        .contains("FORBIDDEN");
+  }
+}

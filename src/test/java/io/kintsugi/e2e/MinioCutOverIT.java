@@ -1,0 +1,201 @@
+package io.kintsugi.e2e;
+
+import static io.kintsugi.e2e.RunningMinio.ROOT;
+import static io.kintsugi.e2e.RunningMinio.connect;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.vertx.core.Vertx;
+import io.vertx.core.net.NetServer;
+import java.net.URI;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
+/// Follows `docs/how-to/move-on-one-machine.md` from a real MinIO to a node on the same port, while
+/// an application keeps writing, and prints how long that could not write.
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.exception.SdkException;
+
+@ExtendWith(NodeLogs.class)
+class MinioCutOverIT {
+  private static final String PUBLIC_EXCEPT_PRIVATE =
+      """
+      {"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Principal": {"AWS": ["*"]}, "Action": ["s3:GetObject"],
+         "Resource": ["arn:aws:s3:::public/*"]},
+        {"Effect": "Deny", "Principal": {"AWS": ["*"]}, "Action": ["s3:GetObject"],
+         "Resource": ["arn:aws:s3:::public/private/*"]}]}
+      """;
+
+  @TempDir private Path work;
+  private final Vertx vertx = Vertx.vertx();
+  private final List<String> acknowledged = new CopyOnWriteArrayList<>();
+  private volatile boolean writing = true;
+
+  @AfterEach
+  void stop() {
+    writing = false;
+    vertx.close().await();
+  }
+
+  /// Stands for the port that Docker publishes.
+  private NetServer publish(int port, String url) {
+    var client = vertx.createNetClient();
+    return vertx
+        .createNetServer()
+        .connectHandler(caller -> {
+          caller.pause();
+          client
+              .connect(URI.create(url).getPort(), "127.0.0.1")
+              .onFailure(_ -> caller.close())
+              .onSuccess(server -> {
+                caller.pipeTo(server);
+                server.pipeTo(caller);
+              });
+        })
+        .listen(port, "127.0.0.1")
+        .await();
+  }
+
+  /// Returns the longest time between two acknowledged writes.
+  private Duration write(String url) throws InterruptedException {
+    long longestNanos = 0;
+    long lastNanos = System.nanoTime();
+    try (var app = connect(url, "app")) {
+      while (writing) {
+        var key = "live/" + acknowledged.size();
+        try {
+          app.put("uploads", key, key.getBytes(UTF_8));
+          acknowledged.add(key);
+          longestNanos = Math.max(longestNanos, System.nanoTime() - lastNanos);
+          lastNanos = System.nanoTime();
+        } catch (SdkException _) {
+          // The application tries again.
+        }
+        Thread.sleep(100);
+      }
+    }
+    return Duration.ofNanos(longestNanos);
+  }
+
+  private void awaitWrites() {
+    int before = acknowledged.size();
+    await().atMost(Duration.ofSeconds(60)).until(() -> acknowledged.size() > before + 5);
+  }
+
+  private static String succeed(RunningNode node, String command) {
+    var result = RunningMinio.cli(node, command);
+    assertThat(result.code()).as("%s: %s", command, result).isZero();
+    return result.out();
+  }
+
+  private static void fill(RunningMinio minio) throws Exception {
+    minio.run(
+        "sh $INIT; mc mb s/archive; mc quota set s/archive --size 1KiB;"
+            + " mc admin user svcacct add s "
+            + ROOT
+            + " --access-key rooted --secret-key rooted-secret-key");
+    try (var root = connect(minio.url(), ROOT)) {
+      root.client().putBucketPolicy(r -> r.bucket("public").policy(PUBLIC_EXCEPT_PRIVATE));
+      root.put("public", "private/invoice", new byte[1]);
+      // MinIO notices only later that a bucket is over its quota.
+      root.put("archive", "one", new byte[1_000]);
+      root.put("archive", "two", new byte[1_000]);
+      for (var key : List.of("a", "a/b", "a/deep/c", "a/deep/c", "later/b", "tagged")) {
+        root.put("uploads", key, key.getBytes(UTF_8));
+      }
+      root.put("uploads", "large", NodeS3Client.randomBytes(1, 3_000_000));
+    }
+  }
+
+  @Test
+  void applicationContinuesOnTheSamePortWithTheSameKeys() throws Exception {
+    int port = RunningMinio.freePort();
+    var url = "http://127.0.0.1:" + port;
+    var application = new FutureTask<>(() -> write(url));
+    try (var minio = new RunningMinio(work)) {
+      fill(minio);
+      var published = publish(port, minio.url());
+      Thread.ofPlatform().daemon().start(application);
+      try (var node = RunningMinio.startReplacement(work.resolve("node"), 0)) {
+        assertThat(succeed(node, "import start --dry-run " + minio.url()))
+            .containsPattern("uploads +3.0 MB +4.5 MB +yes")
+            .contains(
+                "were not looked for",
+                "user app: It does not exist here",
+                "key rooted: It does not exist here");
+
+        // A bucket that nobody writes to moves first, and its space is freed.
+        succeed(node, "import start --users --bucket archive " + minio.url());
+        succeed(node, "import finish import-2");
+        minio.run("mc rb --force s/archive");
+
+        succeed(node, "import start --follow --detach " + minio.url());
+        var following =
+            new FutureTask<>(() -> RunningMinio.cli(node, "import sync --follow import-3"));
+        Thread.ofPlatform().daemon().start(following);
+        succeed(node, "import hidden import-3 --drive " + minio.drive());
+        minio.restart();
+        minio.run(
+            "mc tag set s/uploads/tagged a=b; echo x | mc pipe s/uploads/later; mc rm s/uploads/a/b");
+        awaitWrites();
+        var written = acknowledged.getLast();
+        try (var here = connect(node.s3Url(), ROOT)) {
+          await().atMost(Duration.ofSeconds(60)).until(() -> here.find("uploads", written) != null);
+        }
+
+        published.close().await();
+        var report = succeed(node, "import finish --quick import-3");
+        assertThat(report)
+            .contains(
+                "finished", "tags or locks of 1", "user app: It gains s3:GetObject on public/*")
+            .doesNotContain("were not looked for", "loses", "root user");
+        assertThat(following.get().code()).isZero();
+      }
+      try (var node = RunningMinio.startReplacement(work.resolve("node"), port)) {
+        awaitWrites();
+        writing = false;
+        System.out.printf(
+            "The application could not write for %.1f s%n", application.get().toMillis() / 1e3);
+        assertMoved(node);
+      }
+    }
+  }
+
+  private void assertMoved(RunningNode node) throws Exception {
+    try (var app = connect(node.s3Url(), "app");
+        var rooted = connect(node.s3Url(), "rooted")) {
+      for (var key :
+          Stream.concat(acknowledged.stream(), Stream.of("a/deep/c", "later/b")).toList()) {
+        assertThat(app.get("uploads", key)).asString(UTF_8).isEqualTo(key);
+      }
+      assertThat(app.find("uploads", "a/b")).isNull();
+      assertThat(app.client().listObjectVersions(r -> r.bucket("uploads").prefix("a/")).versions())
+          .extracting(version -> version.key())
+          .containsExactly("a/b", "a/deep/c", "a/deep/c");
+      assertThat(rooted.get("public", "private/invoice")).hasSize(1);
+      assertThat(rooted.get("archive", "two")).hasSize(1_000);
+    }
+    assertThat(
+            RunningMinio.administer(
+                work,
+                node.s3Url(),
+                "curl -s $MINIO_URL/public/private/invoice; mc quota info s/archive; mc tag list s/uploads/tagged; sh $INIT"))
+        .contains("AccessDenied", "1.0 KiB")
+        .containsPattern("a +: b");
+    assertThat(
+            RunningMinio.administer(
+                work,
+                node.s3Url(),
+                "curl -s %s/api/v1/login/password -H 'Origin: %s' -H 'Content-Type: application/json' -d '{\"user\": \"app\", \"password\": \"app-secret-key\"}'"
+                    .formatted(node.httpUrl(), node.httpUrl())))
+        .contains("session_key");
+  }
+}
