@@ -892,9 +892,7 @@ CREATE TABLE import_task (
   error            text,
   created          timestamptz NOT NULL,
   progress         text,
-  -- Whether MinIO's users are imported too.
   users            boolean NOT NULL,
-  -- BUCKET/KEY of objects that MinIO does not list. Null until they have been looked for.
   hidden_keys      text[]
 );
 

@@ -200,7 +200,7 @@ class MinioAdminIT {
                               "import('/ui/js/api.js').then((api) => api.send('GET', '/api/v1/session/keys')).catch((e) => e.status).then(arguments[0])")));
     }
     var token =
-        RunningMinio.cli(node, "--json tokens create --user app").json().path("token").asText();
+        RunningMinio.cli(node, "--json tokens add --user app").json().path("token").asText();
     assertThat(
             mc(
                 "curl -s -XPOST -H 'Authorization: Bearer "

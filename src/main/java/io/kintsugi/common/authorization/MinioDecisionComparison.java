@@ -21,18 +21,17 @@ public final class MinioDecisionComparison {
   private static final Set<String> CALLER_KEYS =
       Set.of(ConditionKeys.USER_NAME, ConditionKeys.USER_ID, ConditionKeys.PRINCIPAL_TYPE);
 
-  private static final ConditionValues FAVORABLE =
-      new ConditionValues() {
-        @Override
-        public List<String> get(String key) {
-          return List.of();
-        }
+  private record FavorableValues() implements ConditionValues {
+    @Override
+    public List<String> get(String key) {
+      return List.of();
+    }
 
-        @Override
-        public boolean isCheckedElsewhere(String key) {
-          return !CALLER_KEYS.contains(key);
-        }
-      };
+    @Override
+    public boolean isCheckedElsewhere(String key) {
+      return !CALLER_KEYS.contains(key);
+    }
+  }
 
   private record BucketRules(
       String bucket, BucketAccessRules rules, Map<String, Set<S3Action>> named) {}
@@ -114,7 +113,7 @@ public final class MinioDecisionComparison {
     return rules
         .decide(
             new AccessRequest(
-                caller, action, path[0], path.length == 1 ? null : path[1], FAVORABLE),
+                caller, action, path[0], path.length == 1 ? null : path[1], new FavorableValues()),
             Map.of())
         .isAllowed();
   }

@@ -110,6 +110,11 @@ public final class MinioAdminHandler {
       var exchange = context.exchange();
       exchange.turns().assign(caller.user(), Lane.METADATA);
       exchange.onAuthorizationExpired(() -> authenticator.refresh(context.authenticated()));
+      // Clients send an empty body in chunks, and any other with its length.
+      if (head.header("content-length") == null) {
+        exchange.request().resume();
+        return exchange.awaitTurn().compose(_ -> run(context, route, new byte[0]));
+      }
       return BufferedRequestBody.read(env, context, MAX_BODY_BYTES, true)
           .compose(body -> run(context, route, body));
     }

@@ -204,7 +204,7 @@ public final class S3Exchange {
   }
 
   /// Waits for the turn of an authorized request, and authorizes it again if that took long.
-  Future<?> awaitTurn() {
+  public Future<?> awaitTurn() {
     var turn = turns.acquire();
     return turn.isComplete() ? turn : turn.compose(_ -> requireStillAuthorized());
   }
