@@ -893,7 +893,7 @@ CREATE TABLE import_task (
   created          timestamptz NOT NULL,
   progress         text,
   users            boolean NOT NULL,
-  hidden_keys      text[]
+  hidden_keys      text
 );
 
 CREATE TABLE import_bucket (

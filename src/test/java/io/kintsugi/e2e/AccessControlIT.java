@@ -209,7 +209,7 @@ class AccessControlIT {
       forwardedFor = LOOPBACK;
       var required = openApi.operation(method, template).getString("x-permission");
       if (required.equals("authenticated")) {
-        assertThat(template).matches("/api/v1/(session.*|bucket-exposure)");
+        assertThat(template).matches("/api/v1/(session.*|bucket-exposure|s3-endpoint)");
         continue;
       }
       boolean ownerMay = openApi.operation(method, template).containsKey("x-bucket-action");

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -12,12 +13,13 @@ import java.util.concurrent.TimeUnit;
 
 /// Runs an external program with a timeout and captures its output.
 final class CommandRunner {
-  private static final long TIMEOUT_SECONDS = 300;
 
   record Result(int exitCode, String output) {}
 
   private final Path workDirectory;
   private final Map<String, String> environment = new HashMap<>();
+
+  private long timeoutSeconds = 300;
 
   CommandRunner(Path workDirectory) {
     this.workDirectory = workDirectory;
@@ -25,6 +27,11 @@ final class CommandRunner {
 
   CommandRunner withEnv(String name, String value) {
     environment.put(name, value);
+    return this;
+  }
+
+  CommandRunner withTimeout(Duration timeout) {
+    timeoutSeconds = timeout.toSeconds();
     return this;
   }
 
@@ -47,7 +54,7 @@ final class CommandRunner {
                 || name.toLowerCase(java.util.Locale.ROOT).endsWith("_proxy"));
     builder.environment().putAll(environment);
     var process = builder.start();
-    if (!process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+    if (!process.waitFor(timeoutSeconds, TimeUnit.SECONDS)) {
       process.destroyForcibly().waitFor();
       throw new AssertionError(String.join(" ", args) + " timed out:\n" + Files.readString(output));
     }

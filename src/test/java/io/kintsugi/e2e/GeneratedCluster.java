@@ -47,6 +47,7 @@ final class GeneratedCluster {
     generated = directory.resolve("cluster");
     commands =
         new CommandRunner(directory)
+            .withTimeout(Duration.ofMinutes(10))
             .withEnv("JAVA_HOME", System.getProperty("java.home"))
             .withEnv("KINTSUGI_NO_BUILD", "1");
     IntStream.of(1, 2, 3).forEach(i -> machines.add(new TestMachine(i, logs, commands)));

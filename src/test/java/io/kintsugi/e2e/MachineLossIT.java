@@ -18,7 +18,9 @@ import org.junit.jupiter.api.io.TempDir;
 /// is the seed of two overlapping faults.
 class MachineLossIT {
   private static final Path LOGS = Path.of("target/test-reports/machines").toAbsolutePath();
-  private static final long MINUTES_PER_SCENARIO = 15;
+
+  /// `RETIRE_MACHINE` restarts a node seven times, with four machines on the host's cores.
+  private static final long MINUTES_PER_SCENARIO = 30;
 
   @Test
   void clusterServesAndLosesNothing(@TempDir Path directory) throws Exception {

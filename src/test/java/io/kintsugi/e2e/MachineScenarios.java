@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -64,9 +63,10 @@ final class MachineScenarios {
 
   /// The arguments are a working directory, a directory for logs, and the scenarios or seeds.
   public static void main(String[] args) throws Exception {
-    Thread.ofPlatform().daemon().start(MachineScenarios::exitWithParent);
+
     var scenarios = List.of(args).subList(2, args.length);
     var cluster = new GeneratedCluster(Path.of(args[0]), Path.of(args[1]));
+    Thread.ofPlatform().daemon().start(() -> exitWithParent(cluster));
     int exitCode = 1;
     try {
       run(cluster, scenarios);
@@ -79,10 +79,11 @@ final class MachineScenarios {
     System.exit(exitCode);
   }
 
-  private static void exitWithParent() {
+  private static void exitWithParent(GeneratedCluster cluster) {
     try {
       System.in.transferTo(OutputStream.nullOutputStream());
-    } catch (IOException _) {
+      cluster.saveJournals();
+    } catch (Exception _) {
       // The parent has ended either way.
     }
     Runtime.getRuntime().halt(1);
@@ -397,11 +398,9 @@ final class MachineScenarios {
   /// Follows "Retire a node" in `docs/how-to/replace-hardware.md`.
   private void retire(TestMachine old) throws Exception {
     var added = cluster.installSpare("--join");
-    for (var machine : cluster.machinesExcept()) {
-      awaitFullRedundancy();
-      cluster.runInstall(machine, "");
-    }
+    updateAllMachines();
     cluster.awaitSurvivable();
+    announce("Draining " + old.name());
     cluster.administer(added, "nodes drain " + old.name());
     var rest = cluster.rest(added);
     for (var node : rest.get("/api/v1/nodes").path("nodes")) {
@@ -423,8 +422,13 @@ final class MachineScenarios {
     old.switchOff();
     cluster.administer(added, "nodes remove " + old.name());
     cluster.unlist(old);
+    updateAllMachines();
+  }
+
+  private void updateAllMachines() throws Exception {
     for (var machine : cluster.machinesExcept()) {
       awaitFullRedundancy();
+      announce("Updating " + machine.name());
       cluster.runInstall(machine, "");
     }
   }

@@ -2,13 +2,16 @@ package io.kintsugi.e2e;
 
 import static io.kintsugi.e2e.RunningMinio.ROOT;
 import static io.kintsugi.e2e.RunningMinio.connect;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.net.URI;
+import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -19,7 +22,6 @@ import org.openqa.selenium.Keys;
 import software.amazon.awssdk.core.sync.RequestBody;
 
 /// Runs MinIO's own `mc` against a node that is set up as `deploy/minio/compose.yaml` does it.
-
 @ExtendWith(NodeLogs.class)
 class MinioAdminIT {
   @TempDir private static Path work;
@@ -153,6 +155,42 @@ class MinioAdminIT {
         .contains("Access denied");
     assertThat(RunningMinio.cli(node, "audit").out()).contains("FORBIDDEN");
     assertThat(mc("curl -s $MINIO_URL/minio/admin/v3/list-users")).contains("AccessDenied");
+  }
+
+  @Test
+  void temporaryKeyOfTheRootUserCannotAdminister() throws Exception {
+    var curl = "curl -s --aws-sigv4 aws:amz:us-east-1:%s -u '%s:%s' ";
+    var issued =
+        mc(
+            curl.formatted("sts", ROOT, RunningMinio.secretOf(ROOT))
+                + "-d 'Action=AssumeRole&Version=2011-06-15' $MINIO_URL/");
+    UnaryOperator<String> field =
+        name -> issued.replaceFirst("(?s).*<" + name + ">([^<]*)<.*", "$1");
+    var call =
+        curl.formatted("s3", field.apply("AccessKeyId"), field.apply("SecretAccessKey"))
+            + "-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' $MINIO_URL/minio/admin/v3/groups";
+    var token = field.apply("SessionToken");
+
+    assertThat(mc(call + "?X-Amz-Security-Token=" + URLEncoder.encode(token, UTF_8)))
+        .contains("may administer");
+    assertThat(mc(call + " -H 'x-amz-security-token: " + token + "'")).contains("may administer");
+  }
+
+  @Test
+  void newSecretEndsAPasswordThatWasChosenWithTheOldOne() throws Exception {
+    var login =
+        "curl -s %1$s/api/v1/login/password -H 'Origin: %1$s' -H 'Content-Type: application/json' "
+            .formatted(node.httpUrl());
+    var body = "-d '{\"user\": \"erin\", \"password\": \"%s\"%s}'";
+    mc("mc admin user add s erin leaked-secret-key");
+    mc(
+        login
+            + "-fXPUT "
+            + body.formatted("leaked-secret-key", ", \"new_password\": \"chosen by a thief\""));
+    mc("mc admin user add s erin erin-secret-key");
+
+    assertThat(mc(login + body.formatted("chosen by a thief", ""))).contains("AUTH_ERROR");
+    assertThat(mc(login + body.formatted("erin-secret-key", ""))).contains("session_key");
   }
 
   @Test

@@ -4,6 +4,7 @@ import static io.kintsugi.e2e.RunningMinio.ROOT;
 import static io.kintsugi.e2e.RunningMinio.connect;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.vertx.core.Vertx;
@@ -14,8 +15,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
-/// Follows `docs/how-to/move-on-one-machine.md` from a real MinIO to a node on the same port, while
-/// an application keeps writing, and prints how long that could not write.
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -23,6 +22,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.exception.SdkException;
 
+/// Follows `docs/how-to/move-on-one-machine.md` from a real MinIO to a node on the same port, while
+/// an application keeps writing, and prints how long that could not write.
 @ExtendWith(NodeLogs.class)
 class MinioCutOverIT {
   private static final String PUBLIC_EXCEPT_PRIVATE =
@@ -98,13 +99,14 @@ class MinioCutOverIT {
 
   private static void fill(RunningMinio minio) throws Exception {
     minio.run(
-        "sh $INIT; mc mb s/archive; mc quota set s/archive --size 1KiB;"
+        "sh $INIT; mc mb s/archive s/open; mc anonymous set download s/open; mc admin user svcacct add s app --access-key leaked --secret-key leaked-secret-key; mc quota set s/archive --size 1KiB;"
             + " mc admin user svcacct add s "
             + ROOT
             + " --access-key rooted --secret-key rooted-secret-key");
     try (var root = connect(minio.url(), ROOT)) {
       root.client().putBucketPolicy(r -> r.bucket("public").policy(PUBLIC_EXCEPT_PRIVATE));
       root.put("public", "private/invoice", new byte[1]);
+      root.put("public", "page", "welcome".getBytes(UTF_8));
       // MinIO notices only later that a bucket is over its quota.
       root.put("archive", "one", new byte[1_000]);
       root.put("archive", "two", new byte[1_000]);
@@ -134,7 +136,8 @@ class MinioCutOverIT {
 
         // A bucket that nobody writes to moves first, and its space is freed.
         succeed(node, "import start --users --bucket archive " + minio.url());
-        succeed(node, "import finish import-2");
+        assertThat(succeed(node, "import finish import-2"))
+            .contains("were not looked for", "The bucket exceeds it");
         minio.run("mc rb --force s/archive");
 
         succeed(node, "import start --follow --detach " + minio.url());
@@ -144,7 +147,7 @@ class MinioCutOverIT {
         succeed(node, "import hidden import-3 --drive " + minio.drive());
         minio.restart();
         minio.run(
-            "mc tag set s/uploads/tagged a=b; echo x | mc pipe s/uploads/later; mc rm s/uploads/a/b");
+            "mc tag set s/uploads/tagged a=b; echo x | mc pipe s/uploads/later; mc rm s/uploads/a/b; mc admin user svcacct remove s leaked");
         awaitWrites();
         var written = acknowledged.getLast();
         try (var here = connect(node.s3Url(), ROOT)) {
@@ -155,8 +158,12 @@ class MinioCutOverIT {
         var report = succeed(node, "import finish --quick import-3");
         assertThat(report)
             .contains(
-                "finished", "tags or locks of 1", "user app: It gains s3:GetObject on public/*")
-            .doesNotContain("were not looked for", "loses", "root user");
+                "finished",
+                "tags or locks of 1",
+                "key leaked: It works only here",
+                "were last looked for",
+                "user app: It gains s3:GetObject on open/*")
+            .doesNotContain("were not looked for", "loses", "root user", "on public");
         assertThat(following.get().code()).isZero();
       }
       try (var node = RunningMinio.startReplacement(work.resolve("node"), port)) {
@@ -181,14 +188,15 @@ class MinioCutOverIT {
           .extracting(version -> version.key())
           .containsExactly("a/b", "a/deep/c", "a/deep/c");
       assertThat(rooted.get("public", "private/invoice")).hasSize(1);
+      assertThatThrownBy(() -> app.get("public", "private/invoice")).hasMessageContaining("403");
       assertThat(rooted.get("archive", "two")).hasSize(1_000);
     }
     assertThat(
             RunningMinio.administer(
                 work,
                 node.s3Url(),
-                "curl -s $MINIO_URL/public/private/invoice; mc quota info s/archive; mc tag list s/uploads/tagged; sh $INIT"))
-        .contains("AccessDenied", "1.0 KiB")
+                "curl -s $MINIO_URL/public/private/invoice $MINIO_URL/public/page; mc quota info s/archive; mc tag list s/uploads/tagged; sh $INIT"))
+        .contains("AccessDenied", "welcome", "1.0 KiB")
         .containsPattern("a +: b");
     assertThat(
             RunningMinio.administer(

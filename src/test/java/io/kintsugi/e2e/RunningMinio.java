@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
-/// A real MinIO with one drive. Needs `minio` and MinIO's `mc` on the PATH.
 import io.kintsugi.tool.cli.CliResult;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -19,6 +18,7 @@ import java.util.Map;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 
+/// A real MinIO with one drive. Needs `minio` and MinIO's `mc` on the PATH.
 final class RunningMinio implements AutoCloseable {
   static final String ROOT = "minio-root";
 

@@ -15,7 +15,6 @@ import java.util.stream.Collectors;
 /// MinIO decides a signed request by the policies of its key alone, whereas the bucket's policy
 /// counts here too. Both are evaluated for each action and resource that a statement names, with
 /// other conditions than the caller's name counted in the caller's favor. Not thread-safe.
-
 public final class MinioDecisionComparison {
   private static final int MAX_ACTIONS_NAMED = 5;
   private static final Set<String> CALLER_KEYS =

@@ -234,6 +234,10 @@ public final class MinioPolicyTranslator {
         if (listRestricts && !FOREIGN_ACTION.matcher(name).matches()) {
           return null;
         }
+        if (!allow && !negated && name.matches("admin:(\\*|CreateServiceAccount)")) {
+          notes.add(
+              "Its Deny of " + name + " was left out, so users can create keys in the dashboard.");
+        }
         if (allow && !negated) {
           notes.add(
               name.startsWith("admin:")

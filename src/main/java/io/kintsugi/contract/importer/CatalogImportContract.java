@@ -45,7 +45,7 @@ public final class CatalogImportContract {
   /// A row of `import_task`.
   ///
   /// @param credentials encrypted with the cluster key; null once the import has ended
-  /// @param hiddenKeys see [ImportContract.ChangeImport]; null if none were looked for
+  /// @param hiddenKeys null if none were looked for
   /// @param pass the number of the current or latest pass
   /// @param progress a `PassReport` as JSON. It may be that of an earlier pass.
   public record ImportRow(
@@ -53,7 +53,7 @@ public final class CatalogImportContract {
       ImportSource source,
       ImportPace pace,
       @Nullable String credentials,
-      @Nullable List<String> hiddenKeys,
+      @Nullable HiddenKeys hiddenKeys,
       ImportState state,
       List<ImportStep> steps,
       int pass,
@@ -62,6 +62,15 @@ public final class CatalogImportContract {
       @Nullable String progress) {
     public ImportRow {
       steps = List.copyOf(steps);
+    }
+  }
+
+  /// The result of the last search for objects that MinIO does not list.
+  ///
+  /// @param names `BUCKET/KEY` of each
+  public record HiddenKeys(Instant searched, List<String> names) {
+    public HiddenKeys {
+      names = List.copyOf(names);
     }
   }
 

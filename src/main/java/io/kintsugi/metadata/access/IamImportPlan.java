@@ -119,6 +119,28 @@ final class IamImportPlan {
         .forEach(external::add);
     var note = List.of("The archive has no such user or group; it belongs to LDAP or OpenID.");
     external.forEach(name -> report(IamItemKind.MAPPING, name, IamItemOutcome.SKIPPED, note));
+    if (comparison != null) {
+      var onlyHere =
+          List.of("It works only here. If it was removed from MinIO, revoke it here too.");
+      new TreeSet<>(existing.credentials().keySet())
+          .stream()
+              .filter(id ->
+                  worksHere(id)
+                      && !archive.users().containsKey(id)
+                      && !archive.serviceAccounts().containsKey(id))
+              .forEach(id -> report(IamItemKind.KEY, id, IamItemOutcome.UNCHANGED, onlyHere));
+    }
+  }
+
+  private boolean worksHere(String accessKey) {
+    var stored = existing.credentials().get(accessKey);
+    if (stored == null || stored.credential().kind() != CredentialKind.S3_KEY) {
+      return false;
+    }
+    var key = stored.credential();
+    return !key.disabled()
+        && !key.toPrincipal().hasExpiredAt(now)
+        && !requireNonNull(existing.users().get(key.user())).identity().disabled();
   }
 
   IamImportReport report() {
@@ -156,7 +178,11 @@ final class IamImportPlan {
       try {
         report(kind, name, step.plan(name, source, notes), notes);
       } catch (Skipped e) {
-        report(kind, name, IamItemOutcome.SKIPPED, List.of(String.valueOf(e.getMessage())));
+        var stays =
+            (kind == IamItemKind.USER || kind == IamItemKind.KEY) && worksHere(name)
+                ? " Its key works here with its present rights, whatever has changed in MinIO."
+                : "";
+        report(kind, name, IamItemOutcome.SKIPPED, List.of(e.getMessage() + stays));
       }
     });
   }

@@ -1,7 +1,6 @@
 package io.kintsugi.metadata.access;
 
 import static java.util.Objects.requireNonNull;
-/// Replaces the secrets of S3 keys, and creates users who are named after a key, as MinIO's are.
 
 import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.contract.access.AccessContract.ChosenKey;
@@ -21,6 +20,7 @@ import io.vertx.core.Future;
 import java.util.List;
 import java.util.Map;
 
+/// Replaces the secrets of S3 keys, and creates users who are named after a key, as MinIO's are.
 final class KeyWriter {
   private final FeatureDatabase db;
   private final CredentialIssuer issuer;
@@ -108,7 +108,8 @@ final class KeyWriter {
     return issuer.hasSecret(stored, requireNonNull(key.secretKey()))
         ? Future.succeededFuture()
         : CredentialRepository.update(tx, new StoredCredential(old, next.protectedSecret()))
-            .mapEmpty();
+            // Whoever had the old secret may have used it to choose a password.
+            .compose(_ -> passwords.followKey(tx, old.user(), old.id()).mapEmpty());
   }
 
   private Future<Void> add(IdentityTransaction tx, StoredCredential key, boolean reusesName) {

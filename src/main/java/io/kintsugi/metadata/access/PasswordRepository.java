@@ -26,6 +26,14 @@ final class PasswordRepository {
   private static final Logger LOG = LoggerFactory.getLogger(PasswordRepository.class);
   private static final String PURPOSE = "password/";
   private static final String KEY_PREFIX = "key:";
+  private static final String SET =
+      """
+      INSERT INTO user_password (user_name, id, hash)
+      SELECT name, $2, $3 FROM app_user WHERE name = $1 FOR KEY SHARE
+      ON CONFLICT (user_name) DO UPDATE
+        SET id = excluded.id, hash = excluded.hash, changed = excluded.changed
+      RETURNING *
+      """;
 
   /// The id is new with each change.
   record StoredPassword(String id, String hash, Instant changed) {
@@ -76,29 +84,14 @@ final class PasswordRepository {
         && key.expires() == null;
   }
 
-  /// Makes the secret of a key the password of a new user.
+  /// Makes the secret of a key the password of a user.
   Future<?> followKey(IdentityTransaction tx, String user, String accessKey) {
-    return tx.insert(
-        "INSERT INTO user_password (user_name, id, hash) VALUES ($1, $2, $3)",
-        user,
-        newId(),
-        encrypt(user, KEY_PREFIX + accessKey));
+    return tx.query(SET, user, newId(), encrypt(user, KEY_PREFIX + accessKey));
   }
 
   /// Returns nothing if the user does not exist.
   Future<Optional<StoredPassword>> set(String user, String hash) {
-    return db.query(
-            """
-            INSERT INTO user_password (user_name, id, hash)
-            SELECT name, $2, $3 FROM app_user WHERE name = $1 FOR KEY SHARE
-            ON CONFLICT (user_name) DO UPDATE
-              SET id = excluded.id, hash = excluded.hash, changed = excluded.changed
-            RETURNING *
-            """,
-            user,
-            newId(),
-            encrypt(user, hash))
-        .map(this::first);
+    return db.query(SET, user, newId(), encrypt(user, hash)).map(this::first);
   }
 
   /// Returns nothing if the user no longer has the password with this id.

@@ -7,6 +7,7 @@ import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.BucketClaim;
 import io.kintsugi.contract.importer.CatalogImportContract.BucketClaims;
 import io.kintsugi.contract.importer.CatalogImportContract.DeleteImportRow;
+import io.kintsugi.contract.importer.CatalogImportContract.HiddenKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRows;
 import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
@@ -21,6 +22,7 @@ import io.kintsugi.contract.importer.ImportContract.ImportState;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.JsonCodec;
 import io.kintsugi.metadata.catalog.bucket.BucketValidator;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.cluster.LeaseRepository;
@@ -92,7 +94,9 @@ final class ImportTaskRepository {
             row.getBoolean("users")),
         new ImportPace(row.getLong("bytes_per_second"), row.getLong("interval_millis")),
         row.getString("credentials"),
-        row.getValue("hidden_keys") == null ? null : List.of(row.getArrayOfStrings("hidden_keys")),
+        row.getValue("hidden_keys") == null
+            ? null
+            : JsonCodec.decode(row.getString("hidden_keys"), HiddenKeys.class),
         LabeledEnum.parse(ImportState.class, row.getString("state")),
         Stream.of(row.getArrayOfStrings("steps"))
             .map(step -> LabeledEnum.parse(ImportStep.class, step))
@@ -130,7 +134,7 @@ final class ImportTaskRepository {
                     row.created().atOffset(ZoneOffset.UTC),
                     row.progress(),
                     source.users(),
-                    row.hiddenKeys() == null ? null : row.hiddenKeys().toArray(String[]::new))
+                    row.hiddenKeys() == null ? null : JsonCodec.encodeToString(row.hiddenKeys()))
                 .compose(rows ->
                     row.state() == ImportState.FINISHED
                         ? Database.run(

@@ -205,6 +205,14 @@ final class BucketPreparation {
 
   private Future<?> apply(Map.Entry<String, String> setting) {
     var subject = setting.getKey();
+    if (subject.equals(SourceSettingsReader.QUOTA)
+        && bucket != null
+        && !setting.getValue().isEmpty()
+        && bucket.usage().bytes() > Long.parseLong(setting.getValue())) {
+      issues.add(
+          Map.entry(
+              ImportIssueCode.SETTING, "quota: The bucket exceeds it, so it will refuse writes."));
+    }
     var wanted = digest(setting.getValue());
     var current = digest(local.getOrDefault(subject, ""));
     if (wanted.equals(current)) {

@@ -1,7 +1,5 @@
 package io.kintsugi.storage.importer;
 
-import static java.util.Objects.requireNonNullElse;
-
 import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.CatalogImportContract;
@@ -21,6 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Visits every key of a bucket that exists at the source or here, one page of the listing at a
@@ -59,7 +58,8 @@ final class BucketWalker {
     assembler = new HistoryAssembler(startKey);
     cursor = startKey;
     var prefix = bucket.name() + "/";
-    requireNonNullElse(pass.row().hiddenKeys(), List.<String>of()).stream()
+    Stream.ofNullable(pass.row().hiddenKeys())
+        .flatMap(found -> found.names().stream())
         .filter(name -> name.startsWith(prefix))
         .forEach(name -> named.add(name.substring(prefix.length())));
     nextPage = list(null);

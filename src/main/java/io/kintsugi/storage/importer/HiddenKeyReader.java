@@ -1,11 +1,6 @@
 package io.kintsugi.storage.importer;
 
 import static java.util.Objects.requireNonNull;
-/// Finds the versions of a key that MinIO leaves out of a bucket's listing, as it does with `a/b`
-/// while `a` is an object or has versions.
-///
-/// A listing of just that key shows it, unless `a` is its direct parent. Then only its current
-/// version can be found, and those that were copied before.
 
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
@@ -15,6 +10,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
+/// Finds the versions of a key that MinIO leaves out of a bucket's listing, as it does with `a/b`
+/// while `a` is an object or has versions.
+///
+/// A listing of just that key shows it, unless `a` is its direct parent. Then only its current
+/// version can be found, and those that were copied before.
 record HiddenKeyReader(BucketContext bucket, String key) {
   /// Returns the versions, oldest first.
   ///

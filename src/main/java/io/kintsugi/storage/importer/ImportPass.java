@@ -20,6 +20,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
@@ -64,14 +65,8 @@ final class ImportPass {
                   SequentialFutures.forEach(remaining, i -> visitBucket(names.get(i), i, minio)))
               .compose(_ -> noteVanishedBuckets(Set.copyOf(names)))
               .compose(_ -> {
-                if (minio.isDetected() && !pass.writes() && pass.row().hiddenKeys() == null) {
-                  pass.tally()
-                      .report(
-                          ImportIssueCode.HIDDEN,
-                          "",
-                          null,
-                          null,
-                          "Objects that MinIO serves but does not list, such as a/b beside a, were not looked for. See `kintsugi import hidden --help`.");
+                if (minio.isDetected() && !pass.writes()) {
+                  noteHiddenObjects();
                 }
                 return minio
                     .reviewUsers(
@@ -84,6 +79,26 @@ final class ImportPass {
         })
         .andThen(_ -> ended = true)
         .map(_ -> pass.tally().end(pass.env().clock().instant()));
+  }
+
+  /// No pass can tell whether any have been written since the search.
+  private void noteHiddenObjects() {
+    var found = pass.row().hiddenKeys();
+    var search =
+        found == null
+            ? "were not looked for"
+            : "were last looked for at "
+                + found.searched().truncatedTo(ChronoUnit.SECONDS)
+                + ", so newer ones are missing";
+    pass.tally()
+        .report(
+            ImportIssueCode.HIDDEN,
+            "",
+            null,
+            null,
+            "Objects that MinIO serves but does not list, such as a/b beside a, "
+                + search
+                + ". Run `kintsugi import hidden` after the last write.");
   }
 
   private SourceBucket open(String name) {

@@ -8,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.DeleteImportRow;
+import io.kintsugi.contract.importer.CatalogImportContract.HiddenKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
 import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
 import io.kintsugi.contract.importer.ImportContract;
@@ -217,7 +218,10 @@ final class ImportRequestHandler {
             requireNonNullElse(request.intervalMillis(), row.pace().intervalMillis()));
     requireValid(pace);
     var credentials = request.credentials();
-    var hiddenKeys = request.hiddenKeys() == null ? row.hiddenKeys() : request.hiddenKeys();
+    var hiddenKeys =
+        request.hiddenKeys() == null
+            ? row.hiddenKeys()
+            : new HiddenKeys(term.clock().instant(), request.hiddenKeys());
     // A pass reads the credentials when it begins.
     var next =
         credentials == null

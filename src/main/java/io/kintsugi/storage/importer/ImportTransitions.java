@@ -1,5 +1,6 @@
 package io.kintsugi.storage.importer;
 
+import io.kintsugi.contract.importer.CatalogImportContract.HiddenKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
 import io.kintsugi.contract.importer.ImportContract.ImportAction;
 import io.kintsugi.contract.importer.ImportContract.ImportPace;
@@ -125,7 +126,7 @@ final class ImportTransitions {
       ImportRow row,
       ImportPace pace,
       @Nullable String credentials,
-      @Nullable List<String> hiddenKeys,
+      @Nullable HiddenKeys hiddenKeys,
       @Nullable String progress) {
     return new ImportRow(
         row.id(),

@@ -19,14 +19,15 @@ import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.jackson.DatabindCodec;
-/// Reads what only MinIO's admin API tells: quotas and users. Kintsugi answers the former too.
 import java.io.IOException;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
+/// Reads what only MinIO's admin API tells: quotas and users. Kintsugi answers the former too.
 final class MinioSource {
   private static final String PATH = "minio/admin/v3/";
   private static final int MAX_ARCHIVE_BYTES = 4 << 20;
@@ -46,15 +47,15 @@ final class MinioSource {
     return detected;
   }
 
-  /// Returns the bucket's limit in bytes, an empty text if it has none, or null if the key may not
-  /// read it. Other servers are not asked, since the path would name a stranger's bucket.
+  /// Returns the bucket's limit in bytes, an empty text if it has none, or nothing if the key may
+  /// not read it. Other servers are not asked, since the path would name a stranger's bucket.
   ///
   /// @param product the response's `Server` header, which a proxy may have replaced
   /// @param ignoresAcls whether the source lacks public access blocks, as MinIO does
-  Future<@Nullable String> readQuota(String bucket, String product, boolean ignoresAcls) {
+  Future<Optional<String>> readQuota(String bucket, String product, boolean ignoresAcls) {
     detected |= product.startsWith("MinIO");
     if (!detected && !ignoresAcls && !product.startsWith("Kintsugi")) {
-      return Future.succeededFuture("");
+      return Future.succeededFuture(Optional.of(""));
     }
     var request = S3ClientRequest.get(PATH + "get-bucket-quota").withQuery("bucket", bucket);
     return pass.retry(() ->
@@ -67,10 +68,10 @@ final class MinioSource {
                 throw server.toFailure(response);
               }
               if (json == null || (!response.isSuccess() && !response.isNotFound())) {
-                return json != null || detected ? null : "";
+                return json != null || detected ? Optional.<String>empty() : Optional.of("");
               }
               long bytes = Math.max(json.path("quota").asLong(), json.path("size").asLong());
-              return bytes > 0 ? Long.toString(bytes) : "";
+              return Optional.of(bytes > 0 ? Long.toString(bytes) : "");
             }));
   }
 
@@ -164,9 +165,11 @@ final class MinioSource {
     }
     var subject = item.kind().label() + " " + item.name() + ": ";
     if (item.outcome() == IamItemOutcome.SKIPPED) {
-      note(subject + "It was not imported as it is in MinIO. " + String.join(" ", item.notes()));
+      note(subject + "It is not as in MinIO. " + String.join(" ", item.notes()));
     } else if (item.outcome() == IamItemOutcome.CREATED && !(wanted && !pass.kind().compares())) {
-      note(subject + "It does not exist here, and loses all rights. Run `kintsugi import iam`.");
+      note(
+          subject
+              + "It does not exist here, and loses all rights. Import with --users, or run `kintsugi import iam`.");
     } else if (!pass.writes()) {
       item.notes().forEach(text -> note(subject + text));
     }

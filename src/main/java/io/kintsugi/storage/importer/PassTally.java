@@ -270,7 +270,11 @@ final class PassTally {
         afterKey,
         counts,
         listed,
-        totals,
+        totals == null
+            ? null
+            : new SourceTotals(
+                Math.max(totals.versions(), counts.versions()),
+                Math.max(totals.bytes(), counts.bytes())),
         caughtUp,
         space);
   }

@@ -65,18 +65,26 @@ final class PolicyTranslator {
             ? JsonArray.of(only)
             : original.getJsonArray("Statement", new JsonArray());
     var kept = new JsonArray();
+    boolean denies = false;
     for (int i = 0; i < statements.size(); i++) {
       var statement = requireNonNullElse(statements.getJsonObject(i), new JsonObject());
       var name = "Statement " + (i + 1);
       if ("Allow".equals(statement.getString("Effect"))) {
         addAllow(name, statement, kept);
       } else {
-        var deny = toDeny(name, statement);
-        kept.add(anonymousOnly ? forAnonymous(deny) : deny);
+        kept.add(toDeny(name, statement));
+        denies = true;
       }
     }
     if (kept.isEmpty()) {
       return new Translation(null, omissions);
+    }
+    // Without a Deny, a key gains nothing that it could not do unsigned. Such a policy stays as it
+    // is, because `mc anonymous set private` does not remove a statement that has a condition.
+    if (anonymousOnly && denies) {
+      for (int i = 0; i < kept.size(); i++) {
+        kept.set(i, forAnonymous(kept.getJsonObject(i)));
+      }
     }
     var policy = kept.equals(statements) ? text : withStatements(kept);
     BucketPolicyParser.parse(bucket, policy);
@@ -128,10 +136,8 @@ final class PolicyTranslator {
     return stricter;
   }
 
-  /// An `Allow` gets no such condition: it adds nothing that a caller could not do unsigned, and
-  /// `mc anonymous set private` would not remove it.
-  private static JsonObject forAnonymous(JsonObject deny) {
-    var limited = deny.copy();
+  private static JsonObject forAnonymous(JsonObject statement) {
+    var limited = statement.copy();
     var conditions = limited.getJsonObject("Condition", new JsonObject());
     // Values of one key are alternatives, so a condition that uses the key already is left alone.
     var operator =

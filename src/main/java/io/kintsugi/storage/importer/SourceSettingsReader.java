@@ -132,13 +132,10 @@ final class SourceSettingsReader {
   private Future<?> readQuota() {
     return minio
         .readQuota(bucket, source.product(), ignoresAcls)
-        .onSuccess(quota -> {
-          if (quota == null) {
-            notes.add("quota: The source's key may not read it.");
-          } else {
-            texts.put(QUOTA, quota);
-          }
-        });
+        .onSuccess(found ->
+            found.ifPresentOrElse(
+                quota -> texts.put(QUOTA, quota),
+                () -> notes.add("quota: The source's key may not read it.")));
   }
 
   private Future<?> readPolicy() {

@@ -94,7 +94,7 @@ function Guide({ clusterKey, onHide }) {
               <${DialogButton} style="btn-sm ${step === open[0] ? 'btn-primary' : 'btn-default'}" dialog=${step.dialog}>${step.action}<//>`}
           </li>`)}
       </ol>
-      <footer>
+      <footer class="align-items-center">
         <span class="detail me-auto">Moving from MinIO or another S3 server? An import copies its buckets, and MinIO's users and keys.</span>
         <${DialogButton} dialog=${html`<${NewImportDialog} />`}>Import<//>
       </footer>

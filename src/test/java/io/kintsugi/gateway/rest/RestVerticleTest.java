@@ -262,9 +262,9 @@ class RestVerticleTest extends RestFixture {
         continue;
       }
       if (template.matches(".*/(objects|shards|events|versions|object|delete|rights|shared?)")
-          || template.matches(".*/object/.*|/api/v1/session/buckets")
+          || template.matches(".*/object/.*|/api/v1/session/.*")
           || operation.equals("POST /api/v1/session")) {
-        // See DashboardIT, ObjectBrowserIT and EventGatewayTest.
+        // See DashboardIT, ObjectBrowserIT, MinioAdminIT and EventGatewayTest.
         continue;
       }
       var path =

@@ -57,7 +57,7 @@ class AllCommandsTest {
               + "|/api/v1/s3-endpoint|/api/v1/import-sources/buckets"
               + "|/api/v1/login.*"
               + "|/api/v1/(buckets|trees)/[^/]+/(versions|object(/.*)?|delete|rights|share)"
-              + "|/api/v1/shared|/api/v1/session/buckets"
+              + "|/api/v1/shared|/api/v1/session/.*"
               + "|/api/v1/(buckets|trees)/[^/]+/uploads.*"
               + "|/api/v1/buckets/[^/]+/(settings|versioning|encryption|object-lock|tagging|cors)"
               + "|/api/v1/buckets/[^/]+/(public-access-block|policy.*)|/api/v1/bucket-exposure"

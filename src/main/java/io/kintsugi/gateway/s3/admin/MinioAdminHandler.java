@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
@@ -30,15 +31,15 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
 import io.vertx.core.json.Json;
-/// Authenticates, audits and routes the calls of MinIO's admin API on the S3 port.
-///
-/// They need the permission `admin`, which among S3 keys only the configured one has.
 import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 
+/// Authenticates, audits and routes the calls of MinIO's admin API on the S3 port.
+///
+/// They need the permission `admin`, which among S3 keys only the configured one has.
 public final class MinioAdminHandler {
   private static final int MAX_BODY_BYTES = 64 * 1024;
 
@@ -106,7 +107,7 @@ public final class MinioAdminHandler {
     // A presigned URL does not cover the body, and a temporary key must not outlive its expiry.
     if (AccessPolicy.allows(caller, Permission.ADMIN)
         && head.header("authorization") != null
-        && head.header("x-amz-security-token") == null) {
+        && !AccessSyntax.isTemporaryAccessKey(caller.credentialId())) {
       var exchange = context.exchange();
       exchange.turns().assign(caller.user(), Lane.METADATA);
       exchange.onAuthorizationExpired(() -> authenticator.refresh(context.authenticated()));

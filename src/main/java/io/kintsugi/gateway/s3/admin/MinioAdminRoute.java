@@ -9,14 +9,14 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.vertx.core.Future;
 import io.vertx.core.json.jackson.DatabindCodec;
+import java.util.List;
+import java.util.function.Function;
+
 /// One call of MinIO's admin API.
 ///
 /// @param action the id of the REST operation that does the same, for the audit log
 /// @param encrypted whether the bodies of the request and the response are encrypted
 /// @param handler returns what to send as JSON, or null for no body
-import java.util.List;
-import java.util.function.Function;
-
 record MinioAdminRoute(
     String method,
     String name,

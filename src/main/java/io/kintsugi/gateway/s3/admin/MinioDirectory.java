@@ -6,13 +6,6 @@ import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
 import io.kintsugi.contract.access.AccessContract.ListUsers;
 import io.kintsugi.contract.access.AccessContract.User;
-/// The users, groups, policies and keys under the names that MinIO's clients use.
-///
-/// In MinIO a user is an access key. Here that is the key which the user is named after, and the
-/// user's other keys are service accounts. The keys of `admin` are those of the root user.
-///
-/// @param users by their key, or by their name if they have no such key; without `admin`
-/// @param names the inverse of `users`, and the root key for `admin`
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.Group;
@@ -34,6 +27,13 @@ import java.util.TreeMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 
+/// The users, groups, policies and keys under the names that MinIO's clients use.
+///
+/// In MinIO a user is an access key. Here that is the key which the user is named after, and the
+/// user's other keys are service accounts. The keys of `admin` are those of the root user.
+///
+/// @param users by their key, or by their name if they have no such key; without `admin`
+/// @param names the inverse of `users`, and the root key for `admin`
 record MinioDirectory(
     Map<String, User> users,
     Map<String, String> names,

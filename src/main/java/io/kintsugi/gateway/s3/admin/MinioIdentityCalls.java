@@ -12,7 +12,6 @@ import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.RemoveUser;
 import io.kintsugi.contract.access.AccessContract.User;
-/// Translates `mc admin user`, `group` and `policy`.
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.AccessPolicyRef;
@@ -41,6 +40,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+/// Translates `mc admin user`, `group` and `policy`.
 final class MinioIdentityCalls {
   private final MessageBus bus;
 

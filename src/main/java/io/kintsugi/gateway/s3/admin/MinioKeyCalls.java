@@ -3,7 +3,6 @@ package io.kintsugi.gateway.s3.admin;
 import static io.kintsugi.gateway.s3.admin.MinioAdminRoute.encrypted;
 import static io.kintsugi.gateway.s3.admin.MinioAdminRoute.plain;
 import static io.kintsugi.gateway.s3.admin.MinioDirectory.reading;
-/// Translates `mc admin user svcacct` and `mc admin accesskey`.
 import static io.kintsugi.gateway.s3.admin.MinioDirectory.using;
 import static java.util.Objects.requireNonNullElse;
 
@@ -35,6 +34,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
+/// Translates `mc admin user svcacct` and `mc admin accesskey`.
 final class MinioKeyCalls {
   /// A key has only a description, which holds MinIO's name before a colon.
   private static final Pattern NAMED = Pattern.compile("([\\w-]{1,32}):(?: |$)(.*)");

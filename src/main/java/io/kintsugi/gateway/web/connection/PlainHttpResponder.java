@@ -1,10 +1,6 @@
 package io.kintsugi.gateway.web.connection;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-/// Tells a client that sends plain HTTP to a TLS port what is wrong, instead of closing in silence.
-///
-/// The rest of the request is discarded until the client closes or the handshake times out, because
-/// closing a socket with unread input would destroy the response.
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -13,6 +9,10 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.util.ReferenceCountUtil;
 import io.vertx.core.json.JsonObject;
 
+/// Tells a client that sends plain HTTP to a TLS port what is wrong, instead of closing in silence.
+///
+/// The rest of the request is discarded until the client closes or the handshake times out, because
+/// closing a socket with unread input would destroy the response.
 final class PlainHttpResponder extends ChannelInboundHandlerAdapter {
   private static final String MESSAGE =
       "This port uses TLS. Change http:// to https://, or start the node with --tls off.";

@@ -162,7 +162,7 @@ function ImportReport({ job }) {
         ['State', html`<${State} job=${job} /><${Detail}>${next.length > 0 && `Then ${next.join(', ')}`}<//>`],
         [job.pass ? `Pass ${job.pass.number}` : 'Progress', html`<${PassProgress} job=${job} />`],
         ['Buckets', job.buckets.join(', ') || 'All'],
-        ['Users and keys', job.users ? 'Imported too' : 'Not imported'],
+        ['Users and keys', job.users ? 'Included' : 'Not included'],
         ['Bandwidth', job.bytes_per_second ? `At most ${format.bytes(job.bytes_per_second)}/s` : 'No limit'],
         ...(hasEnded(job) ? [] : [['Catches up', intervalLabel(job.interval)]]),
         ...(job.lag_seconds == null ? [] : [['Lag', format.duration(job.lag_seconds)]]),

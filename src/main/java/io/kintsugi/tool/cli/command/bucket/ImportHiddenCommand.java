@@ -17,12 +17,13 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
-/// `kintsugi import hidden`: copies the objects that MinIO serves but does not list.
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 
+/// `kintsugi import hidden`: copies the objects that MinIO serves but does not list.
 @Command(
     name = "hidden",
     mixinStandardHelpOptions = true,
@@ -43,23 +44,25 @@ public final class ImportHiddenCommand extends Subcommand implements Callable<In
   @Parameters(paramLabel = "ID")
   private String id = "";
 
-  @Option(
-      names = "--drive",
-      paramLabel = "DIRECTORY",
-      description = "A directory that MinIO serves. Repeat it for each of its drives.")
-  private List<Path> drives = new ArrayList<>();
+  @ArgGroup(exclusive = false, multiplicity = "1")
+  private NameSources sources = new NameSources();
 
-  @Option(
-      names = "--names",
-      paramLabel = "FILE",
-      description = "Has BUCKET/KEY on each line; - for stdin.")
-  private @Nullable String namesFile;
+  static final class NameSources {
+    @Option(
+        names = "--names",
+        paramLabel = "FILE",
+        description = "Has BUCKET/KEY on each line; - for stdin.")
+    @Nullable Path file;
+
+    @Option(
+        names = "--drive",
+        paramLabel = "DIRECTORY",
+        description = "A directory that MinIO serves. Repeat it for each of its drives.")
+    List<Path> drives = new ArrayList<>();
+  }
 
   @Override
   public Integer call() {
-    if (drives.isEmpty() && namesFile == null) {
-      throw new CliException("USAGE", "give --drive or --names");
-    }
     var buckets =
         api()
             .get(ImportCommand.path(id))
@@ -68,13 +71,13 @@ public final class ImportHiddenCommand extends Subcommand implements Callable<In
             .map(JsonNode::asText)
             .toList();
     var names = new TreeSet<String>();
-    if (namesFile != null) {
-      ImportCommand.read("--names", namesFile)
+    if (sources.file != null) {
+      ImportCommand.read("--names", sources.file.toString())
           .lines()
           .filter(line -> !line.isEmpty())
           .forEach(names::add);
     }
-    drives.forEach(drive -> search(drive, buckets, names));
+    sources.drives.forEach(drive -> search(drive, buckets, names));
     err().println("Found " + UnitFormat.count(names.size(), "hidden name") + ".");
     int exitCode;
     do {
