@@ -62,6 +62,14 @@ class VerdictTest(unittest.TestCase):
             self.assertEqual(verdict(cluster), "no", index)
 
 
+class ReplayTest(unittest.TestCase):
+    def test_replay_is_stalled_only_if_it_ignores_newer_wal(self):
+        watcher = ReplayWatcher()
+        self.assertFalse(any([watcher.is_stalled("0/10", "0/18") for _ in range(20)]))
+        self.assertTrue([watcher.is_stalled("0/10", "0/30") for _ in range(20)][-1])
+        self.assertFalse(watcher.is_stalled("0/20", "0/30"))
+
+
 class RebuildTest(unittest.TestCase):
     def test_copy_is_kept_unless_the_primary_has_every_commit(self):
         self.assertIsNone(find_primary_obstacle(healthy(), "n3"))

@@ -36,6 +36,7 @@ final class MachineScenarios {
     CUT_POWER_WHILE_REJOINING,
     STALE_STANDBY,
     DAMAGE_STANDBY,
+    FREEZE_REPLAY,
     DAMAGE_ETCD,
     FILL_PRIMARY,
     FILL_ALL,
@@ -163,6 +164,10 @@ final class MachineScenarios {
         observeReturn(
             "A standby's control file is damaged", () -> damageDatabase(standby), standby);
       }
+      case FREEZE_REPLAY -> {
+        var standby = cluster.synchronousStandby();
+        observeReturn("A standby stops replaying", () -> freezeReplay(standby), standby);
+      }
       case DAMAGE_ETCD -> {
         var standby = cluster.synchronousStandby();
         observeReturn("The data of an etcd member is damaged", () -> damageEtcd(standby), standby);
@@ -280,6 +285,11 @@ final class MachineScenarios {
     cluster.query("SELECT pg_reload_conf()");
     cluster.awaitVerdict(standby, "no", "on " + standby.name());
     standby.run("systemctl", "start", "kintsugi-patroni");
+  }
+
+  private void freezeReplay(TestMachine standby) throws Exception {
+    standby.run("pkill", "-STOP", "-f", "^postgres: .*startup");
+    cluster.awaitVerdict(standby, "no", "standby on " + standby.name());
   }
 
   private static void damageDatabase(TestMachine standby) throws Exception {

@@ -83,6 +83,7 @@ public final class MemberContract {
   /// @param ports listening port by gateway (`rest`, `s3`)
   /// @param httpsCertificateExpires by when the certificate of those ports must be replaced; null
   ///   without TLS
+  /// @param peers the other nodes that this one reaches
   public record NodeInfo(
       String node,
       String version,
@@ -92,8 +93,10 @@ public final class MemberContract {
       List<VerticleState> verticles,
       Map<String, Integer> ports,
       @Nullable Instant httpsCertificateExpires,
-      @Nullable HostCondition host) {
+      @Nullable HostCondition host,
+      List<String> peers) {
     public NodeInfo {
+      peers = List.copyOf(peers);
       verticles = List.copyOf(verticles);
       ports = Map.copyOf(ports);
     }
@@ -106,7 +109,7 @@ public final class MemberContract {
         boolean stopping,
         List<VerticleState> verticles,
         Map<String, Integer> ports) {
-      this(node, version, startedAt, ready, stopping, verticles, ports, null, null);
+      this(node, version, startedAt, ready, stopping, verticles, ports, null, null, List.of());
     }
   }
 

@@ -82,7 +82,8 @@ final class LocalNodeInfo {
             deployment.verticles().stream().map(this::addCurrentProblem).toList(),
             deployment.ports(),
             deployment.httpsCertificateExpires(),
-            host.latest()));
+            host.latest(),
+            env.bus().reachablePeers()));
   }
 
   private VerticleState addCurrentProblem(VerticleState verticle) {

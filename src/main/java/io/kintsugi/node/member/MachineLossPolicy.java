@@ -57,6 +57,7 @@ final class MachineLossPolicy {
       @Nullable Observation seen, List<RiskFinding> monitorFindings, boolean monitored) {
     if (seen != null) {
       judgeNodes(seen.nodes());
+      judgeLinks(seen.responding());
     }
     findings.addAll(monitorFindings);
     if (seen != null) {
@@ -90,11 +91,27 @@ final class MachineLossPolicy {
       add(
           survives,
           "The node %s does not respond.".formatted(name),
-          "Start it. If it is gone, replace it or run `kintsugi nodes remove %s --force`."
+          "Start it, or check the network. If it is gone, replace it or run `kintsugi nodes remove %s --force`."
               .formatted(name));
     }
     if (down.isEmpty() && survives == NO) {
       add(NO, "The cluster has fewer than three nodes.", "Add a machine.");
+    }
+  }
+
+  /// Two nodes that reach each other only through this one would be cut off by its loss.
+  private void judgeLinks(List<NodeInfo> responding) {
+    for (var node : responding) {
+      for (var peer : new TreeSet<>(reachable)) {
+        if (reachable.contains(node.node())
+            && !peer.equals(node.node())
+            && !node.peers().contains(peer)) {
+          add(
+              NO,
+              "The node %s does not reach %s.".formatted(node.node(), peer),
+              "Check the network, and the firewall for the ports of the cluster.");
+        }
+      }
     }
   }
 

@@ -361,7 +361,7 @@ class DegradedStatusAlertTest {
                 new VerticleState(
                     name, "", 1, "", true, "deployed", name.equals("cache") ? cacheProblem : null))
             .toList();
-    return new NodeInfo("node-1", "1", AT, true, false, verticles, Map.of(), null, host);
+    return new NodeInfo("node-1", "1", AT, true, false, verticles, Map.of(), null, host, List.of());
   }
 
   private static PlacementExplanation placement(@Nullable String rejection) {

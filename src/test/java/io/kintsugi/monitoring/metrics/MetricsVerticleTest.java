@@ -504,7 +504,16 @@ class MetricsVerticleTest {
         _ ->
             Future.succeededFuture(
                 new NodeInfo(
-                    "node-1", "1", AT, true, false, List.of(), Map.of(), expires.get(), null)));
+                    "node-1",
+                    "1",
+                    AT,
+                    true,
+                    false,
+                    List.of(),
+                    Map.of(),
+                    expires.get(),
+                    null,
+                    List.of())));
     deploy();
 
     assertFiresAndResolves(

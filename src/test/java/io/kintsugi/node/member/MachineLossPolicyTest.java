@@ -17,6 +17,7 @@ import io.kintsugi.contract.node.DatabaseContract.CommitMode;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
 import io.kintsugi.contract.node.DatabaseContract.Replication;
 import io.kintsugi.contract.node.DatabaseContract.Standby;
+import io.kintsugi.contract.node.MemberContract.NodeInfo;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.gateway.rest.RestBusStubs;
 import io.kintsugi.testing.TopologyFixture;
@@ -45,6 +46,7 @@ class MachineLossPolicyTest {
   private final Set<String> reachable = new HashSet<>(NODES);
   private final List<RiskFinding> monitorFindings = new ArrayList<>();
   private final List<OriginState> origins = new ArrayList<>();
+  private final List<NodeInfo> responding = new ArrayList<>();
   private CommitMode commits = CommitMode.SYNCHRONOUS;
   private String secondStandbyState = "streaming";
   private @Nullable Integer nodeLosses = 1;
@@ -89,7 +91,7 @@ class MachineLossPolicyTest {
     var seen =
         new MachineLossPolicy.Observation(
             new NodeList("n1", true, NODES.stream().map(this::view).toList(), false, database),
-            List.of(),
+            responding,
             origins,
             new BucketList(List.of(bucket)),
             catalogResponds ? new DurabilityReport(List.of(shards), 1, 1, NOW) : null);
@@ -105,6 +107,14 @@ class MachineLossPolicyTest {
   @Test
   void healthyClusterSurvives() {
     assertThat(judge()).isEqualTo(new MachineLossVerdict(Survival.YES, List.of(), true));
+  }
+
+  @Test
+  void brokenLinkBetweenTwoOtherNodesCounts() {
+    responding.add(
+        new NodeInfo("n2", "1", NOW, true, false, List.of(), Map.of(), null, null, List.of("n1")));
+
+    assertVerdict(Survival.NO, "n2 does not reach n3");
   }
 
   @Test

@@ -65,6 +65,23 @@ class ProgressTracker:
         self.pids = {process.pid for process in processes}
 
 
+class ReplayWatcher:
+    """Notices a standby that receives WAL but no longer replays it, and so could not be promoted."""
+
+    MAX_STALLED_CHECKS = 5
+
+    def __init__(self):
+        self.replayed, self.received, self.stalled_checks = None, None, 0
+
+    def is_stalled(self, replayed, received):
+        # An incomplete last record also keeps replay behind, so only WAL that came later counts.
+        if replayed != self.replayed:
+            self.replayed, self.received, self.stalled_checks = replayed, received, 0
+        elif received != self.received:
+            self.stalled_checks += 1
+        return self.stalled_checks > self.MAX_STALLED_CHECKS
+
+
 def find_primary_obstacle(cluster, name):
     """Returns why the primary may lack an acknowledged commit or needs this copy, or None.
 
@@ -121,7 +138,8 @@ def judge_cluster(cluster, etcd_answers):
             remedy = "Finish the `install` of that machine. If it is gone, run `cluster init` without it, and `install` on another."
             by_machine[name] = [finding("no", f"The new etcd member {name} has not started.", remedy)]
         else:
-            remedy = f"Start {name}, or read `journalctl -u kintsugi-etcd` there. If it is gone, run `install --replace` on its successor."
+            remedy = (f"Start {name}, or read `journalctl -u kintsugi-etcd` there. If it is gone, run `install --replace` on its successor."
+                      " If it is retired, run `cluster init` without it, and `install` on the others.")
             by_machine[name] = [finding("no", f"The etcd member of {name} does not respond.", remedy)]
     fit = [name for name, own in by_machine.items() if all(each["survives"] == "yes" for each in own)]
     has_spare = len(fit) - 1 > len(cluster.machines) // 2

@@ -22,7 +22,7 @@ STUCK_CHECKS_WHILE_COPYING = 90
 RECOVERED_CHECKS = 60
 
 DESCRIBE_SERVER = """
-    SELECT pg_is_in_recovery(), pg_last_wal_replay_lsn()::text, current_setting('wal_keep_size'),
+    SELECT pg_is_in_recovery(), pg_last_wal_replay_lsn()::text, pg_last_wal_receive_lsn()::text, current_setting('wal_keep_size'),
            (SELECT pid FROM pg_stat_wal_receiver
              WHERE status = 'streaming' AND latest_end_lsn - pg_last_wal_replay_lsn() < 64 << 20)"""
 
@@ -237,7 +237,7 @@ class Monitor:
     def __init__(self):
         self.etcd, self.postgres = Etcd(), Postgres()
         self.disk, self.prober, self.rebuilder = DiskWatcher(), ServiceProber(), StandbyRebuilder(self.etcd)
-        self.peer_prober = PeerProber()
+        self.peer_prober, self.replay = PeerProber(), ReplayWatcher()
         self.lease = self.receiver = self.switchover = None
         self.peers, self.logged, self.behind_checks = {}, None, 0
 
@@ -258,9 +258,10 @@ class Monitor:
 
     def check(self):
         server = self.postgres.query(DESCRIBE_SERVER)
-        in_recovery, replayed, wal_keep_size, receiver = server or (True, None, None, None)
+        in_recovery, replayed, received, wal_keep_size, receiver = server or (True, None, None, None, None)
+        stalled = self.replay.is_stalled(replayed, received)
         # A receiver that is refused exists only for a moment.
-        copy = PRIMARY if not in_recovery else STREAMING if receiver and receiver == self.receiver else BEHIND
+        copy = PRIMARY if not in_recovery else STREAMING if receiver and receiver == self.receiver and not stalled else BEHIND
         self.receiver = receiver
         self.behind_checks = self.behind_checks + 1 if copy == BEHIND else 0
         processes = list_recovery_processes() if copy == BEHIND else []
