@@ -190,10 +190,8 @@ export function KeysPage({ query }) {
     <//>`;
 }
 
-const OWN_KEYS = '/api/v1/session/keys';
-
 function CreateOwnKeyDialog() {
-  const create = async (values) => showDialog(html`<${NewKeyDialog} credential=${await request('POST', OWN_KEYS, values)} />`);
+  const create = async (values) => showDialog(html`<${NewKeyDialog} credential=${await request('POST', '/api/v1/session/keys', values)} />`);
   return html`
     <${FormDialog} title="Create an S3 key" submitLabel="Create" onSubmit=${create}>
       <${Field} half name="description" label="Description" placeholder="Nightly backup" maxlength="200" />
@@ -206,13 +204,13 @@ function CreateOwnKeyDialog() {
 }
 
 const OwnKeyActions = ({ credential: { access_key: id } }) => html`
-  <${ConfirmButton} label="Revoke" title="Revoke ${id}?" action=${() => request('DELETE', OWN_KEYS + url`/${id}`)} done="Revoked ${id}">
+  <${ConfirmButton} label="Revoke" title="Revoke ${id}?" action=${() => request('DELETE', url`/api/v1/session/keys/${id}`)} done="Revoked ${id}">
     Clients that use this key stop working within two seconds. This cannot be undone.
     ${id.toLowerCase() === session.get().user && html`<${LockoutWarning}>If you sign in with its secret, set a password first.<//>`}
   <//>`;
 
 export function OwnKeysPage() {
-  const keys = useResource(OWN_KEYS);
+  const keys = useResource('/api/v1/session/keys');
   return html`
     <${PageHeader} title="My access keys" subtitle="S3 clients that use them can do what your policies allow">
       <${DialogButton} style="btn-primary" dialog=${html`<${CreateOwnKeyDialog} />`}><${Icon} name="plus-lg" /> Create S3 key<//>
