@@ -275,8 +275,14 @@ public final class S3HttpClient {
         });
   }
 
-  /// A server that answers before it has read a request's body, as MinIO does with status 412,
-  /// resets the connection under the next request.
+  /// A server that refuses a request before it has read the body, as MinIO does with status 412,
+  /// resets the connection under the next request, which may be one that cannot be repeated.
+  private static void retireIfRefused(HttpClientResponse response) {
+    if (response.statusCode() == 412) {
+      response.request().connection().shutdown();
+    }
+  }
+
   private static boolean isConnectionLost(Throwable cause) {
     return cause instanceof HttpClosedException
         || (cause instanceof SocketException && !(cause instanceof ConnectException));
@@ -341,7 +347,7 @@ public final class S3HttpClient {
           httpRequest.putHeader("content-length", Integer.toString(body.length()));
           S3RequestBody.writeCounted(httpRequest, body, progress);
           httpRequest.end();
-          return httpRequest.response();
+          return httpRequest.response().onSuccess(S3HttpClient::retireIfRefused);
         })
         .compose(bodyReader)
         .onComplete(promise::tryComplete, promise::tryFail);
@@ -378,7 +384,11 @@ public final class S3HttpClient {
   private S3RequestBody upload(HttpClientRequest httpRequest) {
     logExceptions(httpRequest);
     var s3Response =
-        httpRequest.response().compose(this::readDocument).onSuccess(this::applyCorrections);
+        httpRequest
+            .response()
+            .onSuccess(S3HttpClient::retireIfRefused)
+            .compose(this::readDocument)
+            .onSuccess(this::applyCorrections);
     return new S3RequestBody(context, httpRequest, s3Response, settings.timeout());
   }
 
