@@ -191,7 +191,10 @@ export function KeysPage({ query }) {
 }
 
 function CreateOwnKeyDialog() {
-  const create = async (values) => showDialog(html`<${NewKeyDialog} credential=${await request('POST', '/api/v1/session/keys', values)} />`);
+  async function create(values) {
+    const credential = await request('POST', '/api/v1/session/keys', values);
+    showDialog(html`<${NewKeyDialog} credential=${credential} />`);
+  }
   return html`
     <${FormDialog} title="Create an S3 key" submitLabel="Create" onSubmit=${create}>
       <${Field} half name="description" label="Description" placeholder="Nightly backup" maxlength="200" />
