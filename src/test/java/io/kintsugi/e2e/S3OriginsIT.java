@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
@@ -131,7 +132,14 @@ class S3OriginsIT {
   }
 
   private static void assertNormalScanOnlyListsAndFindsAnOverwrite() throws Exception {
-    long requests = backgroundTraffic("requests");
+    // The counter also has the requests of the heals before, which can outlast the last scan.
+    node.rest().awaitFullRedundancy();
+    var last = new AtomicLong();
+    await("no background requests")
+        .during(Duration.ofSeconds(2))
+        .atMost(Duration.ofSeconds(60))
+        .until(() -> backgroundTraffic("requests"), count -> last.getAndSet(count) == count);
+    long requests = last.get();
     long bytes = backgroundTraffic("downloaded_bytes");
     assertThat(bytes).as("read by the deep scan").isPositive();
     assertThat(scan("Normal").path("complete").asBoolean()).isTrue();
