@@ -132,6 +132,8 @@ class S3OriginsIT {
   }
 
   private static void assertNormalScanOnlyListsAndFindsAnOverwrite() throws Exception {
+    // Parallel tasks can ask an origin out of order, and each time it then lists once more.
+    node.rest().put("/admin/policy/scan", "{\"concurrent_scanners\": 1}");
     // The counter also has the requests of the heals before, which can outlast the last scan.
     node.rest().awaitFullRedundancy();
     var last = new AtomicLong();
@@ -143,7 +145,8 @@ class S3OriginsIT {
     long bytes = backgroundTraffic("downloaded_bytes");
     assertThat(bytes).as("read by the deep scan").isPositive();
     assertThat(scan("Normal").path("complete").asBoolean()).isTrue();
-    assertThat(backgroundTraffic("requests") - requests).isBetween(2L, 2L * OBJECTS);
+    // Up to three S3 origins each list shards and packs, and read their marker after each listing.
+    assertThat(backgroundTraffic("requests") - requests).isBetween(2L, 3 * 2 * 2L);
     assertThat(backgroundTraffic("downloaded_bytes")).isEqualTo(bytes);
 
     var shard = shardsOnS3().getFirst();

@@ -4,6 +4,9 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -255,16 +258,22 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
 
   @Test
   void renewalKeepsLowWaterMarkAtPendingWrite() throws Exception {
-    fixture.catalog.sessionLeaseMillis = 2_000;
-    redeploy(CONFIG);
+    // Neither the write nor the lease may time out, however slow the machine is.
+    redeploy(new DataPathConfig(4L << 30, 60_000, 60_000, 60_000, 200, 131_072, 60_000));
     fixture.put("k", ObjectFixture.randomBytes(1, 10));
-    fixture.origins.forEach(origin -> origin.fault = Fault.FLUSH_HANGS);
-    int before = fixture.catalog.sessionRenewals.size();
+    for (var origin : fixture.origins) {
+      origin.fault = Fault.FLUSH_HANGS;
+      origin.batchSizes.clear();
+    }
     fixture.call(() -> {
       fixture.putAsync("slow", ObjectFixture.randomBytes(1, 10), 10, WritePrecondition.NONE);
       return Future.succeededFuture();
     });
-    fixture.awaitUntil(() -> fixture.catalog.sessionRenewals.size() > before + 2);
+    fixture.awaitUntil(() -> fixture.origins.stream().anyMatch(origin -> !origin.batchSizes.isEmpty()));
+    fixture.catalog.sessionRenewals.clear();
+    // The end of a fence makes a session renew at once.
+    fixture.env().bus().publish(CatalogJournalContract.FENCE_CHANGED, new FenceState(FenceCode.READY, null));
+    fixture.awaitUntil(() -> !fixture.catalog.sessionRenewals.isEmpty());
     // The first PUT used ids 1 to 4, and the pending one has reserved id 5.
     assertThat(fixture.catalog.sessionRenewals.getLast().lowWatermark()).isEqualTo(5);
   }
