@@ -7,6 +7,7 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Queries `/proc/self/mountinfo`, which does not touch the mounts and so cannot hang on them.
 /// Paths must be absolute and free of symlinks.
@@ -55,6 +56,14 @@ public final class MountTable {
       }
     }
     return entries;
+  }
+
+  /// Returns the visible mount that contains the path, or null if none of the entries does.
+  public static @Nullable Entry findHolder(Path path, List<Entry> entries) {
+    return entries.stream()
+        .filter(entry -> path.startsWith(entry.mountPoint()))
+        .reduce((holder, next) -> next.mountPoint().startsWith(holder.mountPoint()) ? next : holder)
+        .orElse(null);
   }
 
   public static boolean isMounted(Path mountPoint) throws IOException {

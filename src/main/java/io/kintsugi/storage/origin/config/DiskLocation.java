@@ -78,13 +78,10 @@ record DiskLocation(
 
   /// Assumes that an absolute path contains no links, and does not touch it.
   static DiskLocation asWritten(Path path, List<MountTable.Entry> mounts) {
-    MountTable.Entry holder = null;
+    var holder = MountTable.findHolder(path, mounts);
     var subtrees = new ArrayList<Subtree>();
     for (var entry : mounts) {
-      var point = entry.mountPoint();
-      if (path.startsWith(point)) {
-        holder = holder == null || point.startsWith(holder.mountPoint()) ? entry : holder;
-      } else if (point.startsWith(path)) {
+      if (entry.mountPoint().startsWith(path) && !entry.mountPoint().equals(path)) {
         subtrees.add(Subtree.of(entry, Path.of("")));
       }
     }

@@ -2,6 +2,7 @@ package io.kintsugi.storage.driver.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.filesystem.MountTable;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -19,5 +20,15 @@ class BlockDevicesTest {
     assertThat(BlockDevices.nameOf(0x10302, sys)).isEqualTo("nvme0n1");
     assertThat(BlockDevices.nameOf(0xfd00, sys)).isEqualTo("nvme0n1");
     assertThat(BlockDevices.nameOf(0x10002c, sys)).isEqualTo("0:300");
+  }
+
+
+  @Test
+  void datasetsAndSubvolumesResolveToTheirPool() {
+    assertThat(BlockDevices.nameOfPool(new MountTable.Mount("zfs", "tank/a", "/", ""))).contains("zfs:tank");
+    assertThat(BlockDevices.nameOfPool(new MountTable.Mount("zfs", "tank", "/", ""))).contains("zfs:tank");
+    assertThat(BlockDevices.nameOfPool(new MountTable.Mount("btrfs", "/dev/mapper/absent", "/@a", "")))
+        .contains("/dev/mapper/absent");
+    assertThat(BlockDevices.nameOfPool(new MountTable.Mount("tmpfs", "tmpfs", "/", ""))).isEmpty();
   }
 }
