@@ -24,7 +24,13 @@ import org.jspecify.annotations.Nullable;
 /// Blocking client for a node's REST API. Returns the `data` field of successful responses and
 /// throws [CliException] for error responses.
 public final class AdminApiClient {
-  private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(60);
+  private static final Duration READ_TIMEOUT = Duration.ofSeconds(60);
+
+  /// Exceeds the node's own deadlines, such as five minutes for the removal of a node, so that the
+  /// user learns the outcome of a change.
+  private static final Duration CHANGE_TIMEOUT = Duration.ofMinutes(6);
+
+  
   private static final int SUCCESS_FROM = 200;
   private static final int SUCCESS_BELOW = 300;
   private static final int UNAUTHORIZED = 401;
@@ -141,7 +147,7 @@ public final class AdminApiClient {
     var request =
         HttpRequest.newBuilder(URI.create(base + path))
             .method(method, publisher)
-            .timeout(RESPONSE_TIMEOUT);
+            .timeout(method.equals("GET") ? READ_TIMEOUT : CHANGE_TIMEOUT);
     if (body != null) {
       request.header("Content-Type", "application/json");
     }
