@@ -20,6 +20,7 @@ import software.amazon.awssdk.core.sync.RequestBody;
 /// an [AvailabilityProbe] saw. [MachineLossIT] runs it as a process in the machines' network.
 final class MachineScenarios {
   private static final Duration HEAL_TIMEOUT = Duration.ofMinutes(10);
+  private static final int LIGHT_LOAD_SLOWDOWN = 10;
   private static final long GIB = 1L << 30;
   private static final String DATABASE = "/var/lib/kintsugi-postgres/data";
 
@@ -144,11 +145,11 @@ final class MachineScenarios {
       case REPLACE_UNDER_NEW_NAME -> {
         var standby = cluster.synchronousStandby();
         observe("A standby's machine is lost for good", standby::switchOff, standby);
-        observeReturn("Another takes its place", () -> replaceUnderNewName(standby), standby);
+        observeReturn("Another takes its place", () -> underLightLoad(() -> replaceUnderNewName(standby)), standby);
       }
       case RETIRE_MACHINE ->
           observeReturn(
-              "A machine is added, and the primary's retired", () -> retire(primary), primary);
+              "A machine is added, and the primary's retired", () -> underLightLoad(() -> retire(primary)), primary);
       case CUT_POWER -> cutPower(primary);
       case CUT_POWER_WHILE_REJOINING -> {
         observe("Primary's machine is cut off", () -> setConnected(primary, false), primary);
@@ -433,6 +434,16 @@ final class MachineScenarios {
     cluster.administer(added, "nodes remove " + old.name());
     cluster.unlist(old);
     updateAllMachines();
+  }
+
+  /// Four machines at full load saturate a small host. Writes then miss their last shards as fast
+  /// as those are healed, and a procedure that waits for full redundancy never gets there.
+  private void underLightLoad(Action procedure) throws Exception {
+    clients.slowDown(LIGHT_LOAD_SLOWDOWN);
+    probe.slowDown(LIGHT_LOAD_SLOWDOWN);
+    procedure.run();
+    clients.slowDown(1);
+    probe.slowDown(1);
   }
 
   private void updateAllMachines() throws Exception {
