@@ -272,7 +272,18 @@ components:
                     description: Those that lack no other redundancy and whose remote origins are up
                 required: [objects, bytes, otherwise_intact]
                 additionalProperties: false
-              oldest_verified: {type: [string, "null"], format: date-time}
+              oldest_verified:
+                type: [string, "null"]
+                format: date-time
+                description: All data was verified or written since then; null without data
+              verified_share:
+                type: number
+                description: >-
+                  The share of the objects, from 0 to 1, that a deep scan or a heal has read in
+                  full; absent without objects or if unknown
+              verified_share_estimated:
+                type: boolean
+                description: Whether that share comes from a sample, as it does in large buckets
               unreachable_origins:
                 type: array
                 items: {type: string}

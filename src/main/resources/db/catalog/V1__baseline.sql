@@ -1085,7 +1085,7 @@ INSERT INTO counter_state DEFAULT VALUES;
 CREATE TABLE counted_owner (
   owner_id       uuid PRIMARY KEY,
   size_bytes     bigint NOT NULL,
-  verified       timestamptz NOT NULL DEFAULT '-infinity',
+  verified       timestamptz NOT NULL,
   group_id       uuid,
   bucket_id      integer,
   placement_ids  uuid[] NOT NULL,
@@ -1093,6 +1093,9 @@ CREATE TABLE counted_owner (
   shard_bytes    bigint[] NOT NULL
 );
 CREATE INDEX counted_owner_verified ON counted_owner (bucket_id, verified)
+  WHERE bucket_id IS NOT NULL;
+-- The first entries of a bucket are a random sample of its versions.
+CREATE INDEX counted_owner_sample ON counted_owner (bucket_id, uuid_hash(owner_id))
   WHERE bucket_id IS NOT NULL;
 
 CREATE TABLE placement_count (

@@ -76,6 +76,9 @@ public final class CatalogContract {
       new RpcMethod<>(
           "catalog.call.get-durability.v1", GetDurability.class, DurabilityReport.class, 60_000);
 
+  public static final RpcMethod<SampleVerification, VerificationSamples> SAMPLE_VERIFICATION =
+      new RpcMethod<>("catalog.call.sample-verification.v1", SampleVerification.class, VerificationSamples.class);
+
   /// A bucket with its settings and usage.
   ///
   /// @param bucketClass `critical`, `important` or `standard`; determines the heal priority
@@ -609,6 +612,13 @@ public final class CatalogContract {
     }
   }
 
+  public record SampleVerification() {}
+
+  /// How many versions of a bucket were examined, and how many of those have been verified.
+  public record VerificationSample(int examined, int verified) {}
+
+  public record VerificationSamples(Map<String, VerificationSample> byBucket) {}
+
   /// The objects of a bucket that have deferred shards.
   ///
   /// @param otherwiseIntact those that lack no other redundancy and whose remote origins accept
@@ -623,7 +633,8 @@ public final class CatalogContract {
   ///   is unreadable
   /// @param objectsByRedundancy object counts by the number of losses tolerated; the key `-1` means
   ///   unreadable
-  /// @param oldestVerified null if some data has never been verified
+  /// @param oldestVerified all data was verified or written since then; null without data
+  /// @param oldestIsVerified whether the version with that time has been verified, or only written
   /// @param unreachableOrigins unreachable origins with shards of this bucket; those shards do not
   ///   count as redundancy
   /// @param survivesNodeLosses how many more nodes may fail; null on a single node or without
@@ -638,34 +649,11 @@ public final class CatalogContract {
       long bytes,
       int survivesLosses,
       Map<String, Long> objectsByRedundancy,
-      @Nullable Instant oldestVerified,
+      @Nullable Instant oldestVerified, boolean oldestIsVerified,
       List<String> unreachableOrigins,
       @Nullable Integer survivesNodeLosses,
       @Nullable Integer survivesZoneLosses,
       AwaitingUpload awaitingUpload) {
-
-    public BucketDurability(
-        String bucket,
-        ErasureLayout layout,
-        long objects,
-        long bytes,
-        int survivesLosses,
-        Map<String, Long> objectsByRedundancy,
-        @Nullable Instant oldestVerified,
-        List<String> unreachableOrigins) {
-      this(
-          bucket,
-          layout,
-          objects,
-          bytes,
-          survivesLosses,
-          objectsByRedundancy,
-          oldestVerified,
-          unreachableOrigins,
-          null,
-          null,
-          AwaitingUpload.NONE);
-    }
 
     public BucketDurability {
       objectsByRedundancy = Map.copyOf(objectsByRedundancy);

@@ -600,22 +600,20 @@ final class ConditionCollector {
     return degraded;
   }
 
-  /// Data that has never been verified is no older than its bucket or the last deep scan.
+  /// A shard that was moved, compacted or found by a catalog rebuild looks as if it had never been
+  /// verified, so such data counts as no older than the last deep scan.
   private void collectVerificationAge(DurabilityReport report, GaugeSink sink) {
-    var buckets = collector.buckets();
-    if (buckets == null || lastDeepScan == null) {
+    if (lastDeepScan == null) {
       return;
     }
-    var bucketCreationTimes =
-        buckets.stream().collect(Collectors.toMap(Bucket::name, Bucket::created));
-    // Periodic deep scans do not read remote origins, so they say nothing about those.
+// Periodic deep scans do not read remote origins, so they say nothing about those.
     var remoteOldest = verification == null ? null : verification.remoteOldest();
     double oldestSeconds = remoteOldest == null ? 0 : ageSeconds(remoteOldest);
     for (var bucket : report.buckets()) {
-      if (bucket.objects() > 0) {
-        var created = bucketCreationTimes.getOrDefault(bucket.bucket(), report.computedAt());
-        var verified = requireNonNullElse(bucket.oldestVerified(), later(created, lastDeepScan));
-        oldestSeconds = Math.max(oldestSeconds, ageSeconds(verified));
+      var oldest = bucket.oldestVerified();
+ if (oldest != null) {
+var verified = bucket.oldestIsVerified() ? oldest : later(oldest, lastDeepScan);
+oldestSeconds = Math.max(oldestSeconds, ageSeconds(verified));
       }
     }
     sink.accept(ConditionGauge.VERIFICATION_AGE_SECONDS, Map.of(), oldestSeconds);

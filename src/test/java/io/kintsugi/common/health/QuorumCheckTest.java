@@ -93,9 +93,7 @@ class QuorumCheckTest {
             1,
             1,
             survivesLosses,
-            Map.of(),
-            null,
-            List.of(),
+            Map.of(), null, false, List.of(),
             null,
             null,
             AwaitingUpload.NONE);

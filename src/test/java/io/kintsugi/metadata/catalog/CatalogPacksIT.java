@@ -327,7 +327,7 @@ class CatalogPacksIT {
     recordVerified("o0", "deep", verifiedAt);
     recordVerified("o1", "deep", verifiedAt.plusSeconds(5));
     recordVerified("o2", "quick", verifiedAt);
-    assertThat(oldestVerified()).isNull();
+    assertThat(oldestVerified()).as("the time of the write").isBefore(verifiedAt);
     recordVerified("o2", "deep", verifiedAt);
     recordVerified("o0", "deep", verifiedAt.minusSeconds(30));
     assertThat(oldestVerified()).isEqualTo(verifiedAt);

@@ -1,5 +1,8 @@
 package io.kintsugi.metadata.catalog;
 
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
+import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
@@ -360,7 +363,9 @@ class CatalogScanIT {
         new RecordVerified(partition, List.of("o1"), "deep", verifiedAt.plusSeconds(5)));
     catalog.call(
         RECORD_VERIFIED, new RecordVerified(partition, List.of("o2"), "normal", verifiedAt));
-    assertThat(durability("age").oldestVerified()).isNull();
+    assertThat(durability("age").oldestVerified()).as("the time of the write").isBefore(verifiedAt);
+assertThat(durability("age").oldestIsVerified()).isFalse();
+assertThat(sample("age")).isEqualTo(new VerificationSample(1, 0));
     catalog.call(
         RECORD_VERIFIED,
         new RecordVerified(partition, List.of("o2", "o1"), "deep", verifiedAt.plusSeconds(5)));
@@ -371,8 +376,29 @@ class CatalogScanIT {
     assertThat(durability("age").oldestVerified())
         .as("coverage never moves backwards")
         .isEqualTo(verifiedAt);
+    assertThat(sample("age")).isEqualTo(new VerificationSample(1, 1));
     catalog.sql("UPDATE coverage SET at = now() - interval '1 day'");
-    assertThat(durability("age").oldestVerified()).as("the scan predates the write").isNull();
+    assertThat(sample("age")).as("the scan predates the write").isEqualTo(new VerificationSample(1, 0));
+  }
+
+  @Test
+  void writeLowersTheVerifiedShareButKeepsItsAge() {
+    readyOrigins(3);
+    catalog.createBucket("active");
+    catalog.put(session, "active", "old");
+    catalog.sql("UPDATE segment SET created = now() - interval '9 days', verified = now() - interval '1 day'");
+    var verifiedAt = durability("active").oldestVerified();
+    assertThat(verifiedAt).isAfter(Instant.now().minus(2, ChronoUnit.DAYS));
+
+    catalog.put(session, "active", "new");
+
+    assertThat(durability("active").oldestVerified()).isEqualTo(verifiedAt);
+    assertThat(durability("active").oldestIsVerified()).isTrue();
+assertThat(sample("active")).isEqualTo(new VerificationSample(2, 1));
+  }
+
+  private @Nullable VerificationSample sample(String bucket) {
+    return catalog.call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification()).byBucket().get(bucket);
   }
 
   @Test

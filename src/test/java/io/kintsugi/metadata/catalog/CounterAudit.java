@@ -86,7 +86,7 @@ public final class CounterAudit {
       WITH copy AS (
         SELECT l.*, l.state = 'durable' AND NOT %s AS intact, origin_id = ANY(?::text[]) AS down,
                o.state = 'ready' AND o.incarnation = l.origin_incarnation AS current,
-               coalesce(greatest(s.verified, c.at, p.at), '-infinity') AS verified, s.owner_id
+               greatest(s.created, s.verified, c.at, p.at) AS verified, s.owner_id
           FROM location l JOIN segment s USING (write_id) LEFT JOIN origin o USING (origin_id)
           LEFT JOIN (SELECT partition_id, origin_id AS id, at FROM coverage WHERE depth = 'deep') c
             ON (c.partition_id, c.id) = (s.partition_id, l.origin_id)
@@ -107,7 +107,7 @@ public final class CounterAudit {
              (SELECT coalesce(string_agg(DISTINCT origin_id, ', ' ORDER BY origin_id), '')
                 FROM copy JOIN live ON version_id = owner_id
                WHERE bucket_id = b.bucket_id AND intact AND down),
-             (SELECT coalesce(floor(extract(epoch FROM nullif(min(verified), '-infinity'))), 0)
+             (SELECT coalesce(floor(extract(epoch FROM min(verified))), 0)
                 FROM copy JOIN live ON version_id = owner_id WHERE bucket_id = b.bucket_id)::bigint
         FROM bucket b LEFT JOIN live USING (bucket_id) GROUP BY bucket_id
       """

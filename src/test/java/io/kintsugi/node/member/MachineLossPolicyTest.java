@@ -82,9 +82,7 @@ class MachineLossPolicyTest {
             1,
             1,
             2,
-            Map.of(),
-            null,
-            List.of(),
+            Map.of(), null, false, List.of(),
             nodeLosses,
             null,
             AwaitingUpload.NONE);

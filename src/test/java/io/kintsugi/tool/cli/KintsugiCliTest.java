@@ -420,6 +420,20 @@ class KintsugiCliTest {
   }
 
   @Test
+  void durabilityShowsTheVerifiedShareAndItsAge() {
+    var durability =
+        """
+        {"buckets": [
+          {"bucket": "a", "oldest_verified": "2020-01-01T00:00:00Z", "verified_share": 0.29},
+          {"bucket": "b", "oldest_verified": "2020-01-01T00:00:00Z", "verified_share": 0.9975,
+           "verified_share_estimated": true}]}
+        """;
+    assertThat(runWithData(durability, "durability").out())
+        .containsPattern("  29%, oldest \\d+d.* ago")
+        .contains("about 99%, oldest");
+  }
+
+  @Test
   void statusShowsHealthWhileCatalogIsUnavailable() throws Exception {
     assertThat(runStatus(new Response(503, "{\"message\":\"fenced\"}")).out())
         .contains("Degraded", "Durability  unknown: fenced");

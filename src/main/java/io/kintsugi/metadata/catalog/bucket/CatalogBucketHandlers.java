@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.bucket;
 
+import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
@@ -36,6 +37,7 @@ public final class CatalogBucketHandlers {
         CatalogContract.GET_DURABILITY,
         CHECK_FENCE,
         new DurabilityReportQuery(databases.general(), counters, dispatcher.env())::get);
+    dispatcher.handle(CatalogContract.SAMPLE_VERIFICATION, CHECK_FENCE, _ -> VerifiedShareQuery.run(counters));
     dispatcher.handle(
         CatalogHealContract.GET_UPLOAD_BACKLOG, CHECK_FENCE, new UploadBacklogQuery(counters)::get);
   }

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.bucket;
 
+import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.placement.OriginRank;
@@ -41,13 +42,13 @@ final class DurabilityCalculation {
 
   private static final String BUCKETS =
       """
-      SELECT bucket_id, name, k, m,
-             (SELECT nullif(min(verified), '-infinity') FROM counted_owner c
-               WHERE c.bucket_id = b.bucket_id)
-        FROM bucket b
-      """;
+      SELECT bucket_id, name, k, m, nullif(o.verified, 'infinity'), %s
+        FROM bucket b LEFT JOIN LATERAL (
+          SELECT owner_id, verified FROM counted_owner WHERE bucket_id = b.bucket_id
+           ORDER BY verified LIMIT 1) o ON true
+      """.formatted(VerifiedShareQuery.IS_VERIFIED);
 
-  /// A page ends after `$2` placements, but never within a group of versions.
+/// A page ends after `$2` placements, but never within a group of versions.
   private static final String GROUPS =
       """
       SELECT group_id, bucket_id, placement_ids, versions, size_bytes
@@ -249,6 +250,7 @@ final class DurabilityCalculation {
     final String name;
     final ErasureLayout layout;
     final @Nullable Instant oldestVerified;
+final boolean oldestIsVerified;
     final Map<Integer, Long> objectsByRedundancy = new HashMap<>();
     final Set<String> unreachableOrigins = new TreeSet<>();
     long objects;
@@ -262,6 +264,7 @@ final class DurabilityCalculation {
       layout = new ErasureLayout(bucket.getInteger(2), bucket.getInteger(3));
       var verified = bucket.getOffsetDateTime(4);
       oldestVerified = verified == null ? null : verified.toInstant();
+oldestIsVerified = bucket.getBoolean(5);
     }
 
     /// Adds a group of versions, each of which has segments with all of these redundancies.
@@ -299,8 +302,7 @@ final class DurabilityCalculation {
           objects,
           bytes,
           objectsByRedundancy.keySet().stream().min(Integer::compare).orElse(layout.m()),
-          histogram,
-          oldestVerified,
+          histogram, oldestVerified, oldestIsVerified,
           List.copyOf(unreachableOrigins),
           byNode == null ? null : reported(nodeLosses),
           byZone == null ? null : reported(zoneLosses),

@@ -30,7 +30,7 @@ final class RecountStatement {
         SELECT DISTINCT owner_id FROM (SELECT DISTINCT unnest($1::uuid[])) changed(id), LATERAL (
           SELECT id UNION ALL SELECT owner_id FROM segment WHERE write_id = id) o(owner_id)
       ), placed AS (
-        SELECT o.owner_id, s.live, coalesce(l.length, 0) AS shard_bytes,
+        SELECT o.owner_id, s.live, s.created, coalesce(l.length, 0) AS shard_bytes,
                concat_ws(' ', CASE WHEN s.live THEN s.k::text ELSE 'dead' END, l.shards,
                  (SELECT string_agg(origin_id || '/' || origin_incarnation, ' '
                                     ORDER BY origin_id COLLATE "C")
@@ -46,12 +46,12 @@ final class RecountStatement {
                GROUP BY shard_index) shard) l
          WHERE s.live OR l.shards IS NOT NULL
         UNION ALL
-        SELECT o.owner_id, false, length, 'dead ' || origin_id || '/' || origin_incarnation
+        SELECT o.owner_id, false, NULL, length, 'dead ' || origin_id || '/' || origin_incarnation
           FROM owner o, LATERAL (
             SELECT * FROM garbage_shard l WHERE write_id = o.owner_id AND NOT %1$s
              ORDER BY shard_index) g
       ), held AS MATERIALIZED (
-        SELECT owner_id, md5(placement)::uuid AS placement_id, placement, live,
+        SELECT owner_id, md5(placement)::uuid AS placement_id, placement, live, min(created) AS created,
                count(*)::int AS segments, sum(shard_bytes)::bigint AS shard_bytes
           FROM placed GROUP BY owner_id, placement, live
       ), current AS MATERIALIZED (
@@ -59,11 +59,12 @@ final class RecountStatement {
                md5(int4send(v.bucket_id) || array_send(live_ids))::uuid AS group_id
           FROM (SELECT owner_id,
                        coalesce(array_agg(placement_id) FILTER (WHERE live), '{}') AS live_ids,
+                       coalesce(min(created) FILTER (WHERE live), 'infinity') AS written,
                        array_remove(array_agg(placement_id), NULL) AS placement_ids,
                        array_remove(array_agg(segments), NULL) AS segments,
                        array_remove(array_agg(shard_bytes), NULL) AS shard_bytes
-                  FROM (SELECT owner_id, placement_id, live, segments, shard_bytes FROM held
-                        UNION ALL SELECT owner_id, NULL, false, NULL, NULL FROM owner
+                  FROM (SELECT owner_id, placement_id, live, created, segments, shard_bytes FROM held
+                        UNION ALL SELECT owner_id, NULL, false, NULL, NULL, NULL FROM owner
                         ORDER BY owner_id, placement_id) sorted
                  GROUP BY owner_id) h
           LEFT JOIN LATERAL (
@@ -76,13 +77,13 @@ final class RecountStatement {
         DELETE FROM counted_owner WHERE owner_id = ANY (ARRAY(
           SELECT owner_id FROM current WHERE bucket_id IS NULL AND placement_ids = '{}'))
       ), saved_owners AS (
-        INSERT INTO counted_owner (owner_id, size_bytes, group_id, bucket_id,
+        INSERT INTO counted_owner (owner_id, size_bytes, verified, group_id, bucket_id,
                                    placement_ids, segments, shard_bytes)
-        SELECT owner_id, size_bytes, group_id, bucket_id,
+        SELECT owner_id, size_bytes, written, group_id, bucket_id,
                placement_ids, segments, shard_bytes
           FROM current WHERE bucket_id IS NOT NULL OR placement_ids <> '{}'
-        ON CONFLICT (owner_id) DO UPDATE SET verified = DEFAULT, size_bytes = excluded.size_bytes,
-          group_id = excluded.group_id, bucket_id = excluded.bucket_id,
+        ON CONFLICT (owner_id) DO UPDATE SET verified = excluded.verified,
+          size_bytes = excluded.size_bytes, group_id = excluded.group_id, bucket_id = excluded.bucket_id,
           placement_ids = excluded.placement_ids, segments = excluded.segments,
           shard_bytes = excluded.shard_bytes
       ), placement_total AS MATERIALIZED (

@@ -7,31 +7,40 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Raises the lowest verification times in `counted_owner` to their true values.
+/// Raises the lowest verification times in `counted_owner` to their true values. Data that has not been verified counts from its write.
 ///
 /// A scan verifies thousands of versions by writing one row of `coverage`, so the stored times are
 /// only lower bounds. Reports need just the minimum of each bucket, which is exact as soon as the
 /// lowest stored time is. The others are left alone until they become the lowest.
 final class VerificationRefresh {
-  /// Updates the `$2` lowest times in each of the buckets `$1`, and returns the buckets in which
-  /// all of them have overtaken the next one. A partition scan covers shard files, but not packed
+  /// Yields a row for each shard of `o.owner_id`: when it was written, and when a deep scan or a
+  /// heal has last read it since, if ever. A partition scan covers shard files, but not packed
   /// shards.
+  static final String SHARD_TIMES =
+      """
+      SELECT s.created, greatest(s.verified, l.covered) AS verified
+        FROM (%s) s LEFT JOIN LATERAL (
+          SELECT CASE WHEN l.container IS NULL THEN (
+                   SELECT at FROM coverage c
+                    WHERE c.partition_id = s.partition_id AND c.origin_id = l.origin_id
+                      AND c.depth = 'deep' AND c.at >= s.created
+                 ) ELSE (
+                   SELECT at FROM pack_coverage p
+                    WHERE p.origin_id = l.origin_id AND p.pack = l.container
+                      AND p.depth = 'deep' AND p.at >= s.created) END AS covered
+            FROM location l WHERE l.write_id = s.write_id OFFSET 0) l ON true
+       WHERE s.live
+      """
+          .formatted(RecountStatement.OWNED_SEGMENTS);
+
+  /// Updates the `$2` lowest times in each of the buckets `$1`, and returns the buckets in which
+  /// all of them have overtaken the next one.
   private static final String SQL =
       """
       WITH lowest AS MATERIALIZED (
         SELECT b.bucket_id, o.owner_id, o.verified AS stored, (
-                 SELECT coalesce(min(greatest(s.verified, l.covered, '-infinity')), '-infinity')
-                   FROM (%s) s LEFT JOIN LATERAL (
-                     SELECT CASE WHEN l.container IS NULL THEN (
-                              SELECT at FROM coverage c
-                               WHERE c.partition_id = s.partition_id AND c.origin_id = l.origin_id
-                                 AND c.depth = 'deep' AND c.at >= s.created
-                            ) ELSE (
-                              SELECT at FROM pack_coverage p
-                               WHERE p.origin_id = l.origin_id AND p.pack = l.container
-                                 AND p.depth = 'deep' AND p.at >= s.created) END AS covered
-                       FROM location l WHERE l.write_id = s.write_id OFFSET 0) l ON true
-                  WHERE s.live) AS actual
+                 SELECT coalesce(min(greatest(created, verified)), 'infinity') FROM (%s) shard
+               ) AS actual
           FROM bucket b, LATERAL (
             SELECT owner_id, verified FROM counted_owner WHERE bucket_id = b.bucket_id
              ORDER BY verified LIMIT $2) o
@@ -43,7 +52,7 @@ final class VerificationRefresh {
       SELECT bucket_id FROM lowest GROUP BY bucket_id
       HAVING count(*) = $2 AND min(actual) > max(stored)
       """
-          .formatted(RecountStatement.OWNED_SEGMENTS);
+          .formatted(SHARD_TIMES);
 
   private static final int VERSIONS_PER_STEP = 2_000;
 

@@ -1,5 +1,9 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
+import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
+import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
+import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
+import java.util.Map;
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.capacity.BucketLayout;
 import io.kintsugi.common.capacity.LayoutAdvisor;
@@ -210,10 +214,13 @@ public final class BucketResource {
             .otherwiseEmpty();
     var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
     var settings = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
-    return Future.all(report, origins, backlog, space.otherwiseEmpty(), settings.otherwiseEmpty())
+    // The report waits for the counters, from which the samples are drawn.
+    var samples = report.compose(_ -> env.bus().request(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification()))
+        .map(VerificationSamples::byBucket).otherwise(Map.of());
+    return Future.all(report, origins, backlog, samples, space.otherwiseEmpty(), settings.otherwiseEmpty())
         .map(_ -> {
           var durability = report.result();
-          var buckets = durability.buckets().stream().map(BucketResource::toJson).toList();
+          var buckets = durability.buckets().stream().map(bucket -> toJson(bucket, samples.result().get(bucket.bucket()))).toList();
           if (space.succeeded() && settings.succeeded()) {
             addOutlook(buckets, new PoolCapacity(space.result()), settings.result().buckets());
           }
@@ -281,7 +288,7 @@ public final class BucketResource {
     return shared;
   }
 
-  private static JsonObject toJson(BucketDurability durability) {
+  private static JsonObject toJson(BucketDurability durability, @Nullable VerificationSample sample) {
     var bySpare = new JsonObject(new TreeMap<>(durability.objectsByRedundancy()));
     var body =
         new JsonObject()
@@ -295,6 +302,10 @@ public final class BucketResource {
             .put("objects_by_spare", bySpare)
             .put("awaiting_upload", toJson(durability.awaitingUpload()))
             .put("oldest_verified", ResponseEnvelope.timeOrNull(durability.oldestVerified()));
+    if (sample != null) {
+      body.put("verified_share", (double) sample.verified() / sample.examined())
+          .put("verified_share_estimated", sample.examined() < durability.objects());
+    }
     List<String> unreachable = durability.unreachableOrigins();
     var warning =
         "Cannot reach %s; the integrity of the shards there is unknown"

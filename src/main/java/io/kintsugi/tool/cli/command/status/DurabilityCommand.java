@@ -54,10 +54,22 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
     return parts.toString();
   }
 
+  /// Returns the verified share and its age, such as `75%, oldest 2h 5m ago`.
+  private static String describeVerification(JsonNode bucket) {
+    if (!bucket.hasNonNull("oldest_verified")) {
+      return "-";
+    }
+    // Rounds down, so that only a bucket without an unverified object shows 100%.
+    var share = (int) (100 * bucket.path("verified_share").asDouble() + 1e-9) + "%";
+    return (bucket.path("verified_share_estimated").asBoolean() ? "about " : "")
+        + (bucket.has("verified_share") ? share : "unknown")
+        + ", oldest " + TasksCommand.formatAge(bucket.path("oldest_verified"));
+  }
+
   public static void print(PrintStream out, JsonNode durability, String indent) {
     var table =
         new TextTable(
-            "BUCKET", "LAYOUT", "OBJECTS", "SIZE", "ROOM", "SURVIVES", "OLDEST VERIFICATION");
+            "BUCKET", "LAYOUT", "OBJECTS", "SIZE", "ROOM", "SURVIVES", "VERIFIED");
     for (var bucket : durability.path("buckets")) {
       int survives = bucket.path("survives_losses").asInt();
       table.row(
@@ -71,7 +83,7 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
               : survives
                   + (survives == 1 ? " further loss" : " further losses")
                   + describeGroupLosses(bucket),
-          bucket.hasNonNull("oldest_verified") ? bucket.path("oldest_verified").asText() : "never");
+          describeVerification(bucket));
     }
     if (table.isEmpty()) {
       out.println(indent + "No buckets.");

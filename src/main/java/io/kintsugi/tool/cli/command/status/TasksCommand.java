@@ -87,7 +87,7 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
         : UnitFormat.count(amount, unit.substring(0, unit.length() - 1));
   }
 
-  private static String formatAge(JsonNode time) {
+  static String formatAge(JsonNode time) {
     if (!time.isTextual()) {
       return "-";
     }
