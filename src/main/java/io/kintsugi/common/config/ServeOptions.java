@@ -1,5 +1,6 @@
 package io.kintsugi.common.config;
 
+import java.util.HashSet;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -31,7 +32,15 @@ public sealed class ServeOptions extends NodeOptions permits RecoverOptions {
 
   @Override
   List<TomlConfig.OriginTable> diskTables(Map<String, String> env) {
-    return diskArguments(env).stream().map(ServeOptions::toTable).toList();
+    var tables = diskArguments(env).stream().map(ServeOptions::toTable).toList();
+    var ids = new HashSet<String>();
+    for (var table : tables) {
+      if (!ids.add(table.id)) {
+        throw new StartupException(
+            "Two disks would get the origin id " + table.id + ". Name them with ID=DIRECTORY.");
+      }
+    }
+    return tables;
   }
 
   /// Returns the disks that are given outside the configuration file, as they were written.
@@ -80,9 +89,14 @@ public sealed class ServeOptions extends NodeOptions permits RecoverOptions {
     return table;
   }
 
-  /// Depends only on the path, so that disks can be added, removed and listed in any order.
+  /// Joins the last two directories, without trailing ones that every disk is likely to have:
+  /// `/srv/disks/a/kintsugi` is `disks-a`. Depends only on the path, so that disks can be added,
+  /// removed and listed in any order.
   public static String originId(Path path) {
-    var id = path.toString().toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]+", "-");
+    var id = path.toString().toLowerCase(Locale.ROOT)
+        .replaceFirst("(?<=.)(/kintsugi|/data)+$", "")
+        .replaceFirst(".*(/[^/]+/[^/]+)$", "$1")
+        .replaceAll("[^a-z0-9]+", "-");
     return id.substring(Math.max(0, id.length() - MAX_ID_LENGTH)).replaceAll("^-|-$", "");
   }
 }
