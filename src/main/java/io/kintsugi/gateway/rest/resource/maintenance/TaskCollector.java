@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.resource.maintenance;
 
+import io.kintsugi.contract.maintenance.JobContract.JobReport;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.job.JobCollector;
@@ -76,8 +77,16 @@ final class TaskCollector {
             JobCollector.collect(env)
                 .map(reports ->
                     reports.stream()
-                        .flatMap(job -> Stream.concat(Stream.of(job.job()), job.parts().stream()))
+                        .flatMap(TaskCollector::tasksOf)
                         .toList())));
+  }
+
+  /// A job that only starts other tasks, such as imports, is represented by those while it is well.
+  static Stream<TaskSummary> tasksOf(JobReport report) {
+    var state = report.job().state();
+    return !report.parts().isEmpty() && (state == TaskState.IDLE || state == TaskState.RUNNING)
+        ? report.parts().stream()
+        : Stream.concat(Stream.of(report.job()), report.parts().stream());
   }
 
   private Future<List<TaskSummary>> scans() {
