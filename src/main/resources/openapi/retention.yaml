@@ -1,19 +1,19 @@
 tags:
-  - {name: retention, description: Expiry of objects and history}
+  - {name: expiry, description: Expiry of objects and history}
 
 paths:
   /admin/policy/retention:
     get:
       operationId: getRetentionPolicy
-      summary: Get the global retention policy
-      tags: [retention]
+      summary: Get the global expiry policy
+      tags: [expiry]
       x-permission: monitoring:read
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionPolicy"}}
     put:
       operationId: putRetentionPolicy
       summary: Update the global policy; omitted fields keep their values
-      tags: [retention]
+      tags: [expiry]
       x-permission: admin
       parameters:
         - name: If-Match
@@ -31,7 +31,7 @@ paths:
     post:
       operationId: dryRunRetentionPolicy
       summary: Show what a sweep would delete after a change of the global policy
-      tags: [retention]
+      tags: [expiry]
       x-permission: admin
       requestBody:
         required: true
@@ -46,7 +46,7 @@ paths:
     get:
       operationId: getBucketRetentionPolicy
       summary: Get a bucket's own rules
-      tags: [retention]
+      tags: [expiry]
       x-permission: monitoring:read
       x-bucket-action: s3:GetLifecycleConfiguration
       responses:
@@ -54,7 +54,7 @@ paths:
     put:
       operationId: putBucketRetentionPolicy
       summary: Replace a bucket's rules; without any, the global rules apply
-      tags: [retention]
+      tags: [expiry]
       x-permission: admin
       x-bucket-action: s3:PutLifecycleConfiguration
       parameters:
@@ -75,7 +75,7 @@ paths:
     post:
       operationId: dryRunBucketRetentionPolicy
       summary: Show what a sweep would delete after a change of a bucket's rules
-      tags: [retention]
+      tags: [expiry]
       x-permission: admin
       x-bucket-action: s3:PutLifecycleConfiguration
       requestBody:
@@ -89,21 +89,21 @@ paths:
     get:
       operationId: getRetentionSweep
       summary: Get the running or latest sweep
-      tags: [retention]
+      tags: [expiry]
       x-permission: monitoring:read
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
     post:
       operationId: startRetentionSweep
       summary: Start a sweep unless one is running
-      tags: [retention]
+      tags: [expiry]
       x-permission: admin
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
     delete:
       operationId: cancelRetentionSweep
       summary: Cancel the running sweep
-      tags: [retention]
+      tags: [expiry]
       x-permission: admin
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}

@@ -228,7 +228,7 @@ components:
         created_at: {type: string, format: date-time}
         expires_when_idle:
           type: boolean
-          description: False for an upload over S3, which only a retention rule aborts
+          description: False for an upload over S3, which only an expiry rule aborts
         size: {type: integer, description: The total of the parts; only when one upload is read}
         parts: {type: array, items: {$ref: "#/components/schemas/UploadPart"}}
       required: [id, key, created_at, expires_when_idle]

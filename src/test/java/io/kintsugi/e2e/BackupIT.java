@@ -92,9 +92,9 @@ class BackupIT {
       assertThat(node.rest().get("/api/v1/monitoring/rules/HealStalled").path("threshold").asInt())
           .isEqualTo(9);
       assertThat(cli("audit").toString()).containsSubsequence("restoreBackup", "createBackup");
-      assertThat(cli("retention show --bucket photos").path("rules")).hasSize(1);
-      assertThat(cli("retention show --bucket private").path("rules")).isEmpty();
-      assertThat(cli("retention show --bucket reused").path("rules")).isEmpty();
+      assertThat(cli("expiry show --bucket photos").path("rules")).hasSize(1);
+      assertThat(cli("expiry show --bucket private").path("rules")).isEmpty();
+      assertThat(cli("expiry show --bucket reused").path("rules")).isEmpty();
       try (var store = new NodeS3Client(node.s3Url())) {
         await()
             .ignoreExceptions()
@@ -129,7 +129,7 @@ class BackupIT {
       for (var bucket : List.of("photos", "reused")) {
         store.createBucket(bucket);
         store.client().putBucketPolicy(put -> put.bucket(bucket).policy(publicReadPolicy(bucket)));
-        cli("retention add old --bucket " + bucket + " --prefix tmp/ --set expire_after=30d");
+        cli("expiry add old --bucket " + bucket + " --prefix tmp/ --set expire_after=30d");
       }
     }
     cli("policy scan --set concurrent_scanners=3");
@@ -192,8 +192,8 @@ class BackupIT {
           .client()
           .putBucketPolicy(put -> put.bucket("private").policy(publicReadPolicy("private")));
     }
-    cli("retention add oops --bucket private --prefix a --set expire_after=1d");
-    cli("retention remove old --bucket photos");
+    cli("expiry add oops --bucket private --prefix a --set expire_after=1d");
+    cli("expiry remove old --bucket photos");
     cli("policy scan --set concurrent_scanners=5");
     node.rest().patch("/api/v1/monitoring/rules/HealStalled", "{\"threshold\":7}");
   }

@@ -84,14 +84,14 @@ class ClusterIT {
           assertThat(scan.at("/progress/physical_bytes").asLong()).as("%s", scan).isPositive();
         }
         runCli(node, "explain " + bucket + "/kept");
-        runCli(node, "retention add tmp --prefix tmp/ --set expire_after=1s --bucket " + bucket);
+        runCli(node, "expiry add tmp --prefix tmp/ --set expire_after=1s --bucket " + bucket);
         await("expiry")
             .atMost(TIMEOUT)
             .pollInterval(Duration.ofSeconds(1))
             .until(() -> {
               var sweep = node.rest().get("/admin/policy/retention/sweep");
               if (!sweep.path("state").asText().equals("running")) {
-                runCli(node, "retention run");
+                runCli(node, "expiry run");
               }
               return store.find(bucket, "tmp/small") == null;
             });

@@ -196,7 +196,7 @@ class DashboardIT extends DashboardFixture {
   }
 
   @Test
-  void retentionRuleIsPreviewedSavedAndApplied() throws Exception {
+  void expiryRuleIsPreviewedSavedAndApplied() throws Exception {
     var content = "/api/v1/buckets/logs/content?key=";
     var policy = "/admin/policy/retention/buckets/logs";
     admin("PUT", "/api/v1/buckets/logs", "{}");
@@ -218,7 +218,7 @@ class DashboardIT extends DashboardFixture {
 
     browser.click("Save");
     browser.awaitText("#rules", "Objects after 2d");
-    open("retention");
+    open("expiry");
     browser.click("Sweep now");
     browser.awaitText("dialog", "Start a sweep?");
     browser.click("Sweep now");
@@ -231,7 +231,7 @@ class DashboardIT extends DashboardFixture {
     browser.click("Preview");
     browser.click("Save");
     browser.awaitText("#rules", "No rules");
-    open("retention");
+    open("expiry");
     browser.click("Change");
     browser.type("input[name=metrics]", "90d", Keys.ENTER);
     browser.click("Save");
@@ -271,7 +271,7 @@ class DashboardIT extends DashboardFixture {
             browser.assertAccessible();
           }
         });
-    open("retention");
+    open("expiry");
     browser.awaitText("#rules", "No rules");
     assertThat(browser.takeConsoleErrors()).isEmpty();
   }

@@ -268,7 +268,7 @@ class DashboardUploadAndSystemIT extends DashboardFixture {
     browser.click("Restore a backup");
     browser.type("dialog [name=file]", backup.toString());
     browser.click("Check the file");
-    browser.awaitText("dialog", "A restored retention rule deletes the objects");
+    browser.awaitText("dialog", "A restored expiry rule deletes the objects");
     browser.assertAccessible();
     assertThat(admin("GET", policy, null).getJsonArray("rules")).isEmpty();
     browser.type("dialog [name=confirmation]", "restore");

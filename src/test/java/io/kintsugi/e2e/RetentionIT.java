@@ -62,7 +62,7 @@ class RetentionIT {
   }
 
   private static JsonNode sweep() throws Exception {
-    cli("retention run");
+    cli("expiry run");
     var report =
         await()
             .atMost(Duration.ofSeconds(60))
@@ -84,8 +84,8 @@ class RetentionIT {
     }
     sql("UPDATE object SET created = created - interval '3 days' RETURNING key");
     store.put("plain", "tmp/new", BODY);
-    cli("retention add keep --bucket exempt --prefix= --set enabled=false");
-    var add = "retention add tmp --prefix tmp/ --set expire_after=2d";
+    cli("expiry add keep --bucket exempt --prefix= --set enabled=false");
+    var add = "expiry add tmp --prefix tmp/ --set expire_after=2d";
 
     assertThat(cli(add + " --dry-run").out())
         .contains("completed", "tmp/old")
@@ -100,13 +100,13 @@ class RetentionIT {
     assertThat(store.find("plain", "tmp/new")).isNotNull();
     assertThat(store.find("plain", "kept")).isNotNull();
     assertThat(store.find("exempt", "tmp/old")).isNotNull();
-    assertThat(cli("retention remove tmp").out()).contains("No global rules");
+    assertThat(cli("expiry remove tmp").out()).contains("No global rules");
   }
 
   @Test
   void replacedRuleKeepsItsFilterUnlessThatIsCleared() throws Exception {
     store.createBucket("filtered");
-    var add = "retention add tmp --bucket filtered --prefix= --set expire_after=";
+    var add = "expiry add tmp --bucket filtered --prefix= --set expire_after=";
     var policy = POLICY + "/buckets/filtered";
     cli(add + "9d --set filter.tags={\"tmp\":\"true\"} --set filter.larger_than=5");
 
@@ -126,12 +126,12 @@ class RetentionIT {
     sql(
         "UPDATE object SET created = created - interval '3 days' WHERE key = 'block' RETURNING key");
     sql("UPDATE bucket SET name = '.blocks' WHERE name = 'internal' RETURNING name");
-    var add = "retention add blocks --prefix block --set expire_after=2d";
+    var add = "expiry add blocks --prefix block --set expire_after=2d";
 
     assertThat(cli(add + " --dry-run").out()).doesNotContain(".blocks");
     cli(add);
     sweep();
-    cli("retention remove blocks");
+    cli("expiry remove blocks");
 
     assertThat(sql("SELECT key FROM object WHERE key = 'block'")).hasSize(1);
     node.rest().expectError("PUT", POLICY + "/buckets/.blocks", "{}", 404);
@@ -189,7 +189,7 @@ class RetentionIT {
                 + " VALUES ('b', 'old', 1, 'x', 1, 'Completed', %s) RETURNING key")
             .formatted(old));
     assertThat(sweep().findValuesAsText("count")).containsOnly("0");
-    var set = "retention set audit=5d alerts=5d finished_tasks=5d";
+    var set = "expiry set audit=5d alerts=5d finished_tasks=5d";
 
     assertThat(cli(set + " --dry-run --json").json().findValuesAsText("count"))
         .containsExactly("1", "1", "1");
@@ -228,7 +228,7 @@ class RetentionIT {
   void rebuildRestoresRulesOfExistingBucketsOnly() throws Exception {
     for (var bucket : List.of("restored", "recreated")) {
       store.createBucket(bucket);
-      cli("retention add yearly --prefix= --set expire_after=365d --bucket " + bucket);
+      cli("expiry add yearly --prefix= --set expire_after=365d --bucket " + bucket);
     }
     store.client().deleteBucket(b -> b.bucket("recreated"));
     store.createBucket("recreated");
@@ -241,7 +241,7 @@ class RetentionIT {
 
     cli("rebuild-catalog");
 
-    assertThat(cli("retention show --bucket restored").out()).contains("yearly", "365d");
-    assertThat(cli("retention show --bucket recreated").out()).contains("No rules");
+    assertThat(cli("expiry show --bucket restored").out()).contains("yearly", "365d");
+    assertThat(cli("expiry show --bucket recreated").out()).contains("No rules");
   }
 }

@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// RPCs for retention policies and sweeps. Each is handled by the feature that owns the data.
+/// RPCs for expiry policies and sweeps. Each is handled by the feature that owns the data.
 public final class RetentionContract {
   public static final String LEASE = "retention";
 

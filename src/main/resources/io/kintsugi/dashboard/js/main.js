@@ -16,7 +16,7 @@ import { LoginPage, PasswordDialog, SessionExpiredDialog, canHavePassword, finis
 import { OriginsPage } from './pages/origins.js';
 import { OverviewPage } from './pages/overview.js';
 import { PoliciesPage } from './pages/policies.js';
-import { RetentionPage } from './pages/retention.js';
+import { ExpiryPage } from './pages/expiry.js';
 import { SystemPage } from './pages/system.js';
 import { TasksPage } from './pages/tasks.js';
 import { UsersPage } from './pages/users.js';
@@ -33,7 +33,7 @@ const PAGES = [
   { name: 'my-keys', title: 'My access keys', icon: 'key', component: OwnKeysPage, permission: null, isOffered: managesOwnKeys },
   { section: 'Storage', name: 'origins', title: 'Nodes and origins', icon: 'hdd-stack', component: OriginsPage },
   { section: 'Storage', name: 'tasks', title: 'Tasks', icon: 'bandaid', component: TasksPage },
-  { section: 'Storage', name: 'retention', title: 'Retention', icon: 'hourglass-split', component: RetentionPage },
+  { section: 'Storage', name: 'expiry', title: 'Expiry', icon: 'hourglass-split', component: ExpiryPage },
   { section: 'Storage', name: 'policies', title: 'Scan and heal', icon: 'sliders', component: PoliciesPage },
   { section: 'Monitoring', name: 'alerts', title: 'Alerts', icon: 'bell', component: AlertsPage },
   { section: 'Monitoring', name: 'charts', title: 'Charts', icon: 'graph-up', component: ChartsPage },

@@ -45,7 +45,7 @@ public final class BucketDocumentRepository {
   private static final double NAME_HOLD_SECONDS =
       CatalogAttributeContract.DOCUMENT_TTL.plusMillis(500).toMillis() / 1000.0;
 
-  /// Returns no row for an unknown name. A bucket's retention policy sorts after the global one.
+  /// Returns no row for an unknown name. A bucket's expiry policy sorts after the global one.
   /// PostgreSQL knows the length of a text without reading it.
   private static final String FIND =
       """
@@ -290,7 +290,7 @@ public final class BucketDocumentRepository {
 
   static void requireValid(BucketDocumentKind kind, @Nullable String content) {
     if (kind == BucketDocumentKind.LIFECYCLE) {
-      throw CatalogErrors.invalid("Lifecycle rules are changed through the retention policy");
+      throw CatalogErrors.invalid("Lifecycle rules are changed through the expiry policy");
     }
     if (kind == BucketDocumentKind.OBJECT_LOCK) {
       if (content == null) {

@@ -26,7 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Stores retention policies as journaled rows of the `policy` table: `retention` for the global
+/// Stores expiry policies as journaled rows of the `policy` table: `retention` for the global
 /// policy and `retention/BUCKET` for a bucket.
 ///
 /// A change takes an exclusive lock that each page of a sweep holds in shared mode. Once a change
@@ -187,7 +187,7 @@ public final class RetentionPolicyRepository {
     if (expected != null && expected != current.version()) {
       throw KintsugiException.of(
           FailureCode.PRECONDITION_FAILED,
-          "The retention policy is at version %d, not %d. Fetch it again and retry."
+          "The expiry policy is at version %d, not %d. Fetch it again and retry."
               .formatted(current.version(), expected),
           "version",
           Long.toString(current.version()));

@@ -7,7 +7,7 @@ import { GeneralTab } from './bucket-general.js';
 import { LayoutTab } from './bucket-layout.js';
 import { NotificationsTab } from './bucket-notifications.js';
 import { ProtectionTab } from './bucket-protection.js';
-import { LifecycleTab } from './retention.js';
+import { LifecycleTab } from './expiry.js';
 import { TreeTab } from './trees.js';
 import { VerificationTab } from './tree-verification.js';
 

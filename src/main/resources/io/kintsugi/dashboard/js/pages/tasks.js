@@ -24,7 +24,7 @@ const CAUSES = {
 const NAMES = {
   restripe: 'Re-encoding',
   gc: 'Garbage collection',
-  retention: 'Retention sweep',
+  retention: 'Expiry sweep',
   backfill: 'Rebuild planning',
   'tree-mirror': 'Tree mirroring',
   node: 'Jobs of a node',
@@ -56,7 +56,7 @@ const CONTROLS = {
   },
   retention: {
     run: (_, action) => (action === 'start' ? request('POST', '/admin/policy/retention/sweep') : request('DELETE', '/admin/policy/retention/sweep')),
-    start: 'Everything that has expired under the retention rules is deleted now instead of within the hour.',
+    start: 'Everything that has expired under the expiry rules is deleted now instead of within the hour.',
     cancel: 'What has been deleted stays deleted. The next sweep deletes the rest.',
   },
   gc: { run: () => request('POST', '/api/v1/gc/run', {}) },

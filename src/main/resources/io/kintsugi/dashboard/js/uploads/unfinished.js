@@ -36,7 +36,7 @@ function UnfinishedDialog({ bucket, prefix }) {
   const columns = [
     ['File', (upload) => html`
       <span class="name">${upload.key.slice(prefix.length)}</span>
-      <${Detail}>${upload.expires_when_idle ? 'Discarded a day after its last part' : 'Started over S3; kept unless a retention rule ends it'}<//>`],
+      <${Detail}>${upload.expires_when_idle ? 'Discarded a day after its last part' : 'Started over S3; kept unless an expiry rule ends it'}<//>`],
     ['Started', (upload) => html`<${Time} value=${upload.created_at} />`],
     ['Stored', (upload) => html`<${StoredSize} bucket=${bucket} upload=${upload} />`, 'number'],
     ['', (upload) => html`<${DiscardButton} bucket=${bucket} upload=${upload} />`, 'row-actions'],

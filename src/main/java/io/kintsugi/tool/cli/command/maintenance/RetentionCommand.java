@@ -14,9 +14,9 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi retention`: manages retention policies and sweeps.
+/// `kintsugi expiry`: manages expiry policies and sweeps.
 @Command(
-    name = "retention",
+    name = "expiry",
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "COMMAND",
     description = "Expires objects, versions, uploads and history.")
@@ -94,7 +94,7 @@ public final class RetentionCommand extends Subcommand {
     var change = withoutRule(policy, id);
     if (change.path("rules").size() == policy.path("rules").size()) {
       throw new CliException(
-          "NOT_FOUND", "The policy has no rule " + id + ". See `kintsugi retention show`.");
+          "NOT_FOUND", "The policy has no rule " + id + ". See `kintsugi expiry show`.");
     }
     return apply(scope, dryRun, change);
   }

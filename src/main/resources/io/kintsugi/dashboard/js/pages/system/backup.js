@@ -41,7 +41,7 @@ function ConfirmRestoreDialog({ file, report }) {
         <li>Objects are not in a backup, so deleted ones do not return.</li>
       </ul>
       ${policies.some((name) => name.startsWith('retention')) && html`
-        <p class="full alert alert-danger">A restored retention rule deletes the objects that it selects, from the next hourly sweep on.</p>`}
+        <p class="full alert alert-danger">A restored expiry rule deletes the objects that it selects, from the next hourly sweep on.</p>`}
       ${report.skipped_schemas.length > 0 && html`
         <p class="full alert alert-warning">Not restored, because the service is unavailable: ${report.skipped_schemas.join(', ')}.</p>`}
       <${Field} name="confirmation" label=${html`Type <code>${CONFIRMATION}</code> to confirm`} required />

@@ -172,7 +172,7 @@ function RulesCard({ title, scope, policy, editable, empty }) {
 /** The tab of a bucket's settings. */
 export function LifecycleTab({ settings: { name, bucket, has_lifecycle_rules: expires }, allows }) {
   const policy = useResource(url`/admin/policy/retention/buckets/${name}`);
-  const global = can('monitoring:read') ? html`<a href="#/retention">global rules</a>` : 'global rules';
+  const global = can('monitoring:read') ? html`<a href="#/expiry">global rules</a>` : 'global rules';
   const empty = expires === false ? 'Nothing expires in this bucket.' : html`The ${global} apply. A rule of its own replaces all of them.`;
   return html`
     <${RulesCard} title="Lifecycle rules" scope=${scopeOf(name)} policy=${policy} editable=${allows('PutLifecycleConfiguration')} empty=${empty} />
@@ -207,11 +207,11 @@ function SweepCard() {
     <//>`;
 }
 
-export function RetentionPage() {
+export function ExpiryPage() {
   const policy = useResource('/admin/policy/retention');
   const changeHistory = html`<${DialogButton} dialog=${html`<${HistoryDialog} policy=${policy.data} />`}>Change<//>`;
   return html`
-    <${PageHeader} title="Retention" subtitle="When objects and history are deleted" />
+    <${PageHeader} title="Expiry" subtitle="When objects and history are deleted" />
     <${RulesCard} title="Rules for buckets without lifecycle rules" scope=${GLOBAL} policy=${policy} editable=${can('admin')}
       empty=${html`Objects expire only by the lifecycle rules in the settings of their <a href="#/buckets">bucket</a>.`} />
     <div class="columns even">
