@@ -91,13 +91,22 @@ function OriginSummary({ origins }) {
     <//>`;
 }
 
+function Verified({ bucket: { verified_share: share, verified_share_estimated: estimated, oldest_verified: oldest } }) {
+  if (!oldest) return format.MISSING;
+  // Rounds down, so that only a bucket without an unverified object shows 100%.
+  const percent = share == null ? 'Unknown' : `${estimated ? 'About ' : ''}${Math.floor(100 * share + 1e-9)}%`;
+  return html`
+    <span title="The share of the objects that a deep scan has read">${percent}</span>
+    <${Detail}>Oldest <${Time} value=${oldest} /><//>`;
+}
+
 const BUCKET_COLUMNS = [
   ['Bucket', (row) => html`<a class="name" href=${url`#/buckets?bucket=${row.bucket}`}>${row.bucket}</a>`],
   ['Layout', (row) => layoutName(row.layout)],
   ['Objects', (row) => format.count(row.objects), 'number'],
   ['Size', (row) => format.bytes(row.bytes), 'number'],
   ['Survives', (row) => html`<${Tolerance} bucket=${row} />`],
-  ['All deep-checked', (row) => (row.objects ? html`<${Time} value=${row.oldest_verified} fallback="Not yet" />` : format.MISSING)],
+  ['Verified', (row) => html`<${Verified} bucket=${row} />`, 'text-nowrap'],
 ];
 
 function TreeState({ tree }) {
