@@ -67,6 +67,14 @@ class DashboardOverviewIT extends DashboardFixture {
           alert('info') | success | Your data is safe. | Empty
           alert('critical', {acknowledged: true}) | danger | 1 critical alert is open. | Empty
           alert('critical', {clear_since: 'now'}) | info | Your data is intact, but 1 alert is still closing. | Empty
+          alert('critical', {rule: 'OriginDown', labels: {origin: 'disk-1'}}) | info | Your data is intact, but 1 alert is still closing. | Empty
+          alert('critical', {rule: 'OriginDown', labels: {origin: 'disk-2'}}) | danger | 1 critical alert is open. | Empty
+          alert('critical', {rule: 'OriginDown', labels: {origin: 'disk-1'}}); outage('down') | danger | 1 critical alert is open. | Waiting
+          alert('critical', {rule: 'OriginDown', labels: {origin: 'disk-1'}}); origin.marker = 'blank' | danger | 1 critical alert is open. | Empty
+          alert('critical', {rule: 'OriginDown', labels: {origin: 'disk-1'}}); i.origins.error = error | danger | 1 critical alert is open. | Empty
+          alert('critical', {rule: 'DeviceFailing', labels: {origin: 'disk-1'}}) | danger | 1 critical alert is open. | Empty
+          alert('warning', {rule: 'HealingStopped'}) | info | Your data is intact, but 1 alert is still closing. | Empty
+          outage('out'); origin.health = 'healthy' | success | Your data is safe. | Empty
           alert('warning') | warning | Your data is intact, but 1 alert is open. | Empty
           d.status.subsystems.heal.status = 'Stopped' | warning | Your data is intact, but scanning and healing are stopped. | Stopped
           d.healPolicy.auto_heal_enabled = false | warning | Your data is intact, but automatic healing is off. | Off

@@ -182,11 +182,13 @@ function healingConcerns(inputs) {
   ];
 }
 
+const healthyOrigin = (id, { origins }) =>
+  current(origins)?.origins.find((origin) => origin.id === id && origin.health === 'healthy' && (origin.marker ?? 'ours') === 'ours');
+
 /** Returns the outages that are still within the wait before a rebuild, the most imminent first. */
-export function awaitingRebuild({ outages, origins }) {
+export function awaitingRebuild(inputs) {
   // No event announces that an origin is returning, so the list of origins may know it first.
-  const isBack = ({ id }) => current(origins)?.origins.some((origin) => origin.id === id && origin.health === 'healthy');
-  const down = current(outages)?.origins.filter((outage) => outage.state === 'down' && !isBack(outage)) ?? [];
+  const down = current(inputs.outages)?.origins.filter(({ id, state }) => state === 'down' && !healthyOrigin(id, inputs)) ?? [];
   return down.toSorted((a, b) => a.rebuild_in_seconds - b.rebuild_in_seconds);
 }
 
@@ -216,7 +218,7 @@ function originConcerns(inputs) {
   }
   const where = (test) => all.filter(test).map(({ id }) => id);
   const flagged = (flag) => where((origin) => origin.flags.includes(flag));
-  const gone = report?.origins.filter((outage) => ['out', 'lost'].includes(outage.state)).map(({ id }) => id) ?? [];
+  const gone = report?.origins.filter(({ id, state }) => state === 'lost' || (state === 'out' && !healthyOrigin(id, inputs))).map(({ id }) => id) ?? [];
   const spare = lacksSpareOrigin(inputs) ? 'It needs a spare origin, so add one or replace the disk.' : '';
   return [
     group(awaitingRebuild(inputs).map(({ id }) => id).sort(), 'unavailable', spare, 'rebuild'),
@@ -254,9 +256,33 @@ const FAILURES = {
 
 const isDatabaseDown = ({ health }) => current(health)?.components.database?.status === 'unhealthy';
 
+/** For the built-in rules about an origin: whether its present state shows that the cause is gone. */
+const ORIGIN_RECOVERIES = new Map(Object.entries({
+  OriginDown: () => true,
+  OriginDegraded: () => true,
+  OriginDisabled: ({ flags }) => !flags.includes('disabled'),
+  OriginInSafeMode: (origin) => !origin.safe_mode_reason,
+  OriginReadOnly: ({ flags }) => !flags.includes('read-only'),
+  OriginStalled: ({ flags }) => !flags.includes('stalled'),
+}));
+
+function hasRecovered({ rule, labels }, inputs) {
+  if (rule === 'HealingStopped') return current(inputs.status) && current(inputs.healPolicy) && !healingObstacle(inputs);
+  const origin = healthyOrigin(labels?.origin, inputs);
+  return origin && ORIGIN_RECOVERIES.get(rule)?.(origin);
+}
+
+/** Rules are evaluated periodically on sampled metrics, so an alert learns of a recovery later than this page. */
+function markRecovered(inputs) {
+  const list = current(inputs.alerts);
+  const mark = (alert) => (!alert.clear_since && hasRecovered(alert, inputs) ? { ...alert, clear_since: new Date().toISOString() } : alert);
+  return list ? { ...inputs, alerts: { data: { ...list, alerts: list.alerts.map(mark) } } } : inputs;
+}
+
 /**
  * Drops the responses that may be outdated: those whose latest request failed, and while the database
  * is down those that come from it, because their requests can hang for a long time before they fail.
+ * Marks the alerts that the other responses show to be over.
  */
 export function withoutOutdated(responses) {
   // The health check also answers a caller whose session has ended, but without the components.
@@ -267,7 +293,7 @@ export function withoutOutdated(responses) {
     const error = inputs[name].error ?? (FROM_DATABASE.includes(name) && down);
     return [name, error ? { error } : inputs[name]];
   });
-  return { ...inputs, ...Object.fromEntries(fresh) };
+  return markRecovered({ ...inputs, ...Object.fromEntries(fresh) });
 }
 
 function clusterConcern({ survives, findings: [{ reason, remedy }] }) {
