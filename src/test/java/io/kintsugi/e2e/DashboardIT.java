@@ -84,7 +84,7 @@ class DashboardIT extends DashboardFixture {
     browser.awaitText("#shards li", "Corrupt");
     admin("PUT", "/admin/policy/heal", "{\"auto_heal_enabled\": true}");
     browser.awaitText("#shards li", "Verified");
-    browser.awaitText("#shards li", "Last deep check");
+    browser.awaitText("#shards li", "Last verified");
     browser.awaitText("#shards tbody", "Healed");
     open("");
     browser.awaitText("#activity", "Healed 1 shard");

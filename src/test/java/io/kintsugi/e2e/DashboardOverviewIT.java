@@ -210,9 +210,9 @@ class DashboardOverviewIT extends DashboardFixture {
       browser.awaitText("#verdict", "It needs a spare origin");
       browser.awaitText(".stats", "Heal queue\nWaiting");
       browser.assertAccessible();
-      browser.click("Rebuild now");
+      browser.click("Mark as lost");
       browser.awaitText("dialog", "marks disk-4 as lost");
-      browser.click("Rebuild now");
+      browser.click("Mark as lost");
       browser.awaitText("#verdict", "disk-4 is out of service");
       assertThat(admin("GET", "/api/v1/outages", null).encode()).contains("\"lost\"");
       assertThat(textOf("#activity")).contains("disk-4").doesNotContain("Outages changed");

@@ -416,7 +416,7 @@ class ObjectBrowserIT extends DashboardFixture {
     browser.click("Save");
     browser.awaitAbsent("dialog");
     browser.awaitText("#lock", "Governance, until");
-    browser.awaitText("#shards li", "Verified\nLast deep check");
+    browser.awaitText("#shards li", "Verified\nLast verified");
     assertThat(textOf("#shards")).doesNotContain("never");
     assertThat(admin("GET", VAULT + "/object?key=papers/will", null).getJsonObject("tags"))
         .isEqualTo(JsonObject.of("__proto__", "blue"));

@@ -51,6 +51,17 @@ export function words(identifier) {
   return text.charAt(0).toUpperCase() + text.slice(1).toLowerCase();
 }
 
+const HEAL_CAUSES = {
+  scan: 'Found by a scan',
+  read: 'Found by a read',
+  write: 'Shards still to be written',
+  replace: 'Replaced origin',
+  removed: 'Removed origin',
+  trim: 'Excess copy',
+};
+
+export const healCause = (cause) => HEAL_CAUSES[cause] ?? words(cause);
+
 /** Joins the first names of a list, and counts the rest. */
 export function someOf(names, limit = 8) {
   const rest = names.length - limit;

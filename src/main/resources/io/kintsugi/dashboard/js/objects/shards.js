@@ -6,7 +6,7 @@ import * as format from '../format.js';
 import { parameters } from './location.js';
 
 const REPAIR_COLUMNS = [
-  ['Repair', (repair) => html`${format.words(repair.cause)}<${Detail}>${repair.reason}<//>`],
+  ['Heal', (repair) => html`${format.healCause(repair.cause)}<${Detail}>${repair.reason}<//>`],
   ['Outcome', (repair) => html`<${Status} value=${repair.outcome ?? 'pending'} />`],
   ['Queued', (repair) => html`<${Time} value=${repair.queued_at} />`],
   ['Finished', (repair) => html`<${Time} value=${repair.completed_at} />`],
@@ -22,9 +22,9 @@ const COPY_COLUMNS = [
 /** Says what the state of a shard rests on. For a damaged one, an earlier check says nothing. */
 function Evidence({ shard: { status, last_verified } }) {
   if (last_verified && (status === 'verified' || status === 'present')) {
-    return html`<span class="detail">Last deep check: <${Time} value=${last_verified} /></span>`;
+    return html`<span class="detail">Last verified <${Time} value=${last_verified} /></span>`;
   }
-  return status === 'present' && html`<span class="detail">No deep check yet</span>`;
+  return status === 'present' && html`<span class="detail">Not verified yet</span>`;
 }
 
 function Segment({ segment, numbered }) {

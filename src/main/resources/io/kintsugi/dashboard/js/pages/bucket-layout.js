@@ -113,7 +113,7 @@ function LayoutDialog({ bucket }) {
     <${FormDialog} wide title="Layout of ${bucket.name}" submitLabel="Change layout" done="Layout saved" onSubmit=${save}>
       <${LayoutPicker} bucket=${bucket} />
       <p class="full detail">
-        ${bucket.usage.objects > 0 && `The ${format.bytes(bucket.usage.bytes)} in this bucket are re-encoded in the background and stay readable. `}
+        ${bucket.usage.objects > 0 && `The ${format.bytes(bucket.usage.bytes)} in this bucket are restriped in the background and stay readable. `}
         Objects of up to 128 KiB are stored as whole copies: one more than there are parity shards.
       </p>
     <//>`;
@@ -151,7 +151,7 @@ function PlacementDialog({ bucket }) {
 }
 
 /** The queue is that of all buckets, and its size at the start is unknown. */
-function Reencoding() {
+function Restripe() {
   const { data, error } = useResource('/api/v1/tasks', ['task'], 5_000);
   if (!data) return error ? 'Unknown' : format.MISSING;
   const task = data.tasks.find(({ kind }) => kind === 'restripe');
@@ -180,7 +180,7 @@ export function LayoutTab({ settings: { bucket } }) {
   return html`
     <div class="columns even">
       <${Card} title="Layout" id="layout" actions=${change(html`<${LayoutDialog} bucket=${bucket} />`)}>
-        <${Facts} items=${[...facts, ...(monitors ? [['Re-encoding', html`<${Reencoding} />`]] : [])]} />
+        <${Facts} items=${[...facts, ...(monitors ? [['Restripe', html`<${Restripe} />`]] : [])]} />
       <//>
       <${Card} title="Placement" id="placement" actions=${change(html`<${PlacementDialog} bucket=${bucket} />`)}>
         <${Facts} items=${[

@@ -83,7 +83,7 @@ export const HEAL_PANELS = [
     id: 'degraded', title: 'Objects at risk', statistic: 'max', clusterWide: true, formatValue: format.count,
     ...metrics({ objects_degraded: 'Reduced redundancy', objects_without_spare: 'No redundancy', objects_unreadable: 'Unreadable' }),
   },
-  { ...BYTE_RATE, id: 'repairs', title: 'Repair throughput', metrics: ['repaired_bytes_total'], groupBy: ['instance'], lines: totalAndNodes },
+  { ...BYTE_RATE, id: 'repairs', title: 'Heal throughput', metrics: ['repaired_bytes_total'], groupBy: ['instance'], lines: totalAndNodes },
   {
     id: 'scans', title: 'Scan throughput', statistic: 'avg', clusterWide: true, formatValue: bytesPerSecond, summaryLabel: 'Average',
     ...metrics({ scan_rate_bytes_per_second: 'Scanned' }),

@@ -39,12 +39,12 @@ export function RebuildTime({ outage, obstacle }) {
 }
 
 /** Ends the wait for origins that are down. */
-export function RebuildButton({ ids, label = 'Rebuild now', style }) {
+export function MarkLostButton({ ids }) {
   async function markLost() {
     for (const id of ids) await request('POST', url`/api/v1/origins/${id}/mark-lost`);
   }
   return can('admin') && html`
-    <${ConfirmButton} label=${label} style=${style} title="Stop waiting for ${names(ids)}?" action=${markLost} done="Marked ${names(ids)} as lost">
+    <${ConfirmButton} label="Mark as lost" title="Stop waiting for ${names(ids)}?" action=${markLost} done="Marked ${names(ids)} as lost">
       This marks ${names(ids)} as lost. Every shard stored there is rebuilt on the other origins, which takes time and space,
       and needs an origin that holds no other shard of the same object. Nothing is erased. If a disk is about to return or be
       replaced, waiting saves that work.

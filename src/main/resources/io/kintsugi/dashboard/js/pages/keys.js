@@ -111,7 +111,7 @@ function KeyActions({ credential }) {
         <${ConfirmButton} label="Disable" title="Disable ${id}?" action=${() => setDisabled(true)} done="Disabled ${id}">
           Clients and links that use this key stop working within two seconds, until you enable it again.
         <//>`}
-    <${ConfirmButton} label="End STS" title="Revoke the temporary keys of ${id}?" done="Revoked the temporary keys of ${id}"
+    <${ConfirmButton} label="Revoke temporary keys" title="Revoke the temporary keys of ${id}?" done="Revoked the temporary keys of ${id}"
       action=${() => request('DELETE', url`/api/v1/keys/${id}/temporary-keys`)}>
       All temporary keys that this key has obtained stop working within two seconds. It can obtain new ones.
     <//>

@@ -5,7 +5,7 @@ import { Advice } from '../advice.js';
 import { ActionButton, ConfirmButton, Detail, Dialog, DialogButton, Empty, Facts, Field, FormDialog, Loaded, Progress, Status, Time } from '../components.js';
 import { current, fillTone, healingObstacle } from '../safety.js';
 import * as format from '../format.js';
-import { RebuildButton, RebuildTime, useHealing } from './healing.js';
+import { MarkLostButton, RebuildTime, useHealing } from './healing.js';
 import { EditOriginDialog, KINDS } from './origin-form.js';
 import { CANCEL_DRAIN } from './tasks.js';
 
@@ -127,7 +127,7 @@ function RepairActions({ origin, outage, health }) {
       <${ConfirmButton} style="btn-sm btn-primary" label="Replace" title="Use the blank disk as ${id}?" action=${replace} done="Replaced ${id}">
         The shards that were on ${id} count as missing and are rebuilt. If the disk is only unmounted, mount it instead.
       <//>`}
-    ${['down', 'out'].includes(outage?.state) && html`<${RebuildButton} ids=${[id]} label="Mark as lost" />`}
+    ${['down', 'out'].includes(outage?.state) && html`<${MarkLostButton} ids=${[id]} />`}
     ${outage?.state === 'lost' && html`<${ActionButton} action=${() => request('POST', url`/api/v1/origins/${id}/unmark-lost`)}>No longer lost<//>`}
     ${origin.safe_mode_reason && html`
       <${ConfirmButton} label="Leave safe mode" title="Use ${id} again?" action=${leaveSafeMode} done="${id} has left safe mode">

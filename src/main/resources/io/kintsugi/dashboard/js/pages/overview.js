@@ -10,7 +10,7 @@ import { assessSafety, assessTree, awaitingRebuild, componentName, countObjects,
 import * as format from '../format.js';
 import { AlertList, OPEN_ALERTS } from './alerts.js';
 import { Tolerance, layoutName } from './bucket-layout.js';
-import { HealQueue, RebuildButton, RebuildTime, useHealing } from './healing.js';
+import { HealQueue, MarkLostButton, RebuildTime, useHealing } from './healing.js';
 import { ScanButton } from './scans.js';
 
 const MAX_ALERTS = 4;
@@ -31,7 +31,7 @@ function Concern({ concern, headline, inputs }) {
         <${Advice} text=${detail} />
       </div>
       <div class="actions">
-        ${outage && !obstacle && html`<${RebuildButton} ids=${origins} />`}
+        ${outage && !obstacle && html`<${MarkLostButton} ids=${origins} />`}
         <${Remedy} name=${outage ? 'origins' : remedy} subject=${{ origin: origins.length === 1 && origins[0] }} />
       </div>
     </li>`;

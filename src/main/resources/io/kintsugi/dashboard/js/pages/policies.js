@@ -41,7 +41,7 @@ const healFields = (policy) => html`
     <${Field} half name=${name} label="Priority of ${format.words(name).toLowerCase()}" options=${PRIORITIES} value=${policy.priority_mapping[name]} />`)}
   <${Field} name="auto_heal_enabled" label="Heal damage automatically" type="checkbox" value=${policy.auto_heal_enabled} />
   <${Field} name="heal_verification_required" label="Read back every rebuilt shard" type="checkbox" value=${policy.heal_verification_required} />
-  <${Field} name="restripe_paused" label="Pause re-encoding to new layouts" type="checkbox" value=${policy.restripe_paused} />`;
+  <${Field} name="restripe_paused" label="Pause restriping to new layouts" type="checkbox" value=${policy.restripe_paused} />`;
 
 function scanBody(values, policy) {
   const ages = Object.fromEntries(Object.keys(policy.max_verification_age).map((bucket) => [bucket, 'never']));

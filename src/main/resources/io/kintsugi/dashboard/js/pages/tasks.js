@@ -5,28 +5,14 @@ import { ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Loaded,
 import { awaitingRebuild, current, healingObstacle } from '../safety.js';
 import * as format from '../format.js';
 import { GarbageDialog } from './garbage.js';
-import { HealQueue, RebuildButton, enableHealing, startSystem, useHealing } from './healing.js';
+import { HealQueue, MarkLostButton, enableHealing, startSystem, useHealing } from './healing.js';
 import { ObjectLink, RecentScans, ScanButton } from './scans.js';
 
 const PAGE_SIZE = 20;
 
-const CAUSES = {
-  scan: 'Found by a scan',
-  read: 'Found by a read',
-  write: 'Left by a write or for upload',
-  replace: 'Replaced origin',
-  removed: 'Removed origin',
-  backfill: 'Outage',
-  trim: 'Excess copy',
-  restripe: 'New layout',
-};
-
 const NAMES = {
-  restripe: 'Re-encoding',
   gc: 'Garbage collection',
   retention: 'Expiry sweep',
-  backfill: 'Rebuild planning',
-  'tree-mirror': 'Tree mirroring',
   node: 'Jobs of a node',
 };
 
@@ -67,7 +53,7 @@ const ACTION_LABELS = { start: 'Run now', pause: 'Pause', resume: 'Resume', canc
 const taskName = ({ kind }) => NAMES[kind] ?? format.words(kind);
 
 function taskSubject({ id, kind, subject }) {
-  if (id.startsWith('auto/')) return CAUSES[id.slice('auto/'.length)];
+  if (id.startsWith('auto/')) return kind === 'heal' && format.healCause(id.slice('auto/'.length));
   return id === kind || id === `${kind}/${subject}` ? subject : [id, subject].filter(Boolean).join(', ');
 }
 
@@ -85,7 +71,7 @@ function TaskActions({ task }) {
 const HEAL_COLUMNS = [
   ['Object', (heal) => html`<${ObjectLink} item=${heal} /><${Detail}>${heal.reason}<//>`, 'subject'],
   ['Status', (heal) => html`<${Status} value=${heal.status} />`],
-  ['Cause', (heal) => CAUSES[heal.cause] ?? format.words(heal.cause ?? 'request')],
+  ['Cause', (heal) => format.healCause(heal.cause ?? 'request')],
   ['Priority', (heal) => heal.priority],
   ['Started', (heal) => html`<${Time} value=${heal.started_at ?? heal.created_at} />`],
 ];
@@ -111,7 +97,7 @@ function AutomaticHealing({ enabled }) {
   const disable = () => request('PUT', '/admin/policy/heal', { auto_heal_enabled: false });
   return html`
     <${ConfirmButton} label="Pause healing" title="Turn off automatic healing?" action=${disable} done="Automatic healing is off">
-      Until you turn it on again, damage is not repaired, and drains, re-encoding and uploads to remote origins wait. Scans continue.
+      Until you turn it on again, damage is not repaired, and drains, restripes and uploads to remote origins wait. Scans continue.
     <//>`;
 }
 
@@ -191,7 +177,7 @@ export function TasksPage() {
         ${can('admin') && policy && obstacle !== 'stopped' && html`
           <div class="actions">
             <${AutomaticHealing} enabled=${policy.auto_heal_enabled} />
-            ${!obstacle && down.length > 0 && html`<${RebuildButton} ids=${down} />`}
+            ${!obstacle && down.length > 0 && html`<${MarkLostButton} ids=${down} />`}
           </div>`}
       <//>
       <${HealQueue} healing=${healing} />

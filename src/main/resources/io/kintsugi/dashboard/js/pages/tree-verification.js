@@ -49,7 +49,7 @@ const SOURCE_COLUMNS = [
 const CORRUPT_COLUMNS = [
   ['File', (copy) => html`<code>${describeSource(copy)}</code>`, 'wraps'],
   ['Size', (copy) => format.bytes(copy.size), 'number'],
-  ['Repair', ({ status, reason }) => html`<${Status} value=${status} tone=${REPAIR_STATES[status]} /><${Detail}>${reason}<//>`],
+  ['Heal', ({ status, reason }) => html`<${Status} value=${status} tone=${REPAIR_STATES[status]} /><${Detail}>${reason}<//>`],
 ];
 
 const PENDING_COLUMNS = [

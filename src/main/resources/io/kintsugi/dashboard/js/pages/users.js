@@ -202,7 +202,7 @@ function UserActions({ user, directory }) {
   }
   const password = html`<${ActionButton} action=${showPassword}>Password<//>`;
   const temporaryKeys = html`
-    <${ConfirmButton} label="End STS" title="Revoke the temporary keys of ${name}?" done="Revoked the temporary keys of ${name}"
+    <${ConfirmButton} label="Revoke temporary keys" title="Revoke the temporary keys of ${name}?" done="Revoked the temporary keys of ${name}"
       action=${() => request('DELETE', url`/api/v1/users/${name}/temporary-keys`)}>
       All temporary keys of the user stop working within two seconds. The user's S3 keys can obtain new ones.
     <//>`;

@@ -22,7 +22,7 @@ function Outcome({ origin }) {
 }
 
 const ConfirmOrphans = ({ origin }) => html`
-  <${ConfirmButton} label="Remove unknown files" title="Remove the unknown files on ${origin.id}?" confirmName=${origin.id}
+  <${ConfirmButton} label="Confirm orphans" title="Collect the unknown files on ${origin.id}?" confirmName=${origin.id}
     action=${() => collect({ confirm_orphans: origin.id })} done="Collection started">
     The catalog does not know ${format.plural(origin.orphans, 'file')} on this origin. So many suggest an outdated catalog, and then
     <strong> they are your data</strong>. Continue only if no object is missing. The files are quarantined, and later deleted for good.
@@ -35,8 +35,8 @@ const COLUMNS = [
   ['Last pass', (origin) => html`<${Outcome} origin=${origin} />`],
   ['To delete', (origin) => filesAndBytes(origin.pending_files, origin.pending_bytes), 'number'],
   ['To compact', (origin) => html`${format.bytes(origin.reclaimable_bytes)}<${Detail}>${format.plural(origin.sparse_packs, 'pack')}<//>`, 'number'],
-  ['Unknown', (origin) => format.plural(origin.orphans, 'file'), 'number'],
-  ['Quarantine', (origin) => filesAndBytes(origin.quarantined, origin.quarantined_bytes), 'number'],
+  ['Orphans', (origin) => format.plural(origin.orphans, 'file'), 'number'],
+  ['Quarantined', (origin) => filesAndBytes(origin.quarantined, origin.quarantined_bytes), 'number'],
   ['Freed', (origin) => filesAndBytes(origin.collected_files, origin.collected_bytes), 'number'],
   ['', (origin) => can('admin') && awaitsConfirmation(origin) && html`<${ConfirmOrphans} origin=${origin} />`, 'row-actions'],
 ];
