@@ -176,6 +176,9 @@ export function Dialog({ title, wide, children }) {
     </dialog>`;
 }
 
+/** A `ref` that scrolls its element into view when it appears. */
+export const reveal = (element) => element?.scrollIntoView({ block: 'nearest' });
+
 function readForm(form) {
   const values = {};
   for (const field of form.elements) {
@@ -206,9 +209,9 @@ export function Form({ onSubmit, submitLabel, danger, readOnly, extraActions, ch
   return html`
     <form onSubmit=${submit}>
       <fieldset class="fields" disabled=${readOnly}>${children}</fieldset>
-      ${state.error && html`<div class="alert alert-danger" role="alert">${state.error.message}</div>`}
       ${!readOnly && html`
         <footer>
+          ${state.error && html`<div class="alert alert-danger" role="alert">${state.error.message}</div>`}
           <button class="btn ${danger ? 'btn-danger' : 'btn-primary'}" aria-busy=${state.busy}>${submitLabel}</button>
           ${extraActions}
         </footer>`}

@@ -1,7 +1,7 @@
 // Deletes an object, a version, or a selection with everything in its folders.
 import { html, useEffect, useRef, useState } from '../lib.js';
 import { request, url } from '../api.js';
-import { Detail, Dialog, DialogButton, Field, Form, FormDialog, Progress, closeDialog, toast } from '../components.js';
+import { Detail, Dialog, DialogButton, Field, Form, FormDialog, Progress, closeDialog, toast, reveal } from '../components.js';
 import * as format from '../format.js';
 import { entriesOf, walk, walkVersionsOf } from './listing.js';
 import { parameters, visibleName } from './location.js';
@@ -175,7 +175,7 @@ function DeletionProgress({ bucket, selection, options, onDone }) {
         ${state.running && options.expected > 0 && html`
           <${Progress} fraction=${(state.deleted + state.refusedCount) / options.expected} label="Deletion" />`}
       </div>
-      ${state.error && html`<div class="full alert alert-danger" role="alert">${state.error.message}</div>`}
+      ${state.error && html`<div class="full alert alert-danger" role="alert" ref=${reveal}>${state.error.message}</div>`}
       ${state.refusedCount > 0 && html`
         <div class="full">
           <strong>${format.count(state.refusedCount)} refused</strong>

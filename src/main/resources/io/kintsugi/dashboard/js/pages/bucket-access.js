@@ -1,7 +1,7 @@
 import { html, useId, useRef, useState } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
 import {
-  Card, Choices, ConfirmButton, Detail, Dialog, DialogButton, Empty, Facts, Field, Form, FormDialog, Status, Table, closeDialog, toast,
+  Card, Choices, ConfirmButton, Detail, Dialog, DialogButton, Empty, Facts, Field, Form, FormDialog, Status, Table, closeDialog, toast, reveal,
 } from '../components.js';
 import { explainConflict, replaceEntry } from '../edits.js';
 import { PRESETS, describeStatement, presetStatements, statementsOf, withStatements } from '../policy-presets.js';
@@ -23,8 +23,10 @@ async function changeStatements(name, change) {
 }
 
 const PublicWarning = ({ children }) => html`
-  <div class="full alert alert-warning" role="status">${children}</div>
-  <${Field} name="confirm_public" type="checkbox" required label="Make this data public" />`;
+  <div class="full" ref=${reveal}>
+    <div class="alert alert-warning" role="status">${children}</div>
+    <${Field} name="confirm_public" type="checkbox" required label="Make this data public" />
+  </div>`;
 
 function UserField() {
   const id = useId();

@@ -2,7 +2,7 @@ import { html, useState } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
 import {
   ActionButton, Card, ConfirmButton, Detail, Dialog, DialogButton, Empty, Facts, Field, Form, Loaded, PageHeader, Status, Table, Time,
-  closeDialog, toast,
+  closeDialog, toast, reveal,
 } from '../components.js';
 import { parseIfEdited, replaceEntry, textIfEdited } from '../edits.js';
 import * as format from '../format.js';
@@ -32,7 +32,7 @@ function describeTotals(sweep) {
 }
 
 const Preview = ({ sweep }) => html`
-  <div class="full alert alert-warning" id="preview" role="status">
+  <div class="full alert alert-warning" id="preview" role="status" ref=${reveal}>
     <strong>The next sweep would delete</strong>
     <div>${describeTotals(sweep)}</div>
     ${sweep.state !== 'completed' && html`<div>The preview is incomplete, so more may be deleted. ${sweep.error}</div>`}

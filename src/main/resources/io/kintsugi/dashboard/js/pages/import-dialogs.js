@@ -1,6 +1,6 @@
 import { html, useRef, useState } from '../lib.js';
 import { request, url } from '../api.js';
-import { ActionButton, Choices, Field, FormDialog } from '../components.js';
+import { ActionButton, Choices, Field, FormDialog, reveal } from '../components.js';
 import * as format from '../format.js';
 
 const INTERVALS = [['off', 'Only when asked'], ['5s', 'Continuously'], ['1m', 'Every minute'], ['10m', 'Every 10 minutes'], ['1h', 'Every hour'], ['24h', 'Every day']];
@@ -55,7 +55,7 @@ function BucketChoice({ value = [] }) {
     <${Field} name="bucket_names" label="Buckets" value=${value.join(', ')} placeholder="All, also future ones" help="Names, separated by commas." />
     <div class="full" ref=${element}>
       <${ActionButton} action=${() => (setError(), list())}>Choose from the source<//>
-      ${error && html`<div class="alert alert-danger mt-2 mb-0" role="alert">${error.message}</div>`}
+      ${error && html`<div class="alert alert-danger mt-2 mb-0" role="alert" ref=${reveal}>${error.message}</div>`}
     </div>`;
 }
 

@@ -1,7 +1,7 @@
 // The forms that add and edit an origin. Secrets are only ever sent, and only if they were typed.
 import { html, useState } from '../lib.js';
 import { request, url, useResource } from '../api.js';
-import { closeDialog, Dialog, Field, FormDialog, showDialog, Status } from '../components.js';
+import { closeDialog, Dialog, Field, FormDialog, showDialog, Status, reveal } from '../components.js';
 import * as format from '../format.js';
 
 export const KINDS = { local: 'Local directory', nfs: 'NFS mount', smb: 'SMB share', sftp: 'SFTP server', s3: 'S3 bucket' };
@@ -129,9 +129,10 @@ function useHostKeyTrust() {
   }
   // The key turns the switch off when another host key is offered.
   return [send, offer && html`
-    <${Field} key=${offer.host_keys} type="checkbox" name="trust_host_key"
-      label=${html`Trust the host key <code>${offer.host_key_fingerprint}</code>`}
-      help="First compare it with the fingerprint that the server's operator publishes. Whoever has this key receives the password and the data." />`];
+    <div class="full" key=${offer.host_keys} ref=${reveal}>
+      <${Field} type="checkbox" name="trust_host_key" label=${html`Trust the host key <code>${offer.host_key_fingerprint}</code>`}
+        help="First compare it with the fingerprint that the server's operator publishes. Whoever has this key receives the password and the data." />
+    </div>`];
 }
 
 export function AddOriginDialog() {
