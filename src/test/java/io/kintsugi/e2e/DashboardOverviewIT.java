@@ -1,5 +1,6 @@
 package io.kintsugi.e2e;
 
+import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -17,7 +18,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
 
-/// Tests the overview's verdict, and the controls of tasks, origins and the pool.
+/// Tests the overview's verdict, and the controls of tasks, origins and the pool, and what all tables and dialogs share.
 class DashboardOverviewIT extends DashboardFixture {
   /// Evaluates the verdict for a healthy system, after the statements at `CHANGE` have changed its
   /// responses `d` or, to make one fail, its inputs `i`.
@@ -200,7 +201,105 @@ class DashboardOverviewIT extends DashboardFixture {
   }
 
   @Test
-  void outageShowsCountdownAndIsRebuiltOnRequest() throws IOException {
+  void writeLowersTheVerifiedShareInsteadOfResettingIt() {
+    checkUntil("healthy");
+    var content = "/api/v1/buckets/active/content?key=";
+    admin("PUT", "/api/v1/buckets/active", "{}");
+    admin("PUT", content + "old", "0123456789".repeat(50_000));
+    open("");
+    browser.awaitText("main table", "\n0%\nOldest");
+    var scan = "{'strategy': {'type': 'Full', 'mode': 'Deep', 'scope': {'buckets': ['active']}}}";
+    admin("POST", "/admin/scan/start", scan.replace('\'', '"'));
+    browser.awaitText("main table", "100%\nOldest");
+
+    admin("PUT", content + "new", "0123456789".repeat(50_000));
+
+    browser.awaitText("main table", "50%\nOldest");
+  }
+
+  @Test
+  void tableIsSortedByValueWithTheKeyboardAndAdmitsToSortingOnePage() {
+    admin("PUT", "/api/v1/buckets/sorted", "{}");
+    Map.of("a", 2_000, "b", 30, "c", 100).forEach((key, size) ->
+        admin("PUT", "/api/v1/buckets/sorted/content?key=" + key, "x".repeat(size)));
+    open("buckets?bucket=sorted");
+    browser.awaitText("#objects tbody", "2 kB");
+    var heading = browser.driver().findElement(By.xpath("//th/button[.='Size']"));
+
+    heading.sendKeys(Keys.ENTER);
+    browser.awaitText("[aria-sort=ascending]", "Size");
+    assertThat(textOf("#objects tbody")).containsSubsequence("30 B", "100 B", "2 kB");
+    assertThat(textOf("#objects")).doesNotContain("on this page are sorted");
+    browser.assertAccessibleInBothThemes();
+    heading.sendKeys(Keys.SPACE);
+    browser.awaitText("[aria-sort=descending]", "Size");
+    assertThat(textOf("#objects tbody")).containsSubsequence("2 kB", "100 B", "30 B");
+    heading.sendKeys(Keys.ENTER);
+    browser.awaitAbsent("[aria-sort]");
+    assertThat(textOf("#objects tbody")).containsSubsequence("2 kB", "30 B", "100 B");
+
+    open("buckets?bucket=sorted&after=a");
+    browser.awaitText("#objects", "First page");
+    browser.click("Size");
+    browser.awaitText("#objects", "Only the rows on this page are sorted");
+  }
+
+  @Test
+  void listThatIsLoadedWholeIsSortedAcrossItsPages() {
+    var body =
+        """
+        const element = document.createElement('div');
+        const rows = Array.from({length: 60}, (_, index) => ({name: `disk-${60 - index}`}));
+        const columns = [['Name', (row) => row.name, '', 'name']];
+        preact.render(preact.h(module.FilteredTable, {rows, columns, textOf: () => []}), element);
+        element.querySelector('th button').click();
+        await new Promise((resolve) => setTimeout(resolve));
+        return [...element.querySelectorAll('td')].slice(0, 2).map((cell) => cell.textContent).join();
+        """;
+    assertThat(evaluate("filtered-table.js", body, "")).isEqualTo("disk-1,disk-2");
+  }
+
+  @Test
+  void longDialogKeepsItsButtonsAndItsErrorInView() {
+    open("import");
+    browser.click("New import");
+    browser.click(By.cssSelector("dialog summary"));
+    browser.type("[name=endpoint]", "http://127.0.0.1:1");
+    browser.type("[name=access_key]", "key");
+    browser.type("[name=secret_key]", "secret");
+    browser.type("[name=limit]", "plenty", Keys.ENTER);
+    browser.awaitText("dialog [role=alert]", "is not a size");
+
+    assertUncovered("dialog h2, dialog [role=alert], dialog footer button");
+    browser.click("Cancel");
+    browser.awaitAbsent("dialog");
+  }
+
+  @Test
+  void actionsOfKeysAndUsersAreNotCutOff() {
+    admin("POST", "/api/v1/users", "{\"name\": \"backup-operator\"}");
+    admin("POST", "/api/v1/keys", "{\"user\": \"backup-operator\", \"grants\": {\"photos\": \"read\"}}");
+    for (var page : List.of("keys", "users")) {
+      open(page);
+      browser.awaitText("#" + page, "backup-operator");
+      browser.awaitText("#" + page, "Revoke temporary keys");
+      assertUncovered("#" + page + " .row-actions button");
+    }
+  }
+
+  /// Checks that the left and right ends of the elements can be seen without scrolling.
+  private void assertUncovered(String selector) {
+    var script =
+        """
+        return [...document.querySelectorAll(arguments[0])].filter((element) => {
+          const {left, right, top, height} = element.getBoundingClientRect();
+          return [left + 2, right - 2].some((x) => !element.contains(document.elementFromPoint(x, top + height / 2)));
+        }).map((element) => element.textContent).join();
+        """;
+    assertThat(browser.driver().executeScript(script, selector)).isEqualTo("");
+  }
+
+  @Test void outageShowsCountdownAndIsRebuiltOnRequest() throws IOException {
     var disk = node.data().resolve("origins/disk-4");
     var pulled = Files.move(disk, temp.resolve("pulled"));
     try {

@@ -200,14 +200,14 @@ function ValuesDialog({ title, plot }) {
   const rows = [...times.keys()].filter((row) => values.some((column) => column[row] != null)).reverse();
   const columns = [
     ['From', (row) => html`<span class="text-nowrap">${localTime(stepStart(plot, row))}</span>`],
-    ...plot.series.map(({ label }, index) => [label, (row) => formatOrMissing(plot, values[index][row]), 'number']),
+    ...plot.series.map(({ label }, index) => [label, (row) => formatOrMissing(plot, values[index][row]), 'number', (row) => values[index][row]]),
   ];
   return html`
     <${Dialog} title=${title} wide=${plot.series.length > 3}>
       <div class="chart-values" tabindex="0" role="region" aria-label="Values">
-        <${Table} rows=${rows.slice(0, shown)} columns=${columns} empty=${html`<${Empty} title="No values" />`} />
+        <${Table} rows=${rows} limit=${shown} columns=${columns} empty=${html`<${Empty} title="No values" />`} />
       </div>
-      ${rows.length > shown && html`<footer><button class="btn btn-default" onClick=${() => setShown(shown + TABLE_PAGE_ROWS)}>Show earlier</button></footer>`}
+      ${rows.length > shown && html`<footer><button class="btn btn-default" onClick=${() => setShown(shown + TABLE_PAGE_ROWS)}>Show more</button></footer>`}
     <//>`;
 }
 

@@ -81,16 +81,53 @@ export function Loaded({ resource: { data, error }, children }) {
   return html`<div class="empty" role="status"><span class="spinner-border spinner-border-sm"></span>Loading</div>`;
 }
 
-/** @param columns triples of heading, cell function and optional class */
-export function Table({ rows, columns, rowKey, empty }) {
+const collator = new Intl.Collator('en', { numeric: true });
+
+/** Rows without a value come last in either direction. */
+function compare(a, b, sign) {
+  if (a == null || b == null) return (a == null) - (b == null);
+  return sign * (typeof a === 'string' ? collator.compare(a, b) : a - b);
+}
+
+/** The order of a table. A column's heading switches between ascending, descending and the order given. */
+export function useSorting(onChange) {
+  const [order, setOrder] = useState();
+  const directionOf = (heading) => (order?.heading === heading ? order.direction : undefined);
+  function toggle(heading) {
+    const direction = directionOf(heading);
+    setOrder(direction === 'descending' ? undefined : { heading, direction: direction ? 'descending' : 'ascending' });
+    onChange?.();
+  }
+  function sort(rows, columns) {
+    const key = columns.find(([heading]) => directionOf(heading))?.[3];
+    const valueOf = typeof key === 'function' ? key : (row) => row[key];
+    return key ? rows.toSorted((a, b) => compare(valueOf(a), valueOf(b), order.direction === 'ascending' ? 1 : -1)) : rows;
+  }
+  return { active: !!order, directionOf, toggle, sort };
+}
+
+/**
+ * @param columns each a heading, a cell function, an optional class and, if it can be sorted, the member or function to sort by
+ * @param limit how many rows to show, after sorting all of them
+ * @param partial whether the node has more rows than these, which sorting therefore misses
+ * @param sorting the `useSorting` of a caller that sorts the rows itself, to show one page of them
+ */
+export function Table({ rows, columns, rowKey, empty, limit, partial, sorting }) {
+  const own = useSorting();
+  const { active, directionOf, toggle } = sorting ?? own;
   if (!rows.length) return empty;
   return html`
+    ${partial && active && html`<div class="outdated" role="status">Only the rows on this page are sorted.</div>`}
     <div class="table-responsive">
       <table class="table">
-        <thead><tr>${columns.map(([heading, , style]) => html`
-          <th scope="col" class=${style}>${heading || html`<span class="visually-hidden">Actions</span>`}</th>`)}
+        <thead><tr>${columns.map(([heading, , style, sortKey]) => html`
+          <th scope="col" class=${style} aria-sort=${directionOf(heading)}>
+            ${sortKey
+              ? html`<button type="button" class="sort" onClick=${() => toggle(heading)}>${heading}</button>`
+              : heading || html`<span class="visually-hidden">Actions</span>`}
+          </th>`)}
         </tr></thead>
-        <tbody>${rows.map((row) => html`
+        <tbody>${own.sort(rows, columns).slice(0, limit).map((row) => html`
           <tr key=${rowKey?.(row)}>${columns.map(([heading, cell, style]) => html`
             <td class=${style} data-label=${heading}><div>${cell(row)}</div></td>`)}
           </tr>`)}

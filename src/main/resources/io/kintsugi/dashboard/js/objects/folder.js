@@ -158,9 +158,9 @@ function Entries({ bucket, view, rights, page }) {
       </div>`;
   }
   const columns = [
-    ['Name', nameCell],
-    ['Size', (row) => !row.folder && !row.delete_marker && format.bytes(row.size), 'number'],
-    ['Modified', (row) => !row.folder && html`<${Time} value=${row.modified} />`],
+    ['Name', nameCell, '', 'key'],
+    ['Size', (row) => !row.folder && !row.delete_marker && format.bytes(row.size), 'number', 'size'],
+    ['Modified', (row) => !row.folder && html`<${Time} value=${row.modified} />`, '', 'modified'],
     ['', (row) => !row.folder && html`<${RowActions} bucket=${bucket} rights=${rights} row=${row} />`, 'row-actions'],
   ];
   const selected = rows.filter((row) => chosen.has(row.key));
@@ -169,7 +169,8 @@ function Entries({ bucket, view, rights, page }) {
       <div class="outdated">This listing is incomplete. ${page.unreachable_origins.map(({ origin, reason }) => `${origin}: ${reason}`).join(' ')}</div>`}
     ${selectable && rows.length > 0 && html`
       <${SelectionBar} bucket=${bucket} rights=${rights} rows=${rows} selected=${selected} onSelect=${setKeys} />`}
-    <${Table} columns=${columns} rows=${rows} rowKey=${(row) => row.key} empty=${html`<${EmptyFolder} view=${view} rights=${rights} />`} />
+    <${Table} columns=${columns} rows=${rows} rowKey=${(row) => row.key} partial=${!!view.after || page.next != null}
+      empty=${html`<${EmptyFolder} view=${view} rights=${rights} />`} />
     <${Pager} bucket=${bucket} view=${view} next=${page.next}>
       ${entriesOf(page).some(isMarker) && html`
         <a class="detail" href=${bucket.link({ key: view.prefix })} title="The empty object that keeps this folder">Folder marker</a>`}

@@ -123,9 +123,9 @@ function PolicyActions({ policy: { name, built_in: builtIn, users, groups }, dir
 
 export function AccessPolicies({ directory }) {
   const columns = [
-    ['Policy', ({ name }) => html`<span class="name">${name}</span><${Detail}>${BUILT_IN.has(name) && `Built in. ${BUILT_IN.get(name)}`}<//>`],
-    ['Users', (policy) => format.someOf(policy.users), 'text-break'],
-    ['Groups', (policy) => format.someOf(policy.groups), 'text-break'],
+    ['Policy', ({ name }) => html`<span class="name">${name}</span><${Detail}>${BUILT_IN.has(name) && `Built in. ${BUILT_IN.get(name)}`}<//>`, '', 'name'],
+    ['Users', (policy) => format.someOf(policy.users), 'text-break', (policy) => policy.users.length],
+    ['Groups', (policy) => format.someOf(policy.groups), 'text-break', (policy) => policy.groups.length],
     ['', (policy) => html`<${PolicyActions} policy=${policy} directory=${directory} />`, 'row-actions'],
   ];
   return html`

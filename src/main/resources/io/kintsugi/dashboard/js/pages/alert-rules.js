@@ -132,10 +132,10 @@ function condition(rule) {
 const kindOf = (rule) => (rule.built_in ? `Built in${rule.modified ? ', changed' : ''}` : 'Custom');
 
 const COLUMNS = [
-  ['Rule', (rule) => html`<span class="name">${rule.name}</span><${Detail}>${kindOf(rule)}<//>`, 'subject'],
+  ['Rule', (rule) => html`<span class="name">${rule.name}</span><${Detail}>${kindOf(rule)}<//>`, 'subject', 'name'],
   ['Condition', (rule) => html`<code class="text-break">${condition(rule)}</code><${Detail}>${format.pairText(rule.labels)}<//>`],
   ['For', (rule) => rule.for],
-  ['Severity', (rule) => html`<${Status} value=${rule.enabled ? rule.severity : 'disabled'} />`],
+  ['Severity', (rule) => html`<${Status} value=${rule.enabled ? rule.severity : 'disabled'} />`, '', (rule) => (rule.enabled ? ['critical', 'warning', 'info'].indexOf(rule.severity) : null)],
   ['', (rule) => can('monitoring:write') && html`<${RuleActions} rule=${rule} />`, 'row-actions'],
 ];
 
@@ -151,7 +151,7 @@ function RuleTable({ rules }) {
       <input class="form-control" type="search" name="search" aria-label="Search rules" placeholder="Search by name or metric"
         onInput=${(event) => setSearch(event.target.value)} />
     </div>
-    <${Table} rows=${found.slice(0, shown)} columns=${COLUMNS} rowKey=${(rule) => rule.name} empty=${html`<${Empty} icon="search" title="No rule matches" />`} />
+    <${Table} rows=${found} limit=${shown} columns=${COLUMNS} rowKey=${(rule) => rule.name} empty=${html`<${Empty} icon="search" title="No rule matches" />`} />
     ${found.length > shown && html`<footer><button class="btn btn-default" onClick=${() => setShown(shown + PAGE_ROWS)}>Show more</button></footer>`}`;
 }
 

@@ -1,6 +1,6 @@
 import { html, useState } from '../lib.js';
 import { can, request, session, url, useResource } from '../api.js';
-import { Card, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Table, Time } from '../components.js';
+import { Card, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Table, Time, useSorting } from '../components.js';
 import * as format from '../format.js';
 import { countedObjects } from './bucket-general.js';
 import { LayoutPicker, Tolerance, layoutName, readLayout } from './bucket-layout.js';
@@ -52,18 +52,20 @@ function PagedList({ heading, rows, columns, empty }) {
   const [wanted, setPage] = useState(0);
   const lastPage = Math.max(0, Math.ceil(rows.length / PAGE_SIZE) - 1);
   const page = Math.min(wanted, lastPage);
-  const shown = rows.slice(page * PAGE_SIZE, (page + 1) * PAGE_SIZE);
-  const exposure = useResource(shown.length ? url`/api/v1/bucket-exposure?names=${shown.map(({ name }) => name)}` : null);
   const title = (row) => html`
     <a class="name" href=${routeOf(row)}><${Icon} name=${row.tree ? 'diagram-3' : 'bucket'} /> ${row.name}</a>
     ${exposure.data?.public.includes(row.name) && html` <${PublicMark} />`}<${Detail}>${row.warning}<//>`;
   const settings = (row) => (can('monitoring:read') || owns(row.name)) && html`
     <a class="btn btn-sm btn-default" href="${routeOf(row)}&settings=general" aria-label="Settings of ${row.name}">Settings</a>`;
+  const allColumns = [[heading, title, '', 'name'], ...columns, ['', settings, 'row-actions']];
+  const sorting = useSorting(() => setPage(0));
+  const shown = sorting.sort(rows, allColumns).slice(page * PAGE_SIZE, (page + 1) * PAGE_SIZE);
+  const exposure = useResource(shown.length ? url`/api/v1/bucket-exposure?names=${shown.map(({ name }) => name).sort()}` : null);
   const turn = (label, target) =>
     html`<button class="btn btn-sm btn-default" disabled=${target < 0 || target > lastPage} onClick=${() => setPage(target)}>${label}</button>`;
   return html`
     ${exposure.error && html`<div class="outdated">Could not find out which are public. ${exposure.error.message}</div>`}
-    <${Table} rows=${shown} columns=${[[heading, title], ...columns, ['', settings, 'row-actions']]} rowKey=${({ name }) => name} empty=${empty} />
+    <${Table} rows=${shown} columns=${allColumns} sorting=${sorting} rowKey=${({ name }) => name} empty=${empty} />
     ${lastPage > 0 && html`
       <footer class="actions">
         ${turn('Previous', page - 1)}${turn('Next', page + 1)}
@@ -71,7 +73,7 @@ function PagedList({ heading, rows, columns, empty }) {
       </footer>`}`;
 }
 
-const CREATED = ['Created', (row) => html`<${Time} value=${row.created_at} />`];
+const CREATED = ['Created', (row) => html`<${Time} value=${row.created_at} />`, '', 'created_at'];
 const NoMatch = () => html`<${Empty} icon="search" title="No name matches" />`;
 const matching = (rows, filter) => rows.filter(({ name }) => name.includes(filter));
 
@@ -87,9 +89,9 @@ function AllBuckets({ filter }) {
     : html`${layoutName(bucket.layout)}<${Detail}>${bucket.layout_mode === 'auto' && 'Automatic'}<//>`);
   const columns = [
     ['Layout', layout],
-    ['Objects', (bucket) => withLimit(format.count, countedObjects(bucket), bucket.quota?.max_objects), 'number'],
-    ['Size', (bucket) => withLimit(format.bytes, bucket.usage.bytes, bucket.quota?.max_bytes), 'number'],
-    ['Survives', (bucket) => (report(bucket) ? html`<${Tolerance} bucket=${report(bucket)} />` : format.MISSING)],
+    ['Objects', (bucket) => withLimit(format.count, countedObjects(bucket), bucket.quota?.max_objects), 'number', countedObjects],
+    ['Size', (bucket) => withLimit(format.bytes, bucket.usage.bytes, bucket.quota?.max_bytes), 'number', (bucket) => bucket.usage.bytes],
+    ['Survives', (bucket) => (report(bucket) ? html`<${Tolerance} bucket=${report(bucket)} />` : format.MISSING), '', (bucket) => report(bucket)?.survives_losses],
     ['Versioning', (bucket) => bucket.versioning ?? 'Off'],
     CREATED,
   ];

@@ -125,10 +125,10 @@ function ChannelTable({ channels }) {
     <${ChannelActions} channel=${channel} last=${!channels.some((other) => other !== channel && other.enabled)}
       onTested=${(outcome) => setTests((old) => new Map(old).set(channel.name, outcome))} />`;
   const columns = [
-    ['Channel', (channel) => html`<span class="name">${channel.name}</span><${Detail}>${TYPES.get(channel.type)}: ${channel.endpoint ?? channel.to.join(', ')}<//>`],
+    ['Channel', (channel) => html`<span class="name">${channel.name}</span><${Detail}>${TYPES.get(channel.type)}: ${channel.endpoint ?? channel.to.join(', ')}<//>`, '', 'name'],
     ['Receives', (channel) => html`${SEVERITIES.get(channel.min_severity)}<${Detail}>${format.pairText(channel.matchers)}<//>`],
     ['State', (channel) => html`<${ChannelState} channel=${channel} test=${tests.get(channel.name)} />`],
-    ['Last alert sent', (channel) => html`<${Time} value=${channel.last_delivered_at} fallback="Never" />`],
+    ['Last alert sent', (channel) => html`<${Time} value=${channel.last_delivered_at} fallback="Never" />`, '', 'last_delivered_at'],
     ['', (channel) => can('monitoring:write') && actions(channel), 'row-actions'],
   ];
   const empty = html`<${Empty} icon="send" title="Nobody is notified of alerts">A channel sends them by e-mail, to a webhook or to Alertmanager.<//>`;

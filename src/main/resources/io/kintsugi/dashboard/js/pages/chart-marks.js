@@ -64,9 +64,9 @@ export const MarkKey = () => html`
 const endOf = (mark) => mark.toMillis ?? mark.resolvedMillis;
 
 const COLUMNS = [
-  ['Event', (mark) => mark.label, 'subject'],
-  ['Kind', (mark) => html`<${Status} tone=${mark.tone}>${mark.kind}<//>`],
-  ['From', (mark) => localTime(mark.fromMillis)],
+  ['Event', (mark) => mark.label, 'subject', 'label'],
+  ['Kind', (mark) => html`<${Status} tone=${mark.tone}>${mark.kind}<//>`, '', 'kind'],
+  ['From', (mark) => localTime(mark.fromMillis), '', 'fromMillis'],
   ['Until', (mark) => (endOf(mark) ? localTime(endOf(mark)) : 'Still firing')],
 ];
 
@@ -75,7 +75,7 @@ export function MarkList({ marks, omission }) {
   return html`
     <${Card} title="Alerts and heals in this range" id="marks">
       ${omission && html`<div class="outdated">Some may be missing. ${omission}</div>`}
-      <${Table} rows=${marks.slice(0, shown)} columns=${COLUMNS} empty=${!omission && html`<${Empty} icon="check2-circle" title="None" />`} />
-      ${marks.length > shown && html`<footer><button class="btn btn-default" onClick=${() => setShown(shown + 5 * PAGE_ROWS)}>Show earlier</button></footer>`}
+      <${Table} rows=${marks} limit=${shown} columns=${COLUMNS} empty=${!omission && html`<${Empty} icon="check2-circle" title="None" />`} />
+      ${marks.length > shown && html`<footer><button class="btn btn-default" onClick=${() => setShown(shown + 5 * PAGE_ROWS)}>Show more</button></footer>`}
     <//>`;
 }

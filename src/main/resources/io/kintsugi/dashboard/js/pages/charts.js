@@ -111,11 +111,11 @@ function summarizeOperations(counts, latencies) {
 }
 
 const OPERATION_COLUMNS = [
-  ['Operation', ({ name }) => html`<span class="name">${name === 'unknown' ? 'Not authenticated or not understood' : name}</span>`],
-  ['Requests', (row) => format.count(row.requests), 'number'],
-  ['Client errors', (row) => format.count(row.clientErrors), 'number'],
-  ['Server errors', (row) => format.count(row.serverErrors), 'number'],
-  ...['p50', 'p95', 'p99'].map((name) => [name, (row) => seconds(row[name]), 'number']),
+  ['Operation', ({ name }) => html`<span class="name">${name === 'unknown' ? 'Not authenticated or not understood' : name}</span>`, '', 'name'],
+  ['Requests', (row) => format.count(row.requests), 'number', 'requests'],
+  ['Client errors', (row) => format.count(row.clientErrors), 'number', 'clientErrors'],
+  ['Server errors', (row) => format.count(row.serverErrors), 'number', 'serverErrors'],
+  ...['p50', 'p95', 'p99'].map((name) => [name, (row) => seconds(row[name]), 'number', name]),
 ];
 
 /** A choice that is kept in the URL. It also offers a value that only the URL names. */

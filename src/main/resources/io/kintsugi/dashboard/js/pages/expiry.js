@@ -153,8 +153,8 @@ function RulesCard({ title, scope, policy, editable, empty }) {
     <${DialogButton} dialog=${html`<${RuleDialog} scope=${scope} original=${rule} />`}>Edit<//>
     <${DialogButton} dialog=${html`<${RemoveRuleDialog} scope=${scope} rule=${rule} />`}>Remove<//>`;
   const columns = [
-    ['Rule', (rule) => html`<strong>${rule.id}</strong>`, 'wraps'],
-    ['Prefix', (rule) => (rule.prefix ? html`<code>${rule.prefix}</code>` : 'Every key'), 'wraps'],
+    ['Rule', (rule) => html`<strong>${rule.id}</strong>`, 'wraps', 'id'],
+    ['Prefix', (rule) => (rule.prefix ? html`<code>${rule.prefix}</code>` : 'Every key'), 'wraps', 'prefix'],
     ['Deletes', describeRule, 'wraps'],
     ['State', (rule) => html`<${Status} value=${rule.enabled ? 'enabled' : 'disabled'} />`],
     ...(editable ? [['', actions, 'row-actions']] : []),

@@ -15,11 +15,11 @@ function ConfirmOrphans({ origin: { id, state } }) {
 }
 
 const COLUMNS = [
-  ['Origin', ({ id, state }) => html`<strong>${id}</strong><${Detail}><${Advice} text=${state} /><//>`, 'subject'],
-  ['To delete', (origin) => format.bytes(origin.pending_bytes), 'number'],
-  ['To compact', (origin) => format.bytes(origin.reclaimable_bytes), 'number'],
-  ['Quarantined', (origin) => format.bytes(origin.quarantined_bytes), 'number'],
-  ['Freed', (origin) => format.bytes(origin.collected_bytes), 'number'],
+  ['Origin', ({ id, state }) => html`<strong>${id}</strong><${Detail}><${Advice} text=${state} /><//>`, 'subject', 'id'],
+  ['To delete', (origin) => format.bytes(origin.pending_bytes), 'number', 'pending_bytes'],
+  ['To compact', (origin) => format.bytes(origin.reclaimable_bytes), 'number', 'reclaimable_bytes'],
+  ['Quarantined', (origin) => format.bytes(origin.quarantined_bytes), 'number', 'quarantined_bytes'],
+  ['Freed', (origin) => format.bytes(origin.collected_bytes), 'number', 'collected_bytes'],
   ['', (origin) => html`<${ConfirmOrphans} origin=${origin} />`, 'row-actions'],
 ];
 

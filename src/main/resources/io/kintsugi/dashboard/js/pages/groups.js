@@ -60,8 +60,8 @@ function GroupActions({ group, directory }) {
 
 export function Groups({ directory }) {
   const columns = [
-    ['Group', (group) => html`<span class="name">${group.name}</span> ${group.disabled && html`<${Status} value="disabled" tone="warning" />`}`],
-    ['Members', (group) => format.someOf(group.members), 'text-break'],
+    ['Group', (group) => html`<span class="name">${group.name}</span> ${group.disabled && html`<${Status} value="disabled" tone="warning" />`}`, '', 'name'],
+    ['Members', (group) => format.someOf(group.members), 'text-break', (group) => group.members.length],
     ['Policies', (group) => format.someOf(group.policies), 'text-break'],
     ['Permissions', (group) => format.someOf(permissionLabels(group.permissions))],
     ['', (group) => html`<${GroupActions} group=${group} directory=${directory} />`, 'row-actions'],

@@ -20,9 +20,9 @@ function Outcome({ item: { outcome, notes }, dryRun }) {
 function Report({ report: { dry_run: dryRun, outcomes, items }, onImport }) {
   const rank = ({ outcome, notes }) => (outcome === 'skipped' ? 0 : notes.length ? 1 : 2);
   const columns = [
-    ['Name', (item) => html`<span class="name">${item.name}</span>`],
-    ['Kind', (item) => format.words(item.kind)],
-    ['Result', (item) => html`<${Outcome} item=${item} dryRun=${dryRun} />`],
+    ['Name', (item) => html`<span class="name">${item.name}</span>`, '', 'name'],
+    ['Kind', (item) => format.words(item.kind), '', 'kind'],
+    ['Result', (item) => html`<${Outcome} item=${item} dryRun=${dryRun} />`, '', 'outcome'],
     ['Not translated', (item) => item.notes.map((note) => html`<div>${note}</div>`), 'text-break'],
   ];
   return html`

@@ -118,8 +118,8 @@ function PassStats({ pass }) {
 
 const ISSUE_COLUMNS = [
   ['Object', ({ bucket, key, version_id: version }) => html`
-    <span class="name">${key == null ? bucket || 'All buckets' : `${bucket}/${key}`}</span><${Detail}>${version && version !== 'null' && `Version ${version}`}<//>`, 'subject'],
-  ['Kind', ({ code, error }) => html`<${Status} tone=${error ? 'danger' : 'secondary'}>${ISSUE_NAMES[code] ?? format.words(code)}<//>`],
+    <span class="name">${key == null ? bucket || 'All buckets' : `${bucket}/${key}`}</span><${Detail}>${version && version !== 'null' && `Version ${version}`}<//>`, 'subject', (issue) => `${issue.bucket}/${issue.key ?? ''}`],
+  ['Kind', ({ code, error }) => html`<${Status} tone=${error ? 'danger' : 'secondary'}>${ISSUE_NAMES[code] ?? format.words(code)}<//>`, '', 'code'],
   ['Details', (issue) => issue.message, 'text-break'],
 ];
 
@@ -137,9 +137,9 @@ function Space({ space: { layout, free_bytes: free, buckets } }) {
   const fits = (bytes) => free == null || bytes <= free;
   const total = buckets.reduce((sum, bucket) => sum + bucket.disk_bytes, 0);
   const columns = [
-    ['Bucket', (row) => html`<span class="name">${row.bucket}</span>`],
-    ['To copy', (row) => format.bytes(row.bytes), 'number'],
-    ['Needs on the disks', (row) => format.bytes(row.disk_bytes), 'number'],
+    ['Bucket', (row) => html`<span class="name">${row.bucket}</span>`, '', 'bucket'],
+    ['To copy', (row) => format.bytes(row.bytes), 'number', 'bytes'],
+    ['Needs on the disks', (row) => format.bytes(row.disk_bytes), 'number', 'disk_bytes'],
     ['Fits now', (row) => (fits(row.disk_bytes) ? 'Yes' : html`<${Status} tone="danger">No<//>`)],
   ];
   return buckets.length > 0 && html`
@@ -184,8 +184,8 @@ const COLUMNS = [
   ['Import', (job) => html`<a class="name" href=${importLink(job.id)}>${job.id}</a><${Detail}>${job.endpoint}<//>`, 'subject'],
   ['State', (job) => html`<${State} job=${job} /><${Detail}>${job.reason}<//>`],
   ['Progress', (job) => html`<${PassProgress} job=${job} />`, 'meter'],
-  ['Errors', (job) => format.count(job.pass?.errors), 'number'],
-  ['Started', (job) => html`<${Time} value=${job.created_at} />`],
+  ['Errors', (job) => format.count(job.pass?.errors), 'number', (job) => job.pass?.errors],
+  ['Started', (job) => html`<${Time} value=${job.created_at} />`, '', 'created_at'],
   ['', (job) => html`<a class="btn btn-sm btn-default" href=${importLink(job.id)}>Manage</a>`, 'row-actions'],
 ];
 

@@ -154,11 +154,11 @@ function Access({ credential: { permissions = [], grants, policy, user } }) {
 
 function CredentialTable({ heading, actions, ...table }) {
   const columns = [
-    [heading, (row) => html`<${Subject} credential=${row} />`, 'subject'],
-    ['User', (row) => row.user, 'text-break'],
+    [heading, (row) => html`<${Subject} credential=${row} />`, 'subject', idOf],
+    ['User', (row) => row.user, 'text-break', 'user'],
     ['Access', (row) => html`<${Access} credential=${row} />`],
-    ['Created', (row) => html`<${Time} value=${row.created_at} />`],
-    ['Expires', (row) => (row.expired ? html`<${Status} value="expired" tone="danger" />` : html`<${Time} value=${row.expires_at} fallback="Never" />`)],
+    ['Created', (row) => html`<${Time} value=${row.created_at} />`, '', 'created_at'],
+    ['Expires', (row) => (row.expired ? html`<${Status} value="expired" tone="danger" />` : html`<${Time} value=${row.expires_at} fallback="Never" />`), '', 'expires_at'],
     ['', (row) => html`<${actions} credential=${row} />`, 'row-actions'],
   ];
   const textOf = (row) => [idOf(row), row.user, row.description, ...Object.keys(row.grants), row.disabled ? 'disabled' : '', row.expired ? 'expired' : ''];

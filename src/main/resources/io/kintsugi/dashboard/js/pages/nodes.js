@@ -50,14 +50,14 @@ function MachineLoss() {
 
 export function Nodes({ self, clustered, nodes, outdated, stale, database }) {
   const columns = [
-    ['Node', (node) => html`<strong class="name">${node.name}</strong>${clustered && node.name === self && ' (serves this page)'}<${Detail}>${node.address}<//>`],
+    ['Node', (node) => html`<strong class="name">${node.name}</strong>${clustered && node.name === self && ' (serves this page)'}<${Detail}>${node.address}<//>`, '', 'name'],
     ['State', (node) => html`
       <${Status} value=${node.state} />
-      ${node.failed_services.map(({ service, problem }) => html`<${Detail}>${service}: <${Advice} text=${problem} /><//>`)}`],
+      ${node.failed_services.map(({ service, problem }) => html`<${Detail}>${service}: <${Advice} text=${problem} /><//>`)}`, '', 'state'],
     ['Origins', (node) => html`
       ${node.origins_up} of ${node.origins.length} up<${Detail}>${node.origins_draining > 0 && `${node.origins_draining} draining`}<//>`],
-    ['Version', (node) => html`${node.version}<${Detail}>${outdated.includes(node.name) && 'Not upgraded yet'}<//>`],
-    ['Started', (node) => html`<${Time} value=${node.started_at} />`],
+    ['Version', (node) => html`${node.version}<${Detail}>${outdated.includes(node.name) && 'Not upgraded yet'}<//>`, '', 'version'],
+    ['Started', (node) => html`<${Time} value=${node.started_at} />`, '', 'started_at'],
     ['', (node) => can('admin') && clustered && html`<${NodeActions} node=${node} />`, 'row-actions'],
   ];
   return html`

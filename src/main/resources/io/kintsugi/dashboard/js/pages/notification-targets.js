@@ -65,12 +65,12 @@ const countSince = (count, word, time, reason) => html`
   ${format.count(count)}${count > 0 && time && html`<${Detail}>${word} <${Time} value=${time} />${reason && `: ${reason}`}<//>`}`;
 
 const COLUMNS = [
-  ['Target', ({ name, endpoint, arn }) => html`<span class="name">${name}</span><${Detail}>${endpoint}<//><${Detail}>${arn}<//>`, 'subject'],
+  ['Target', ({ name, endpoint, arn }) => html`<span class="name">${name}</span><${Detail}>${endpoint}<//><${Detail}>${arn}<//>`, 'subject', 'name'],
   ['State', (target) => html`<${State} target=${target} />`],
-  ['Buckets', (target) => format.count(target.buckets)],
-  ['Waiting', (target) => countSince(target.pending, 'Oldest', target.pending_since)],
-  ['Delivered', (target) => countSince(target.delivered, 'Last', target.last_delivered_at)],
-  ['Dropped', (target) => countSince(target.dropped, 'Last', target.last_dropped_at, target.last_drop_reason)],
+  ['Buckets', (target) => format.count(target.buckets), '', 'buckets'],
+  ['Waiting', (target) => countSince(target.pending, 'Oldest', target.pending_since), '', 'pending'],
+  ['Delivered', (target) => countSince(target.delivered, 'Last', target.last_delivered_at), '', 'delivered'],
+  ['Dropped', (target) => countSince(target.dropped, 'Last', target.last_dropped_at, target.last_drop_reason), '', 'dropped'],
   ['', (target) => html`<${TargetActions} target=${target} />`, 'row-actions'],
 ];
 

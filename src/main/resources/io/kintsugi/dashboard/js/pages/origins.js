@@ -17,12 +17,12 @@ function NodesAndOrigins({ origins, nodes }) {
   const healing = useHealing();
   const blocked = blockedRebuild(healing.outages);
   const columns = [
-    ['Origin', (origin) => html`<strong>${origin.id}</strong><${Detail}>${origin.path}<//>`, 'subject'],
-    ...(nodes.data?.clustered ? [['Node', (origin) => origin.node ?? format.MISSING, 'text-nowrap']] : []),
-    ['Kind', (origin) => html`${KINDS[origin.kind] ?? format.MISSING}<${Detail}>${origin.role === 'files' ? 'Plain files of trees' : origin.encrypted ? 'Encrypted' : 'Not encrypted'}<//>`, 'text-nowrap'],
-    ['Health', (origin) => html`<${Health} origin=${origin} healing=${healing} />`, 'meter'],
-    ['Space', (origin) => html`<${Space} origin=${origin} />`, 'meter'],
-    ['Latency', (origin) => format.millis(origin.latency_p50_ms), 'number'],
+    ['Origin', (origin) => html`<strong>${origin.id}</strong><${Detail}>${origin.path}<//>`, 'subject', 'id'],
+    ...(nodes.data?.clustered ? [['Node', (origin) => origin.node ?? format.MISSING, 'text-nowrap', 'node']] : []),
+    ['Kind', (origin) => html`${KINDS[origin.kind] ?? format.MISSING}<${Detail}>${origin.role === 'files' ? 'Plain files of trees' : origin.encrypted ? 'Encrypted' : 'Not encrypted'}<//>`, 'text-nowrap', 'kind'],
+    ['Health', (origin) => html`<${Health} origin=${origin} healing=${healing} />`, 'meter', 'health'],
+    ['Space', (origin) => html`<${Space} origin=${origin} />`, 'meter', (origin) => (origin.total_bytes ? origin.free_bytes : null)],
+    ['Latency', (origin) => format.millis(origin.latency_p50_ms), 'number', 'latency_p50_ms'],
     ['', ({ id }) => html`<${ManageButton} id=${id} />`, 'row-actions'],
   ];
   return html`

@@ -101,12 +101,12 @@ function Verified({ bucket: { verified_share: share, verified_share_estimated: e
 }
 
 const BUCKET_COLUMNS = [
-  ['Bucket', (row) => html`<a class="name" href=${url`#/buckets?bucket=${row.bucket}`}>${row.bucket}</a>`],
+  ['Bucket', (row) => html`<a class="name" href=${url`#/buckets?bucket=${row.bucket}`}>${row.bucket}</a>`, '', 'bucket'],
   ['Layout', (row) => layoutName(row.layout)],
-  ['Objects', (row) => format.count(row.objects), 'number'],
-  ['Size', (row) => format.bytes(row.bytes), 'number'],
-  ['Survives', (row) => html`<${Tolerance} bucket=${row} />`],
-  ['Verified', (row) => html`<${Verified} bucket=${row} />`, 'text-nowrap'],
+  ['Objects', (row) => format.count(row.objects), 'number', 'objects'],
+  ['Size', (row) => format.bytes(row.bytes), 'number', 'bytes'],
+  ['Survives', (row) => html`<${Tolerance} bucket=${row} />`, '', 'survives_losses'],
+  ['Verified', (row) => html`<${Verified} bucket=${row} />`, 'text-nowrap', 'verified_share'],
 ];
 
 function TreeState({ tree }) {
@@ -115,11 +115,11 @@ function TreeState({ tree }) {
 }
 
 const TREE_COLUMNS = [
-  ['Tree', ({ name }) => html`<a class="name" href=${url`#/buckets?tree=${name}`}>${name}</a>`],
+  ['Tree', ({ name }) => html`<a class="name" href=${url`#/buckets?tree=${name}`}>${name}</a>`, '', 'name'],
   ['Sources', ({ origins, unreachable_origins: down }) => `${origins.length - down.length} of ${origins.length} up`, 'text-nowrap'],
-  ['Files', (tree) => format.count(tree.replicas?.files), 'number'],
+  ['Files', (tree) => format.count(tree.replicas?.files), 'number', (tree) => tree.replicas?.files],
   ['State', (tree) => html`<${TreeState} tree=${tree} />`],
-  ['Verified', (tree) => html`<${Time} value=${tree.verified_at} fallback="Not yet" /><${Detail}>${tree.verifying && 'In progress'}<//>`],
+  ['Verified', (tree) => html`<${Time} value=${tree.verified_at} fallback="Not yet" /><${Detail}>${tree.verifying && 'In progress'}<//>`, '', 'verified_at'],
   ['', ({ name, verifying }) => can('admin') && !verifying && html`
     <${ActionButton} action=${() => request('POST', url`/api/v1/trees/${name}/verify`)} done="Verification started">Verify now<//>`, 'row-actions'],
 ];
@@ -127,7 +127,7 @@ const TREE_COLUMNS = [
 /** Shows the rows that are most at risk, and links to the rest. */
 function RiskTable({ rows, risk, noun, ...table }) {
   return html`
-    <${Table} rows=${rows.toSorted((a, b) => risk(b) - risk(a)).slice(0, MAX_ROWS)} ...${table} />
+    <${Table} rows=${rows.toSorted((a, b) => risk(b) - risk(a))} limit=${MAX_ROWS} ...${table} />
     ${rows.length > MAX_ROWS && html`<footer><a href="#/buckets">${format.plural(rows.length - MAX_ROWS, `more ${noun}`)}</a></footer>`}`;
 }
 

@@ -107,7 +107,7 @@ function Result({ result, current, ...chart }) {
   const groups = groupsOf(result, current);
   const columns = [
     [current.groupBy.join(', ') || 'Group', (group) => html`<span class="name">${group.name}</span>`],
-    ...current.functions.map((name) => [FUNCTIONS.get(name), (group) => formatterOf(result.metric, name)(group[name]), 'number']),
+    ...current.functions.map((name) => [FUNCTIONS.get(name), (group) => formatterOf(result.metric, name)(group[name]), 'number', name]),
   ];
   return html`
     ${result.is_partial && html`

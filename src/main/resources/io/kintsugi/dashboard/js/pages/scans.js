@@ -64,15 +64,15 @@ function IssuesDialog({ scanId }) {
   const [after, setAfter] = useState();
   const path = url`/admin/scan/${scanId}/status` + (after ? url`?issues_after=${after}` : '');
   const columns = [
-    ['Object', (issue) => html`<${ObjectLink} item=${issue} /><${Detail}>${issue.description}<//>`],
-    ['Issue', (issue) => format.words(issue.issue_type), 'text-nowrap'],
-    ['Severity', (issue) => html`<${Status} value=${issue.severity} />`],
+    ['Object', (issue) => html`<${ObjectLink} item=${issue} /><${Detail}>${issue.description}<//>`, '', (issue) => `${issue.bucket}/${issue.object}`],
+    ['Issue', (issue) => format.words(issue.issue_type), 'text-nowrap', 'issue_type'],
+    ['Severity', (issue) => html`<${Status} value=${issue.severity} />`, '', (issue) => ['Critical', 'High', 'Medium', 'Low'].indexOf(issue.severity)],
   ];
   return html`
     <${Dialog} title="Issues found by ${scanId}" wide>
       <${Loaded} resource=${useResource(path, [], 0)}>
         ${(scan) => html`
-          <${Table} rows=${scan.issues} columns=${columns} empty=${html`<${Empty} title="No more issues" />`} />
+          <${Table} rows=${scan.issues} columns=${columns} partial=${!!(after || scan.issues_next)} empty=${html`<${Empty} title="No more issues" />`} />
           ${scan.issues_next && html`<footer><button class="btn btn-default" onClick=${() => setAfter(scan.issues_next)}>Next page</button></footer>`}`}
       <//>
     <//>`;

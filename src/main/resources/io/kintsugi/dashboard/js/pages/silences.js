@@ -41,9 +41,9 @@ const EndButton = ({ silence }) => html`
 
 const COLUMNS = [
   ['Labels', (silence) => html`<code class="name">${format.pairText(silence.matchers)}</code>`],
-  ['Reason', (silence) => html`<span class="text-break">${silence.comment}</span><${Detail}>By ${silence.created_by}<//>`],
+  ['Reason', (silence) => html`<span class="text-break">${silence.comment}</span><${Detail}>By ${silence.created_by}<//>`, '', 'comment'],
   ['State', ({ starts_at: start }) => (Date.parse(start) > Date.now() ? html`Starts <${Time} value=${start} />` : html`<${Status} value="active" />`)],
-  ['Ends', (silence) => html`<${Time} value=${silence.ends_at} />`],
+  ['Ends', (silence) => html`<${Time} value=${silence.ends_at} />`, '', 'ends_at'],
   ['', (silence) => can('monitoring:write') && html`<${EndButton} silence=${silence} />`, 'row-actions'],
 ];
 

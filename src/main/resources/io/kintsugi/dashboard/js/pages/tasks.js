@@ -123,13 +123,13 @@ function TaskProgress({ task: { id, progress } }) {
 
 const TASK_COLUMNS = [
   ['Task', (task) => html`
-    <strong>${taskName(task)}</strong><${Detail}>${taskSubject(task)}<//><${Detail}><${Advice} text=${task.reason} /><//>`, 'subject'],
+    <strong>${taskName(task)}</strong><${Detail}>${taskSubject(task)}<//><${Detail}><${Advice} text=${task.reason} /><//>`, 'subject', taskName],
   ['State', ({ state, runs }) => html`
     <${Status} value=${state} tone=${state === 'unknown' ? 'warning' : undefined} />
-    <${Detail}>${runs?.consecutive_failures > 0 && `${format.plural(runs.consecutive_failures, 'failure')} in a row`}<//>`, 'text-nowrap'],
+    <${Detail}>${runs?.consecutive_failures > 0 && `${format.plural(runs.consecutive_failures, 'failure')} in a row`}<//>`, 'text-nowrap', 'state'],
   ['Progress', (task) => html`<${TaskProgress} task=${task} />`, 'meter'],
-  ['Last success', ({ runs }) => html`<${Time} value=${runs?.last_success} fallback=${runs ? 'Not yet' : undefined} />`],
-  ['Node', (task) => task.node ?? format.MISSING],
+  ['Last success', ({ runs }) => html`<${Time} value=${runs?.last_success} fallback=${runs ? 'Not yet' : undefined} />`, '', (task) => task.runs?.last_success],
+  ['Node', (task) => task.node ?? format.MISSING, '', 'node'],
   ['', (task) => html`
     ${task.kind === 'gc' && html`<${DialogButton} dialog=${html`<${GarbageDialog} />`}>Details<//>`}<${TaskActions} task=${task} />`, 'row-actions'],
 ];
@@ -151,7 +151,7 @@ function BackgroundWork() {
     <${Card} title="Background work" id="tasks" actions=${toggle}>
       <${Loaded} resource=${resource}>
         ${() => html`
-          <${Table} rows=${rows.slice(0, limit)} columns=${TASK_COLUMNS} rowKey=${(task) => task.id}
+          <${Table} rows=${rows} limit=${limit} columns=${TASK_COLUMNS} rowKey=${(task) => task.id}
             empty=${html`<${Empty} icon="check-circle" title="Nothing is running or failing" />`} />`}
       <//>
       ${rows.length > limit && html`

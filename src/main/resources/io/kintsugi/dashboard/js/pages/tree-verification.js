@@ -47,8 +47,8 @@ const SOURCE_COLUMNS = [
 ];
 
 const CORRUPT_COLUMNS = [
-  ['File', (copy) => html`<code>${describeSource(copy)}</code>`, 'wraps'],
-  ['Size', (copy) => format.bytes(copy.size), 'number'],
+  ['File', (copy) => html`<code>${describeSource(copy)}</code>`, 'wraps', describeSource],
+  ['Size', (copy) => format.bytes(copy.size), 'number', 'size'],
   ['Heal', ({ status, reason }) => html`<${Status} value=${status} tone=${REPAIR_STATES[status]} /><${Detail}>${reason}<//>`],
 ];
 
@@ -64,7 +64,7 @@ function DamageCard({ corrupt }) {
   const more = html`<button class="btn btn-sm btn-default" onClick=${() => setShown(shown + PAGE_SIZE)}>Show more</button>`;
   return html`
     <${Card} title="Damaged copies" id="corrupt" actions=${corrupt.length > shown && more}>
-      <${Table} rows=${corrupt.slice(0, shown)} columns=${CORRUPT_COLUMNS} />
+      <${Table} rows=${corrupt} limit=${shown} columns=${CORRUPT_COLUMNS} />
     <//>`;
 }
 

@@ -254,7 +254,7 @@ function Users({ directory }) {
       <span class="name">${user.name}</span>${' '}
       ${user.disabled && html`<${Status} value="disabled" tone="warning" />`}
       ${isSignedInAs(user.name) && html`<${Status} tone="info">You<//>`}
-      <${Detail}>${describeOrigin(user)}<//>`],
+      <${Detail}>${describeOrigin(user)}<//>`, '', 'name'],
     ['Permissions', (user) => format.someOf(permissionLabels(user.permissions))],
     ['Groups', (user) => format.someOf(user.groups), 'text-break'],
     ['Policies', (user) => format.someOf(user.policies), 'text-break'],

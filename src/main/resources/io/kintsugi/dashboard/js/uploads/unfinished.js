@@ -36,8 +36,8 @@ function UnfinishedDialog({ bucket, prefix }) {
   const columns = [
     ['File', (upload) => html`
       <span class="name">${upload.key.slice(prefix.length)}</span>
-      <${Detail}>${upload.expires_when_idle ? 'Discarded a day after its last part' : 'Started over S3; kept unless an expiry rule ends it'}<//>`],
-    ['Started', (upload) => html`<${Time} value=${upload.created_at} />`],
+      <${Detail}>${upload.expires_when_idle ? 'Discarded a day after its last part' : 'Started over S3; kept unless an expiry rule ends it'}<//>`, '', 'key'],
+    ['Started', (upload) => html`<${Time} value=${upload.created_at} />`, '', 'created_at'],
     ['Stored', (upload) => html`<${StoredSize} bucket=${bucket} upload=${upload} />`, 'number'],
     ['', (upload) => html`<${DiscardButton} bucket=${bucket} upload=${upload} />`, 'row-actions'],
   ];
@@ -49,7 +49,7 @@ function UnfinishedDialog({ bucket, prefix }) {
       </p>
       <${Loaded} resource=${useUnfinished(bucket, prefix, after)}>
         ${(page) => html`
-          <${Table} rows=${ofOthers(page)} columns=${columns} rowKey=${(upload) => upload.id}
+          <${Table} rows=${ofOthers(page)} columns=${columns} rowKey=${(upload) => upload.id} partial=${!!after || page.truncated}
             empty=${html`<${Empty} icon="check-circle" title="No unfinished uploads" />`} />
           ${(after || page.truncated) && html`
             <footer>

@@ -1,4 +1,4 @@
-/// Commands for scans, heals, garbage collection and retention.
+/// Commands for scans, heals, garbage collection and expiry.
 @NullMarked
 package io.kintsugi.tool.cli.command.maintenance;
 

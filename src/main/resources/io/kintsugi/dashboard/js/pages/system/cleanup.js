@@ -31,13 +31,13 @@ const ConfirmOrphans = ({ origin }) => html`
 const filesAndBytes = (files, bytes) => html`${format.bytes(bytes)}<${Detail}>${format.plural(files, 'file')}<//>`;
 
 const COLUMNS = [
-  ['Origin', (origin) => html`<span class="name">${origin.id}</span>`],
+  ['Origin', (origin) => html`<span class="name">${origin.id}</span>`, '', 'id'],
   ['Last pass', (origin) => html`<${Outcome} origin=${origin} />`],
-  ['To delete', (origin) => filesAndBytes(origin.pending_files, origin.pending_bytes), 'number'],
-  ['To compact', (origin) => html`${format.bytes(origin.reclaimable_bytes)}<${Detail}>${format.plural(origin.sparse_packs, 'pack')}<//>`, 'number'],
-  ['Orphans', (origin) => format.plural(origin.orphans, 'file'), 'number'],
-  ['Quarantined', (origin) => filesAndBytes(origin.quarantined, origin.quarantined_bytes), 'number'],
-  ['Freed', (origin) => filesAndBytes(origin.collected_files, origin.collected_bytes), 'number'],
+  ['To delete', (origin) => filesAndBytes(origin.pending_files, origin.pending_bytes), 'number', 'pending_bytes'],
+  ['To compact', (origin) => html`${format.bytes(origin.reclaimable_bytes)}<${Detail}>${format.plural(origin.sparse_packs, 'pack')}<//>`, 'number', 'reclaimable_bytes'],
+  ['Orphans', (origin) => format.plural(origin.orphans, 'file'), 'number', 'orphans'],
+  ['Quarantined', (origin) => filesAndBytes(origin.quarantined, origin.quarantined_bytes), 'number', 'quarantined_bytes'],
+  ['Freed', (origin) => filesAndBytes(origin.collected_files, origin.collected_bytes), 'number', 'collected_bytes'],
   ['', (origin) => can('admin') && awaitsConfirmation(origin) && html`<${ConfirmOrphans} origin=${origin} />`, 'row-actions'],
 ];
 

@@ -59,7 +59,7 @@ function LoggingCard({ verticles }) {
 }
 
 const COLUMNS = [
-  ['Service', (verticle) => html`<span class="name">${verticle.name}</span>`],
+  ['Service', (verticle) => html`<span class="name">${verticle.name}</span>`, '', 'name'],
   ['State', ({ state, problem }) => html`<${Status} value=${state === 'failed' ? 'failed' : problem ? 'degraded' : 'up'} /><${Detail}>${problem}<//>`],
   ['Instances', (verticle) => verticle.instances, 'number'],
 ];
