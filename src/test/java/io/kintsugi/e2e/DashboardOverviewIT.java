@@ -1,6 +1,5 @@
 package io.kintsugi.e2e;
 
-import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -10,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -18,7 +18,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
 
-/// Tests the overview's verdict, and the controls of tasks, origins and the pool, and what all tables and dialogs share.
+/// Tests the overview's verdict, and the controls of tasks, origins and the pool, and what all
+/// tables and dialogs share.
 class DashboardOverviewIT extends DashboardFixture {
   /// Evaluates the verdict for a healthy system, after the statements at `CHANGE` have changed its
   /// responses `d` or, to make one fail, its inputs `i`.
@@ -220,8 +221,9 @@ class DashboardOverviewIT extends DashboardFixture {
   @Test
   void tableIsSortedByValueWithTheKeyboardAndAdmitsToSortingOnePage() {
     admin("PUT", "/api/v1/buckets/sorted", "{}");
-    Map.of("a", 2_000, "b", 30, "c", 100).forEach((key, size) ->
-        admin("PUT", "/api/v1/buckets/sorted/content?key=" + key, "x".repeat(size)));
+    Map.of("a", 2_000, "b", 30, "c", 100)
+        .forEach((key, size) ->
+            admin("PUT", "/api/v1/buckets/sorted/content?key=" + key, "x".repeat(size)));
     open("buckets?bucket=sorted");
     browser.awaitText("#objects tbody", "2 kB");
     var heading = browser.driver().findElement(By.xpath("//th/button[.='Size']"));
@@ -278,7 +280,10 @@ class DashboardOverviewIT extends DashboardFixture {
   @Test
   void actionsOfKeysAndUsersAreNotCutOff() {
     admin("POST", "/api/v1/users", "{\"name\": \"backup-operator\"}");
-    admin("POST", "/api/v1/keys", "{\"user\": \"backup-operator\", \"grants\": {\"photos\": \"read\"}}");
+    admin(
+        "POST",
+        "/api/v1/keys",
+        "{\"user\": \"backup-operator\", \"grants\": {\"photos\": \"read\"}}");
     for (var page : List.of("keys", "users")) {
       open(page);
       browser.awaitText("#" + page, "backup-operator");
@@ -299,7 +304,8 @@ class DashboardOverviewIT extends DashboardFixture {
     assertThat(browser.driver().executeScript(script, selector)).isEqualTo("");
   }
 
-  @Test void outageShowsCountdownAndIsRebuiltOnRequest() throws IOException {
+  @Test
+  void outageShowsCountdownAndIsRebuiltOnRequest() throws IOException {
     var disk = node.data().resolve("origins/disk-4");
     var pulled = Files.move(disk, temp.resolve("pulled"));
     try {

@@ -1,9 +1,9 @@
 package io.kintsugi.common.config;
 
-import java.util.HashSet;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -93,10 +93,12 @@ public sealed class ServeOptions extends NodeOptions permits RecoverOptions {
   /// `/srv/disks/a/kintsugi` is `disks-a`. Depends only on the path, so that disks can be added,
   /// removed and listed in any order.
   public static String originId(Path path) {
-    var id = path.toString().toLowerCase(Locale.ROOT)
-        .replaceFirst("(?<=.)(/kintsugi|/data)+$", "")
-        .replaceFirst(".*(/[^/]+/[^/]+)$", "$1")
-        .replaceAll("[^a-z0-9]+", "-");
+    var id =
+        path.toString()
+            .toLowerCase(Locale.ROOT)
+            .replaceFirst("(?<=.)(/kintsugi|/data)+$", "")
+            .replaceFirst(".*(/[^/]+/[^/]+)$", "$1")
+            .replaceAll("[^a-z0-9]+", "-");
     return id.substring(Math.max(0, id.length() - MAX_ID_LENGTH)).replaceAll("^-|-$", "");
   }
 }

@@ -77,7 +77,10 @@ public final class CatalogContract {
           "catalog.call.get-durability.v1", GetDurability.class, DurabilityReport.class, 60_000);
 
   public static final RpcMethod<SampleVerification, VerificationSamples> SAMPLE_VERIFICATION =
-      new RpcMethod<>("catalog.call.sample-verification.v1", SampleVerification.class, VerificationSamples.class);
+      new RpcMethod<>(
+          "catalog.call.sample-verification.v1",
+          SampleVerification.class,
+          VerificationSamples.class);
 
   /// A bucket with its settings and usage.
   ///
@@ -649,7 +652,8 @@ public final class CatalogContract {
       long bytes,
       int survivesLosses,
       Map<String, Long> objectsByRedundancy,
-      @Nullable Instant oldestVerified, boolean oldestIsVerified,
+      @Nullable Instant oldestVerified,
+      boolean oldestIsVerified,
       List<String> unreachableOrigins,
       @Nullable Integer survivesNodeLosses,
       @Nullable Integer survivesZoneLosses,

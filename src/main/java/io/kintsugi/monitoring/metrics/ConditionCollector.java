@@ -64,7 +64,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -606,14 +605,14 @@ final class ConditionCollector {
     if (lastDeepScan == null) {
       return;
     }
-// Periodic deep scans do not read remote origins, so they say nothing about those.
+    // Periodic deep scans do not read remote origins, so they say nothing about those.
     var remoteOldest = verification == null ? null : verification.remoteOldest();
     double oldestSeconds = remoteOldest == null ? 0 : ageSeconds(remoteOldest);
     for (var bucket : report.buckets()) {
       var oldest = bucket.oldestVerified();
- if (oldest != null) {
-var verified = bucket.oldestIsVerified() ? oldest : later(oldest, lastDeepScan);
-oldestSeconds = Math.max(oldestSeconds, ageSeconds(verified));
+      if (oldest != null) {
+        var verified = bucket.oldestIsVerified() ? oldest : later(oldest, lastDeepScan);
+        oldestSeconds = Math.max(oldestSeconds, ageSeconds(verified));
       }
     }
     sink.accept(ConditionGauge.VERIFICATION_AGE_SECONDS, Map.of(), oldestSeconds);

@@ -60,7 +60,8 @@ enum ConditionGauge {
   TASK_FAILURE_AGE_SECONDS("Time since a scan or heal last failed, or since 1970 if none has"),
   VERIFICATION_AGE_RATIO("Highest verification age of any bucket, relative to its maximum"),
   VERIFICATION_BANDWIDTH_RATIO("Scan bandwidth that the maximum ages need, relative to the limit"),
-  VERIFICATION_AGE_SECONDS("Time since the least recently verified data was read in full or written");
+  VERIFICATION_AGE_SECONDS(
+      "Time since the least recently verified data was read in full or written");
 
   private final String help;
 

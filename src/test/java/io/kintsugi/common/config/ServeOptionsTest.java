@@ -54,7 +54,14 @@ class ServeOptionsTest {
     assertThat(resolve(Map.of(), "/mnt/b/", "/mnt/A/kintsugi", "old=/srv/c", "/x=y").origins())
         .map(OriginDefinition::id)
         .containsExactly("mnt-b", "mnt-a", "old", "x-y");
-    assertThat(resolve(Map.of(), "/home/ann/store/disks/d1", "/srv/d2/kintsugi/data", "/data", "/data/1").origins())
+    assertThat(
+            resolve(
+                    Map.of(),
+                    "/home/ann/store/disks/d1",
+                    "/srv/d2/kintsugi/data",
+                    "/data",
+                    "/data/1")
+                .origins())
         .map(OriginDefinition::id)
         .containsExactly("disks-d1", "srv-d2", "data", "data-1");
     assertRejected("origin id s3-shards. Name them", Map.of(), "/a/s3/shards", "/b/s3/shards");

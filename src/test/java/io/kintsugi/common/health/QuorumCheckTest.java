@@ -93,7 +93,10 @@ class QuorumCheckTest {
             1,
             1,
             survivesLosses,
-            Map.of(), null, false, List.of(),
+            Map.of(),
+            null,
+            false,
+            List.of(),
             null,
             null,
             AwaitingUpload.NONE);

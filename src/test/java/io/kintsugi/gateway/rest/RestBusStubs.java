@@ -578,8 +578,18 @@ public final class RestBusStubs {
             10,
             1_000,
             1,
-            Map.of("1", 1L, "2", 9L), AT, true, List.of(), null, null, CatalogContract.AwaitingUpload.NONE);
- stub(CatalogContract.SAMPLE_VERIFICATION, _ -> new CatalogContract.VerificationSamples(Map.of("user-uploads", new CatalogContract.VerificationSample(4, 3))));
+            Map.of("1", 1L, "2", 9L),
+            AT,
+            true,
+            List.of(),
+            null,
+            null,
+            CatalogContract.AwaitingUpload.NONE);
+    stub(
+        CatalogContract.SAMPLE_VERIFICATION,
+        _ ->
+            new CatalogContract.VerificationSamples(
+                Map.of("user-uploads", new CatalogContract.VerificationSample(4, 3))));
     stub(
         CatalogContract.GET_DURABILITY,
         _ -> new DurabilityReport(List.of(durability), 10, 1_000, AT));

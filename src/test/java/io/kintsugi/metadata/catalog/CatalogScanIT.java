@@ -1,8 +1,5 @@
 package io.kintsugi.metadata.catalog;
 
-import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
-import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
@@ -24,10 +21,13 @@ import static io.kintsugi.contract.catalog.CatalogScanContract.RECORD_VERIFIED;
 import static io.kintsugi.contract.catalog.CatalogScanContract.SAVE_SCAN;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
+import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
@@ -364,8 +364,8 @@ class CatalogScanIT {
     catalog.call(
         RECORD_VERIFIED, new RecordVerified(partition, List.of("o2"), "normal", verifiedAt));
     assertThat(durability("age").oldestVerified()).as("the time of the write").isBefore(verifiedAt);
-assertThat(durability("age").oldestIsVerified()).isFalse();
-assertThat(sample("age")).isEqualTo(new VerificationSample(1, 0));
+    assertThat(durability("age").oldestIsVerified()).isFalse();
+    assertThat(sample("age")).isEqualTo(new VerificationSample(1, 0));
     catalog.call(
         RECORD_VERIFIED,
         new RecordVerified(partition, List.of("o2", "o1"), "deep", verifiedAt.plusSeconds(5)));
@@ -378,7 +378,9 @@ assertThat(sample("age")).isEqualTo(new VerificationSample(1, 0));
         .isEqualTo(verifiedAt);
     assertThat(sample("age")).isEqualTo(new VerificationSample(1, 1));
     catalog.sql("UPDATE coverage SET at = now() - interval '1 day'");
-    assertThat(sample("age")).as("the scan predates the write").isEqualTo(new VerificationSample(1, 0));
+    assertThat(sample("age"))
+        .as("the scan predates the write")
+        .isEqualTo(new VerificationSample(1, 0));
   }
 
   @Test
@@ -386,7 +388,8 @@ assertThat(sample("age")).isEqualTo(new VerificationSample(1, 0));
     readyOrigins(3);
     catalog.createBucket("active");
     catalog.put(session, "active", "old");
-    catalog.sql("UPDATE segment SET created = now() - interval '9 days', verified = now() - interval '1 day'");
+    catalog.sql(
+        "UPDATE segment SET created = now() - interval '9 days', verified = now() - interval '1 day'");
     var verifiedAt = durability("active").oldestVerified();
     assertThat(verifiedAt).isAfter(Instant.now().minus(2, ChronoUnit.DAYS));
 
@@ -394,11 +397,14 @@ assertThat(sample("age")).isEqualTo(new VerificationSample(1, 0));
 
     assertThat(durability("active").oldestVerified()).isEqualTo(verifiedAt);
     assertThat(durability("active").oldestIsVerified()).isTrue();
-assertThat(sample("active")).isEqualTo(new VerificationSample(2, 1));
+    assertThat(sample("active")).isEqualTo(new VerificationSample(2, 1));
   }
 
   private @Nullable VerificationSample sample(String bucket) {
-    return catalog.call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification()).byBucket().get(bucket);
+    return catalog
+        .call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification())
+        .byBucket()
+        .get(bucket);
   }
 
   @Test

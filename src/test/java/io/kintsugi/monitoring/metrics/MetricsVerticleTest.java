@@ -124,7 +124,13 @@ class MetricsVerticleTest {
             2_500_000,
             9_000,
             -1,
-            Map.of("-1", 2L, "0", 5L, "2", 2_499_993L), AT, false, List.of(), null, null, CatalogContract.AwaitingUpload.NONE);
+            Map.of("-1", 2L, "0", 5L, "2", 2_499_993L),
+            AT,
+            false,
+            List.of(),
+            null,
+            null,
+            CatalogContract.AwaitingUpload.NONE);
     bus.handle(
         CatalogContract.GET_DURABILITY,
         _ -> catalog(() -> new DurabilityReport(List.of(bucket), 2_500_000, 9_000, AT)));

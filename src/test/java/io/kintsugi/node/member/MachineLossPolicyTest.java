@@ -82,7 +82,10 @@ class MachineLossPolicyTest {
             1,
             1,
             2,
-            Map.of(), null, false, List.of(),
+            Map.of(),
+            null,
+            false,
+            List.of(),
             nodeLosses,
             null,
             AwaitingUpload.NONE);

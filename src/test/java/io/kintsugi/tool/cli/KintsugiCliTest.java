@@ -420,7 +420,7 @@ class KintsugiCliTest {
   }
 
   @Test
-  void durabilityShowsTheVerifiedShareAndItsAge() {
+  void durabilityShowsTheVerifiedShareAndItsAge() throws Exception {
     var durability =
         """
         {"buckets": [

@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog.bucket;
 
-import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
@@ -12,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocumen
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
+import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
@@ -37,7 +37,8 @@ public final class CatalogBucketHandlers {
         CatalogContract.GET_DURABILITY,
         CHECK_FENCE,
         new DurabilityReportQuery(databases.general(), counters, dispatcher.env())::get);
-    dispatcher.handle(CatalogContract.SAMPLE_VERIFICATION, CHECK_FENCE, _ -> VerifiedShareQuery.run(counters));
+    dispatcher.handle(
+        CatalogContract.SAMPLE_VERIFICATION, CHECK_FENCE, _ -> VerifiedShareQuery.run(counters));
     dispatcher.handle(
         CatalogHealContract.GET_UPLOAD_BACKLOG, CHECK_FENCE, new UploadBacklogQuery(counters)::get);
   }

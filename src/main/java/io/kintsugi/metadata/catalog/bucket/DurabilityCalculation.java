@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog.bucket;
 
-import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.placement.OriginRank;
@@ -12,6 +11,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.counter.SegmentPlacement;
+import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -46,9 +46,10 @@ final class DurabilityCalculation {
         FROM bucket b LEFT JOIN LATERAL (
           SELECT owner_id, verified FROM counted_owner WHERE bucket_id = b.bucket_id
            ORDER BY verified LIMIT 1) o ON true
-      """.formatted(VerifiedShareQuery.IS_VERIFIED);
+      """
+          .formatted(VerifiedShareQuery.IS_VERIFIED);
 
-/// A page ends after `$2` placements, but never within a group of versions.
+  /// A page ends after `$2` placements, but never within a group of versions.
   private static final String GROUPS =
       """
       SELECT group_id, bucket_id, placement_ids, versions, size_bytes
@@ -250,7 +251,7 @@ final class DurabilityCalculation {
     final String name;
     final ErasureLayout layout;
     final @Nullable Instant oldestVerified;
-final boolean oldestIsVerified;
+    final boolean oldestIsVerified;
     final Map<Integer, Long> objectsByRedundancy = new HashMap<>();
     final Set<String> unreachableOrigins = new TreeSet<>();
     long objects;
@@ -264,7 +265,7 @@ final boolean oldestIsVerified;
       layout = new ErasureLayout(bucket.getInteger(2), bucket.getInteger(3));
       var verified = bucket.getOffsetDateTime(4);
       oldestVerified = verified == null ? null : verified.toInstant();
-oldestIsVerified = bucket.getBoolean(5);
+      oldestIsVerified = bucket.getBoolean(5);
     }
 
     /// Adds a group of versions, each of which has segments with all of these redundancies.
@@ -302,7 +303,9 @@ oldestIsVerified = bucket.getBoolean(5);
           objects,
           bytes,
           objectsByRedundancy.keySet().stream().min(Integer::compare).orElse(layout.m()),
-          histogram, oldestVerified, oldestIsVerified,
+          histogram,
+          oldestVerified,
+          oldestIsVerified,
           List.copyOf(unreachableOrigins),
           byNode == null ? null : reported(nodeLosses),
           byZone == null ? null : reported(zoneLosses),

@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
 /// Computes how many more losses of disks, nodes and zones each bucket can tolerate (G5).
 ///
 /// A shard counts if it is durable, has no reported damage, and its origin is reachable, ready and
-/// of the same incarnation. The verification age of a segment counts from its write, or from when a deep scan or a heal last read all of it.
+/// of the same incarnation. The verification age of a segment counts from its write, or from when a
+/// deep scan or a heal last read all of it.
 public final class DurabilityReportQuery {
   private static final String MIN_TASK_REDUNDANCY =
       "SELECT min(redundancy) FROM heal_task WHERE state = 'open' AND completed IS NULL";

@@ -51,8 +51,8 @@ final class RecountStatement {
             SELECT * FROM garbage_shard l WHERE write_id = o.owner_id AND NOT %1$s
              ORDER BY shard_index) g
       ), held AS MATERIALIZED (
-        SELECT owner_id, md5(placement)::uuid AS placement_id, placement, live, min(created) AS created,
-               count(*)::int AS segments, sum(shard_bytes)::bigint AS shard_bytes
+        SELECT owner_id, md5(placement)::uuid AS placement_id, placement, live,
+               min(created) AS created, count(*)::int AS segments, sum(shard_bytes)::bigint AS shard_bytes
           FROM placed GROUP BY owner_id, placement, live
       ), current AS MATERIALIZED (
         SELECT h.*, v.bucket_id, coalesce(v.size_bytes, 0) AS size_bytes,
@@ -63,7 +63,8 @@ final class RecountStatement {
                        array_remove(array_agg(placement_id), NULL) AS placement_ids,
                        array_remove(array_agg(segments), NULL) AS segments,
                        array_remove(array_agg(shard_bytes), NULL) AS shard_bytes
-                  FROM (SELECT owner_id, placement_id, live, created, segments, shard_bytes FROM held
+                  FROM (SELECT owner_id, placement_id, live, created, segments, shard_bytes
+                          FROM held
                         UNION ALL SELECT owner_id, NULL, false, NULL, NULL, NULL FROM owner
                         ORDER BY owner_id, placement_id) sorted
                  GROUP BY owner_id) h
@@ -83,9 +84,9 @@ final class RecountStatement {
                placement_ids, segments, shard_bytes
           FROM current WHERE bucket_id IS NOT NULL OR placement_ids <> '{}'
         ON CONFLICT (owner_id) DO UPDATE SET verified = excluded.verified,
-          size_bytes = excluded.size_bytes, group_id = excluded.group_id, bucket_id = excluded.bucket_id,
-          placement_ids = excluded.placement_ids, segments = excluded.segments,
-          shard_bytes = excluded.shard_bytes
+          size_bytes = excluded.size_bytes, group_id = excluded.group_id,
+          bucket_id = excluded.bucket_id, placement_ids = excluded.placement_ids,
+          segments = excluded.segments, shard_bytes = excluded.shard_bytes
       ), placement_total AS MATERIALIZED (
         SELECT d.placement_id, coalesce(c.placement, d.placement) AS placement,
                d.segments + coalesce(c.segments, 0) AS segments,

@@ -7,7 +7,8 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Raises the lowest verification times in `counted_owner` to their true values. Data that has not been verified counts from its write.
+/// Raises the lowest verification times in `counted_owner` to their true values. Data that has not
+/// been verified counts from its write.
 ///
 /// A scan verifies thousands of versions by writing one row of `coverage`, so the stored times are
 /// only lower bounds. Reports need just the minimum of each bucket, which is exact as soon as the

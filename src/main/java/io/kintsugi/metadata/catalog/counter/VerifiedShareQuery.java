@@ -1,8 +1,8 @@
 package io.kintsugi.metadata.catalog.counter;
 
-import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
+import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import java.util.HashMap;
 
@@ -32,12 +32,15 @@ public final class VerifiedShareQuery {
 
   /// Does not wait for the counters, so it omits the versions that they have yet to count.
   public static Future<VerificationSamples> run(CounterUpdater counters) {
-    return counters.read(tx -> Database.run(tx, SQL)).map(rows -> {
-      var byBucket = new HashMap<String, VerificationSample>();
-      for (var row : rows) {
-        byBucket.put(row.getString(0), new VerificationSample(row.getInteger(1), row.getInteger(2)));
-      }
-      return new VerificationSamples(byBucket);
-    });
+    return counters
+        .read(tx -> Database.run(tx, SQL))
+        .map(rows -> {
+          var byBucket = new HashMap<String, VerificationSample>();
+          for (var row : rows) {
+            byBucket.put(
+                row.getString(0), new VerificationSample(row.getInteger(1), row.getInteger(2)));
+          }
+          return new VerificationSamples(byBucket);
+        });
   }
 }

@@ -1,9 +1,5 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
-import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
-import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
-import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
-import java.util.Map;
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.capacity.BucketLayout;
 import io.kintsugi.common.capacity.LayoutAdvisor;
@@ -19,7 +15,10 @@ import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.RemoteWritesChange;
+import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
+import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetUploadBacklog;
 import io.kintsugi.contract.model.bucket.BucketQuota;
@@ -50,6 +49,7 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -215,12 +215,20 @@ public final class BucketResource {
     var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
     var settings = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
     // The report waits for the counters, from which the samples are drawn.
-    var samples = report.compose(_ -> env.bus().request(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification()))
-        .map(VerificationSamples::byBucket).otherwise(Map.of());
-    return Future.all(report, origins, backlog, samples, space.otherwiseEmpty(), settings.otherwiseEmpty())
+    var samples =
+        report
+            .compose(_ ->
+                env.bus().request(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification()))
+            .map(VerificationSamples::byBucket)
+            .otherwise(Map.of());
+    return Future.all(
+            report, origins, backlog, samples, space.otherwiseEmpty(), settings.otherwiseEmpty())
         .map(_ -> {
           var durability = report.result();
-          var buckets = durability.buckets().stream().map(bucket -> toJson(bucket, samples.result().get(bucket.bucket()))).toList();
+          var buckets =
+              durability.buckets().stream()
+                  .map(bucket -> toJson(bucket, samples.result().get(bucket.bucket())))
+                  .toList();
           if (space.succeeded() && settings.succeeded()) {
             addOutlook(buckets, new PoolCapacity(space.result()), settings.result().buckets());
           }
@@ -288,7 +296,8 @@ public final class BucketResource {
     return shared;
   }
 
-  private static JsonObject toJson(BucketDurability durability, @Nullable VerificationSample sample) {
+  private static JsonObject toJson(
+      BucketDurability durability, @Nullable VerificationSample sample) {
     var bySpare = new JsonObject(new TreeMap<>(durability.objectsByRedundancy()));
     var body =
         new JsonObject()

@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.rest.resource.maintenance;
 
-import io.kintsugi.contract.maintenance.JobContract.JobReport;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.job.JobCollector;
@@ -10,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetHealBacklog;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.HealContract.ListHeals;
+import io.kintsugi.contract.maintenance.JobContract.JobReport;
 import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.contract.maintenance.ScanContract.ListScans;
 import io.kintsugi.contract.maintenance.ScanContract.ScanStatus;
@@ -75,10 +75,7 @@ final class TaskCollector {
                 request(JournalContract.GET_JOURNAL, new GetJournal()).map(this::rebuild),
                 TaskKind.CATALOG_REBUILD),
             JobCollector.collect(env)
-                .map(reports ->
-                    reports.stream()
-                        .flatMap(TaskCollector::tasksOf)
-                        .toList())));
+                .map(reports -> reports.stream().flatMap(TaskCollector::tasksOf).toList())));
   }
 
   /// A job that only starts other tasks, such as imports, is represented by those while it is well.

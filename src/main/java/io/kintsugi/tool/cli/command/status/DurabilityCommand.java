@@ -63,13 +63,13 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
     var share = (int) (100 * bucket.path("verified_share").asDouble() + 1e-9) + "%";
     return (bucket.path("verified_share_estimated").asBoolean() ? "about " : "")
         + (bucket.has("verified_share") ? share : "unknown")
-        + ", oldest " + TasksCommand.formatAge(bucket.path("oldest_verified"));
+        + ", oldest "
+        + TasksCommand.formatAge(bucket.path("oldest_verified"));
   }
 
   public static void print(PrintStream out, JsonNode durability, String indent) {
     var table =
-        new TextTable(
-            "BUCKET", "LAYOUT", "OBJECTS", "SIZE", "ROOM", "SURVIVES", "VERIFIED");
+        new TextTable("BUCKET", "LAYOUT", "OBJECTS", "SIZE", "ROOM", "SURVIVES", "VERIFIED");
     for (var bucket : durability.path("buckets")) {
       int survives = bucket.path("survives_losses").asInt();
       table.row(

@@ -125,7 +125,18 @@ class BucketResourceTest extends RestFixture {
   void durabilityWarnsAboutUnreachableOrigins() {
     var durability =
         new BucketDurability(
-            "photos", new ErasureLayout(6, 2), 1, 9, 0, Map.of("0", 1L), null, false, List.of("disk-7"), null, null, CatalogContract.AwaitingUpload.NONE);
+            "photos",
+            new ErasureLayout(6, 2),
+            1,
+            9,
+            0,
+            Map.of("0", 1L),
+            null,
+            false,
+            List.of("disk-7"),
+            null,
+            null,
+            CatalogContract.AwaitingUpload.NONE);
     stubs.respondWith(
         CatalogContract.GET_DURABILITY,
         new DurabilityReport(List.of(durability), 1, 9, Instant.parse("2026-01-02T03:04:05Z")));

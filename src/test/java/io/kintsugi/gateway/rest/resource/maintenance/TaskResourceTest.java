@@ -1,16 +1,16 @@
 package io.kintsugi.gateway.rest.resource.maintenance;
 
-import io.kintsugi.contract.maintenance.JobContract.JobReport;
-import io.kintsugi.contract.model.task.TaskSummary;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.JobContract;
+import io.kintsugi.contract.maintenance.JobContract.JobReport;
 import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.model.task.TaskState;
+import io.kintsugi.contract.model.task.TaskSummary;
 import io.kintsugi.contract.node.MemberContract;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.core.FailureCode;
@@ -42,16 +42,22 @@ class TaskResourceTest extends RestFixture {
 
   @Test
   void jobThatStartsOtherTasksIsListedBesideThemOnlyIfItHasAProblem() {
-    var parts = List.of(TaskSummary.of(TaskKind.IMPORT, null, TaskState.RUNNING, null).withId("import-1"));
+    var parts =
+        List.of(TaskSummary.of(TaskKind.IMPORT, null, TaskState.RUNNING, null).withId("import-1"));
     var running = TaskSummary.of(TaskKind.IMPORT, null, TaskState.RUNNING, null);
     var stalled = TaskSummary.of(TaskKind.IMPORT, null, TaskState.STALLED, null);
 
-    assertThat(TaskCollector.tasksOf(new JobReport(running, parts))).map(TaskSummary::id).containsExactly("import-1");
-    assertThat(TaskCollector.tasksOf(new JobReport(stalled, parts))).map(TaskSummary::id).containsExactly("import", "import-1");
+    assertThat(TaskCollector.tasksOf(new JobReport(running, parts)))
+        .map(TaskSummary::id)
+        .containsExactly("import-1");
+    assertThat(TaskCollector.tasksOf(new JobReport(stalled, parts)))
+        .map(TaskSummary::id)
+        .containsExactly("import", "import-1");
     assertThat(TaskCollector.tasksOf(new JobReport(running, List.of()))).containsExactly(running);
   }
 
-  @Test void featureThatDoesNotRespondIsUnknownAndHidesNoOther() {
+  @Test
+  void featureThatDoesNotRespondIsUnknownAndHidesNoOther() {
     Stream.of(
             ScanContract.LIST_SCANS,
             OriginRegistryContract.GET_POOL,
