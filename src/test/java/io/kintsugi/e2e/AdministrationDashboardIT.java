@@ -347,11 +347,6 @@ class AdministrationDashboardIT extends DashboardFixture {
   }
 
   private void click(String xpath) {
-    await()
-        .atMost(Duration.ofSeconds(60))
-        .pollDelay(Duration.ZERO)
-        .pollInSameThread()
-        .ignoreExceptionsInstanceOf(WebDriverException.class)
-        .untilAsserted(() -> browser.driver().findElement(By.xpath(xpath)).click());
+ browser.click(By.xpath(xpath));
   }
 }

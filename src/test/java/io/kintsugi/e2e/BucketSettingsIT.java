@@ -78,8 +78,7 @@ class BucketSettingsIT extends DashboardFixture {
   }
 
   private void clickOn(String selector) {
-    browser.awaitText(selector, "");
-    browser.driver().findElement(By.cssSelector(selector)).click();
+    browser.click(By.cssSelector(selector));
   }
 
   private void submitDialog(String label) {

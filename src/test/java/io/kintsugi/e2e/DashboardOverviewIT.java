@@ -273,8 +273,9 @@ class DashboardOverviewIT extends DashboardFixture {
     browser.awaitText("dialog [role=alert]", "is not a size");
 
     assertUncovered("dialog h2, dialog [role=alert], dialog footer button");
-    browser.click("Cancel");
-    browser.awaitAbsent("dialog");
+    browser.click(By.name("path_style"));
+    assertUncovered("dialog h2, dialog [role=alert], dialog footer button");
+    browser.click("Cancel"); browser.awaitAbsent("dialog");
   }
 
   @Test

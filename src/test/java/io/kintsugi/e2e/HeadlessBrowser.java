@@ -121,12 +121,19 @@ final class HeadlessBrowser implements AutoCloseable {
     var control = "*[self::a or self::button][normalize-space()='" + text + "']";
     eventually(() -> {
       boolean modal = !driver.findElements(By.tagName("dialog")).isEmpty();
-      driver.findElement(By.xpath((modal ? "//dialog//" : "//") + control)).click();
+      scrollToAndClick(By.xpath((modal ? "//dialog//" : "//") + control));
     });
   }
 
   void click(By control) {
-    eventually(() -> driver.findElement(control).click());
+    eventually(() -> scrollToAndClick(control));
+  }
+
+  /// The driver does not scroll to an element that is behind a dialog's title or buttons.
+  private void scrollToAndClick(By control) {
+    var element = driver.findElement(control);
+    driver.executeScript("arguments[0].scrollIntoView({block: 'nearest'})", element);
+    element.click();
   }
 
   /// Clicks the button with this text in the list item that has the given title.

@@ -245,7 +245,7 @@ export function Form({ onSubmit, submitLabel, danger, readOnly, extraActions, ch
   }
   return html`
     <form onSubmit=${submit}>
-      <fieldset class="fields" disabled=${readOnly}>${children}</fieldset>
+      <div class="form-body"><fieldset class="fields" disabled=${readOnly}>${children}</fieldset></div>
       ${!readOnly && html`
         <footer>
           ${state.error && html`<div class="alert alert-danger" role="alert">${state.error.message}</div>`}
