@@ -1,14 +1,12 @@
 package io.kintsugi.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.metadata.access.MinioIamFixture;
 import io.kintsugi.monitoring.alert.WebhookReceiver;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -17,7 +15,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
-import org.openqa.selenium.WebDriverException;
 
 /// Manages users, keys, imports and notification targets in the dashboard, and reads the audit log.
 class AdministrationDashboardIT extends DashboardFixture {
@@ -347,6 +344,6 @@ class AdministrationDashboardIT extends DashboardFixture {
   }
 
   private void click(String xpath) {
- browser.click(By.xpath(xpath));
+    browser.click(By.xpath(xpath));
   }
 }

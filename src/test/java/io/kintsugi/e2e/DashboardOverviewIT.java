@@ -275,7 +275,8 @@ class DashboardOverviewIT extends DashboardFixture {
     assertUncovered("dialog h2, dialog [role=alert], dialog footer button");
     browser.click(By.name("path_style"));
     assertUncovered("dialog h2, dialog [role=alert], dialog footer button");
-    browser.click("Cancel"); browser.awaitAbsent("dialog");
+    browser.click("Cancel");
+    browser.awaitAbsent("dialog");
   }
 
   @Test
