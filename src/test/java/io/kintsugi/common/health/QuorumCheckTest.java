@@ -95,6 +95,7 @@ class QuorumCheckTest {
             survivesLosses,
             Map.of(),
             null,
+            false,
             List.of(),
             null,
             null,

@@ -84,6 +84,7 @@ class MachineLossPolicyTest {
             2,
             Map.of(),
             null,
+            false,
             List.of(),
             nodeLosses,
             null,

@@ -11,6 +11,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.counter.SegmentPlacement;
+import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -41,11 +42,12 @@ final class DurabilityCalculation {
 
   private static final String BUCKETS =
       """
-      SELECT bucket_id, name, k, m,
-             (SELECT nullif(min(verified), '-infinity') FROM counted_owner c
-               WHERE c.bucket_id = b.bucket_id)
-        FROM bucket b
-      """;
+      SELECT bucket_id, name, k, m, nullif(o.verified, 'infinity'), %s
+        FROM bucket b LEFT JOIN LATERAL (
+          SELECT owner_id, verified FROM counted_owner WHERE bucket_id = b.bucket_id
+           ORDER BY verified LIMIT 1) o ON true
+      """
+          .formatted(VerifiedShareQuery.IS_VERIFIED);
 
   /// A page ends after `$2` placements, but never within a group of versions.
   private static final String GROUPS =
@@ -249,6 +251,7 @@ final class DurabilityCalculation {
     final String name;
     final ErasureLayout layout;
     final @Nullable Instant oldestVerified;
+    final boolean oldestIsVerified;
     final Map<Integer, Long> objectsByRedundancy = new HashMap<>();
     final Set<String> unreachableOrigins = new TreeSet<>();
     long objects;
@@ -262,6 +265,7 @@ final class DurabilityCalculation {
       layout = new ErasureLayout(bucket.getInteger(2), bucket.getInteger(3));
       var verified = bucket.getOffsetDateTime(4);
       oldestVerified = verified == null ? null : verified.toInstant();
+      oldestIsVerified = bucket.getBoolean(5);
     }
 
     /// Adds a group of versions, each of which has segments with all of these redundancies.
@@ -301,6 +305,7 @@ final class DurabilityCalculation {
           objectsByRedundancy.keySet().stream().min(Integer::compare).orElse(layout.m()),
           histogram,
           oldestVerified,
+          oldestIsVerified,
           List.copyOf(unreachableOrigins),
           byNode == null ? null : reported(nodeLosses),
           byZone == null ? null : reported(zoneLosses),

@@ -111,7 +111,7 @@ function KeyActions({ credential }) {
         <${ConfirmButton} label="Disable" title="Disable ${id}?" action=${() => setDisabled(true)} done="Disabled ${id}">
           Clients and links that use this key stop working within two seconds, until you enable it again.
         <//>`}
-    <${ConfirmButton} label="End STS" title="Revoke the temporary keys of ${id}?" done="Revoked the temporary keys of ${id}"
+    <${ConfirmButton} label="Revoke temporary keys" title="Revoke the temporary keys of ${id}?" done="Revoked the temporary keys of ${id}"
       action=${() => request('DELETE', url`/api/v1/keys/${id}/temporary-keys`)}>
       All temporary keys that this key has obtained stop working within two seconds. It can obtain new ones.
     <//>
@@ -154,11 +154,11 @@ function Access({ credential: { permissions = [], grants, policy, user } }) {
 
 function CredentialTable({ heading, actions, ...table }) {
   const columns = [
-    [heading, (row) => html`<${Subject} credential=${row} />`, 'subject'],
-    ['User', (row) => row.user, 'text-break'],
+    [heading, (row) => html`<${Subject} credential=${row} />`, 'subject', idOf],
+    ['User', (row) => row.user, 'text-break', 'user'],
     ['Access', (row) => html`<${Access} credential=${row} />`],
-    ['Created', (row) => html`<${Time} value=${row.created_at} />`],
-    ['Expires', (row) => (row.expired ? html`<${Status} value="expired" tone="danger" />` : html`<${Time} value=${row.expires_at} fallback="Never" />`)],
+    ['Created', (row) => html`<${Time} value=${row.created_at} />`, '', 'created_at'],
+    ['Expires', (row) => (row.expired ? html`<${Status} value="expired" tone="danger" />` : html`<${Time} value=${row.expires_at} fallback="Never" />`), '', 'expires_at'],
     ['', (row) => html`<${actions} credential=${row} />`, 'row-actions'],
   ];
   const textOf = (row) => [idOf(row), row.user, row.description, ...Object.keys(row.grants), row.disabled ? 'disabled' : '', row.expired ? 'expired' : ''];

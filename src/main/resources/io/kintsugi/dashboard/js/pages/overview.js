@@ -10,7 +10,7 @@ import { assessSafety, assessTree, awaitingRebuild, componentName, countObjects,
 import * as format from '../format.js';
 import { AlertList, OPEN_ALERTS } from './alerts.js';
 import { Tolerance, layoutName } from './bucket-layout.js';
-import { HealQueue, RebuildButton, RebuildTime, useHealing } from './healing.js';
+import { HealQueue, MarkLostButton, RebuildTime, useHealing } from './healing.js';
 import { ScanButton } from './scans.js';
 
 const MAX_ALERTS = 4;
@@ -31,7 +31,7 @@ function Concern({ concern, headline, inputs }) {
         <${Advice} text=${detail} />
       </div>
       <div class="actions">
-        ${outage && !obstacle && html`<${RebuildButton} ids=${origins} />`}
+        ${outage && !obstacle && html`<${MarkLostButton} ids=${origins} />`}
         <${Remedy} name=${outage ? 'origins' : remedy} subject=${{ origin: origins.length === 1 && origins[0] }} />
       </div>
     </li>`;
@@ -91,13 +91,22 @@ function OriginSummary({ origins }) {
     <//>`;
 }
 
+function Verified({ bucket: { verified_share: share, verified_share_estimated: estimated, oldest_verified: oldest } }) {
+  if (!oldest) return format.MISSING;
+  // Rounds down, so that only a bucket without an unverified object shows 100%.
+  const percent = share == null ? 'Unknown' : `${estimated ? 'About ' : ''}${Math.floor(100 * share + 1e-9)}%`;
+  return html`
+    <span title="The share of the objects that a deep scan has read">${percent}</span>
+    <${Detail}>Oldest <${Time} value=${oldest} /><//>`;
+}
+
 const BUCKET_COLUMNS = [
-  ['Bucket', (row) => html`<a class="name" href=${url`#/buckets?bucket=${row.bucket}`}>${row.bucket}</a>`],
+  ['Bucket', (row) => html`<a class="name" href=${url`#/buckets?bucket=${row.bucket}`}>${row.bucket}</a>`, '', 'bucket'],
   ['Layout', (row) => layoutName(row.layout)],
-  ['Objects', (row) => format.count(row.objects), 'number'],
-  ['Size', (row) => format.bytes(row.bytes), 'number'],
-  ['Survives', (row) => html`<${Tolerance} bucket=${row} />`],
-  ['All deep-checked', (row) => (row.objects ? html`<${Time} value=${row.oldest_verified} fallback="Not yet" />` : format.MISSING)],
+  ['Objects', (row) => format.count(row.objects), 'number', 'objects'],
+  ['Size', (row) => format.bytes(row.bytes), 'number', 'bytes'],
+  ['Survives', (row) => html`<${Tolerance} bucket=${row} />`, '', 'survives_losses'],
+  ['Verified', (row) => html`<${Verified} bucket=${row} />`, 'text-nowrap', 'verified_share'],
 ];
 
 function TreeState({ tree }) {
@@ -106,11 +115,11 @@ function TreeState({ tree }) {
 }
 
 const TREE_COLUMNS = [
-  ['Tree', ({ name }) => html`<a class="name" href=${url`#/buckets?tree=${name}`}>${name}</a>`],
+  ['Tree', ({ name }) => html`<a class="name" href=${url`#/buckets?tree=${name}`}>${name}</a>`, '', 'name'],
   ['Sources', ({ origins, unreachable_origins: down }) => `${origins.length - down.length} of ${origins.length} up`, 'text-nowrap'],
-  ['Files', (tree) => format.count(tree.replicas?.files), 'number'],
+  ['Files', (tree) => format.count(tree.replicas?.files), 'number', (tree) => tree.replicas?.files],
   ['State', (tree) => html`<${TreeState} tree=${tree} />`],
-  ['Verified', (tree) => html`<${Time} value=${tree.verified_at} fallback="Not yet" /><${Detail}>${tree.verifying && 'In progress'}<//>`],
+  ['Verified', (tree) => html`<${Time} value=${tree.verified_at} fallback="Not yet" /><${Detail}>${tree.verifying && 'In progress'}<//>`, '', 'verified_at'],
   ['', ({ name, verifying }) => can('admin') && !verifying && html`
     <${ActionButton} action=${() => request('POST', url`/api/v1/trees/${name}/verify`)} done="Verification started">Verify now<//>`, 'row-actions'],
 ];
@@ -118,7 +127,7 @@ const TREE_COLUMNS = [
 /** Shows the rows that are most at risk, and links to the rest. */
 function RiskTable({ rows, risk, noun, ...table }) {
   return html`
-    <${Table} rows=${rows.toSorted((a, b) => risk(b) - risk(a)).slice(0, MAX_ROWS)} ...${table} />
+    <${Table} rows=${rows.toSorted((a, b) => risk(b) - risk(a))} limit=${MAX_ROWS} ...${table} />
     ${rows.length > MAX_ROWS && html`<footer><a href="#/buckets">${format.plural(rows.length - MAX_ROWS, `more ${noun}`)}</a></footer>`}`;
 }
 

@@ -5,28 +5,14 @@ import { ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Loaded,
 import { awaitingRebuild, current, healingObstacle } from '../safety.js';
 import * as format from '../format.js';
 import { GarbageDialog } from './garbage.js';
-import { HealQueue, RebuildButton, enableHealing, startSystem, useHealing } from './healing.js';
+import { HealQueue, MarkLostButton, enableHealing, startSystem, useHealing } from './healing.js';
 import { ObjectLink, RecentScans, ScanButton } from './scans.js';
 
 const PAGE_SIZE = 20;
 
-const CAUSES = {
-  scan: 'Found by a scan',
-  read: 'Found by a read',
-  write: 'Left by a write or for upload',
-  replace: 'Replaced origin',
-  removed: 'Removed origin',
-  backfill: 'Outage',
-  trim: 'Excess copy',
-  restripe: 'New layout',
-};
-
 const NAMES = {
-  restripe: 'Re-encoding',
   gc: 'Garbage collection',
-  retention: 'Retention sweep',
-  backfill: 'Rebuild planning',
-  'tree-mirror': 'Tree mirroring',
+  retention: 'Expiry sweep',
   node: 'Jobs of a node',
 };
 
@@ -56,7 +42,7 @@ const CONTROLS = {
   },
   retention: {
     run: (_, action) => (action === 'start' ? request('POST', '/admin/policy/retention/sweep') : request('DELETE', '/admin/policy/retention/sweep')),
-    start: 'Everything that has expired under the retention rules is deleted now instead of within the hour.',
+    start: 'Everything that has expired under the expiry rules is deleted now instead of within the hour.',
     cancel: 'What has been deleted stays deleted. The next sweep deletes the rest.',
   },
   gc: { run: () => request('POST', '/api/v1/gc/run', {}) },
@@ -67,7 +53,7 @@ const ACTION_LABELS = { start: 'Run now', pause: 'Pause', resume: 'Resume', canc
 const taskName = ({ kind }) => NAMES[kind] ?? format.words(kind);
 
 function taskSubject({ id, kind, subject }) {
-  if (id.startsWith('auto/')) return CAUSES[id.slice('auto/'.length)];
+  if (id.startsWith('auto/')) return kind === 'heal' && format.healCause(id.slice('auto/'.length));
   return id === kind || id === `${kind}/${subject}` ? subject : [id, subject].filter(Boolean).join(', ');
 }
 
@@ -85,7 +71,7 @@ function TaskActions({ task }) {
 const HEAL_COLUMNS = [
   ['Object', (heal) => html`<${ObjectLink} item=${heal} /><${Detail}>${heal.reason}<//>`, 'subject'],
   ['Status', (heal) => html`<${Status} value=${heal.status} />`],
-  ['Cause', (heal) => CAUSES[heal.cause] ?? format.words(heal.cause ?? 'request')],
+  ['Cause', (heal) => format.healCause(heal.cause ?? 'request')],
   ['Priority', (heal) => heal.priority],
   ['Started', (heal) => html`<${Time} value=${heal.started_at ?? heal.created_at} />`],
 ];
@@ -111,7 +97,7 @@ function AutomaticHealing({ enabled }) {
   const disable = () => request('PUT', '/admin/policy/heal', { auto_heal_enabled: false });
   return html`
     <${ConfirmButton} label="Pause healing" title="Turn off automatic healing?" action=${disable} done="Automatic healing is off">
-      Until you turn it on again, damage is not repaired, and drains, re-encoding and uploads to remote origins wait. Scans continue.
+      Until you turn it on again, damage is not repaired, and drains, restripes and uploads to remote origins wait. Scans continue.
     <//>`;
 }
 
@@ -137,13 +123,13 @@ function TaskProgress({ task: { id, progress } }) {
 
 const TASK_COLUMNS = [
   ['Task', (task) => html`
-    <strong>${taskName(task)}</strong><${Detail}>${taskSubject(task)}<//><${Detail}><${Advice} text=${task.reason} /><//>`, 'subject'],
+    <strong>${taskName(task)}</strong><${Detail}>${taskSubject(task)}<//><${Detail}><${Advice} text=${task.reason} /><//>`, 'subject', taskName],
   ['State', ({ state, runs }) => html`
     <${Status} value=${state} tone=${state === 'unknown' ? 'warning' : undefined} />
-    <${Detail}>${runs?.consecutive_failures > 0 && `${format.plural(runs.consecutive_failures, 'failure')} in a row`}<//>`, 'text-nowrap'],
+    <${Detail}>${runs?.consecutive_failures > 0 && `${format.plural(runs.consecutive_failures, 'failure')} in a row`}<//>`, 'text-nowrap', 'state'],
   ['Progress', (task) => html`<${TaskProgress} task=${task} />`, 'meter'],
-  ['Last success', ({ runs }) => html`<${Time} value=${runs?.last_success} fallback=${runs ? 'Not yet' : undefined} />`],
-  ['Node', (task) => task.node ?? format.MISSING],
+  ['Last success', ({ runs }) => html`<${Time} value=${runs?.last_success} fallback=${runs ? 'Not yet' : undefined} />`, '', (task) => task.runs?.last_success],
+  ['Node', (task) => task.node ?? format.MISSING, '', 'node'],
   ['', (task) => html`
     ${task.kind === 'gc' && html`<${DialogButton} dialog=${html`<${GarbageDialog} />`}>Details<//>`}<${TaskActions} task=${task} />`, 'row-actions'],
 ];
@@ -165,7 +151,7 @@ function BackgroundWork() {
     <${Card} title="Background work" id="tasks" actions=${toggle}>
       <${Loaded} resource=${resource}>
         ${() => html`
-          <${Table} rows=${rows.slice(0, limit)} columns=${TASK_COLUMNS} rowKey=${(task) => task.id}
+          <${Table} rows=${rows} limit=${limit} columns=${TASK_COLUMNS} rowKey=${(task) => task.id}
             empty=${html`<${Empty} icon="check-circle" title="Nothing is running or failing" />`} />`}
       <//>
       ${rows.length > limit && html`
@@ -191,7 +177,7 @@ export function TasksPage() {
         ${can('admin') && policy && obstacle !== 'stopped' && html`
           <div class="actions">
             <${AutomaticHealing} enabled=${policy.auto_heal_enabled} />
-            ${!obstacle && down.length > 0 && html`<${RebuildButton} ids=${down} />`}
+            ${!obstacle && down.length > 0 && html`<${MarkLostButton} ids=${down} />`}
           </div>`}
       <//>
       <${HealQueue} healing=${healing} />

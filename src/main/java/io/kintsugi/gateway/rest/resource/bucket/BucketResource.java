@@ -15,7 +15,10 @@ import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.RemoteWritesChange;
+import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
+import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetUploadBacklog;
 import io.kintsugi.contract.model.bucket.BucketQuota;
@@ -46,6 +49,7 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -210,10 +214,21 @@ public final class BucketResource {
             .otherwiseEmpty();
     var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
     var settings = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
-    return Future.all(report, origins, backlog, space.otherwiseEmpty(), settings.otherwiseEmpty())
+    // The report waits for the counters, from which the samples are drawn.
+    var samples =
+        report
+            .compose(_ ->
+                env.bus().request(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification()))
+            .map(VerificationSamples::byBucket)
+            .otherwise(Map.of());
+    return Future.all(
+            report, origins, backlog, samples, space.otherwiseEmpty(), settings.otherwiseEmpty())
         .map(_ -> {
           var durability = report.result();
-          var buckets = durability.buckets().stream().map(BucketResource::toJson).toList();
+          var buckets =
+              durability.buckets().stream()
+                  .map(bucket -> toJson(bucket, samples.result().get(bucket.bucket())))
+                  .toList();
           if (space.succeeded() && settings.succeeded()) {
             addOutlook(buckets, new PoolCapacity(space.result()), settings.result().buckets());
           }
@@ -281,7 +296,8 @@ public final class BucketResource {
     return shared;
   }
 
-  private static JsonObject toJson(BucketDurability durability) {
+  private static JsonObject toJson(
+      BucketDurability durability, @Nullable VerificationSample sample) {
     var bySpare = new JsonObject(new TreeMap<>(durability.objectsByRedundancy()));
     var body =
         new JsonObject()
@@ -295,6 +311,10 @@ public final class BucketResource {
             .put("objects_by_spare", bySpare)
             .put("awaiting_upload", toJson(durability.awaitingUpload()))
             .put("oldest_verified", ResponseEnvelope.timeOrNull(durability.oldestVerified()));
+    if (sample != null) {
+      body.put("verified_share", (double) sample.verified() / sample.examined())
+          .put("verified_share_estimated", sample.examined() < durability.objects());
+    }
     List<String> unreachable = durability.unreachableOrigins();
     var warning =
         "Cannot reach %s; the integrity of the shards there is unknown"

@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetHealBacklog;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.HealContract.ListHeals;
+import io.kintsugi.contract.maintenance.JobContract.JobReport;
 import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.contract.maintenance.ScanContract.ListScans;
 import io.kintsugi.contract.maintenance.ScanContract.ScanStatus;
@@ -74,10 +75,15 @@ final class TaskCollector {
                 request(JournalContract.GET_JOURNAL, new GetJournal()).map(this::rebuild),
                 TaskKind.CATALOG_REBUILD),
             JobCollector.collect(env)
-                .map(reports ->
-                    reports.stream()
-                        .flatMap(job -> Stream.concat(Stream.of(job.job()), job.parts().stream()))
-                        .toList())));
+                .map(reports -> reports.stream().flatMap(TaskCollector::tasksOf).toList())));
+  }
+
+  /// A job that only starts other tasks, such as imports, is represented by those while it is well.
+  static Stream<TaskSummary> tasksOf(JobReport report) {
+    var state = report.job().state();
+    return !report.parts().isEmpty() && (state == TaskState.IDLE || state == TaskState.RUNNING)
+        ? report.parts().stream()
+        : Stream.concat(Stream.of(report.job()), report.parts().stream());
   }
 
   private Future<List<TaskSummary>> scans() {

@@ -2,7 +2,7 @@ import { html, useState } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
 import {
   ActionButton, Card, ConfirmButton, Detail, Dialog, DialogButton, Empty, Facts, Field, Form, Loaded, PageHeader, Status, Table, Time,
-  closeDialog, toast,
+  closeDialog, toast, reveal,
 } from '../components.js';
 import { parseIfEdited, replaceEntry, textIfEdited } from '../edits.js';
 import * as format from '../format.js';
@@ -32,7 +32,7 @@ function describeTotals(sweep) {
 }
 
 const Preview = ({ sweep }) => html`
-  <div class="full alert alert-warning" id="preview" role="status">
+  <div class="full alert alert-warning" id="preview" role="status" ref=${reveal}>
     <strong>The next sweep would delete</strong>
     <div>${describeTotals(sweep)}</div>
     ${sweep.state !== 'completed' && html`<div>The preview is incomplete, so more may be deleted. ${sweep.error}</div>`}
@@ -153,8 +153,8 @@ function RulesCard({ title, scope, policy, editable, empty }) {
     <${DialogButton} dialog=${html`<${RuleDialog} scope=${scope} original=${rule} />`}>Edit<//>
     <${DialogButton} dialog=${html`<${RemoveRuleDialog} scope=${scope} rule=${rule} />`}>Remove<//>`;
   const columns = [
-    ['Rule', (rule) => html`<strong>${rule.id}</strong>`, 'wraps'],
-    ['Prefix', (rule) => (rule.prefix ? html`<code>${rule.prefix}</code>` : 'Every key'), 'wraps'],
+    ['Rule', (rule) => html`<strong>${rule.id}</strong>`, 'wraps', 'id'],
+    ['Prefix', (rule) => (rule.prefix ? html`<code>${rule.prefix}</code>` : 'Every key'), 'wraps', 'prefix'],
     ['Deletes', describeRule, 'wraps'],
     ['State', (rule) => html`<${Status} value=${rule.enabled ? 'enabled' : 'disabled'} />`],
     ...(editable ? [['', actions, 'row-actions']] : []),
@@ -172,7 +172,7 @@ function RulesCard({ title, scope, policy, editable, empty }) {
 /** The tab of a bucket's settings. */
 export function LifecycleTab({ settings: { name, bucket, has_lifecycle_rules: expires }, allows }) {
   const policy = useResource(url`/admin/policy/retention/buckets/${name}`);
-  const global = can('monitoring:read') ? html`<a href="#/retention">global rules</a>` : 'global rules';
+  const global = can('monitoring:read') ? html`<a href="#/expiry">global rules</a>` : 'global rules';
   const empty = expires === false ? 'Nothing expires in this bucket.' : html`The ${global} apply. A rule of its own replaces all of them.`;
   return html`
     <${RulesCard} title="Lifecycle rules" scope=${scopeOf(name)} policy=${policy} editable=${allows('PutLifecycleConfiguration')} empty=${empty} />
@@ -207,11 +207,11 @@ function SweepCard() {
     <//>`;
 }
 
-export function RetentionPage() {
+export function ExpiryPage() {
   const policy = useResource('/admin/policy/retention');
   const changeHistory = html`<${DialogButton} dialog=${html`<${HistoryDialog} policy=${policy.data} />`}>Change<//>`;
   return html`
-    <${PageHeader} title="Retention" subtitle="When objects and history are deleted" />
+    <${PageHeader} title="Expiry" subtitle="When objects and history are deleted" />
     <${RulesCard} title="Rules for buckets without lifecycle rules" scope=${GLOBAL} policy=${policy} editable=${can('admin')}
       empty=${html`Objects expire only by the lifecycle rules in the settings of their <a href="#/buckets">bucket</a>.`} />
     <div class="columns even">
