@@ -1,20 +1,18 @@
 package io.kintsugi.metadata.journal;
 
+import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
-import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.FoundStore;
-import io.kintsugi.contract.metadata.JournalContract.GetJournal;
 import io.kintsugi.contract.metadata.JournalContract.GetVerdict;
 import io.kintsugi.contract.metadata.JournalContract.JournalSynced;
 import io.kintsugi.contract.metadata.JournalContract.JournalView;
-import io.kintsugi.contract.metadata.JournalContract.PublishMembership;
-import io.kintsugi.contract.metadata.JournalContract.RepairJournal;
 import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
 import io.kintsugi.contract.metadata.JournalContract.StoreFounded;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
@@ -25,11 +23,8 @@ import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.model.task.SubsystemStatus;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.node.DatabaseContract;
-import io.kintsugi.contract.node.DatabaseContract.DatabaseDamaged;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
-import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.RestoreOrigins;
@@ -38,8 +33,11 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.journal.FenceStateMachine.Action;
+import io.kintsugi.metadata.journal.FenceStateMachine.Comparison;
+import io.kintsugi.metadata.journal.FenceStateMachine.Event;
+import io.kintsugi.metadata.journal.FenceStateMachine.State;
 import io.kintsugi.metadata.journal.recovery.CatalogConsistencyResult;
 import io.kintsugi.metadata.journal.recovery.CatalogRebuilder;
 import io.kintsugi.metadata.journal.recovery.JournalCoverage;
@@ -49,7 +47,6 @@ import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader;
 import io.kintsugi.metadata.journal.write.ConcurrentWriterDetector;
 import io.kintsugi.metadata.journal.write.JournalAppender;
 import io.kintsugi.metadata.journal.write.JournalMaintenance;
-import io.kintsugi.metadata.journal.write.JournalPlacementPolicy;
 import io.kintsugi.metadata.journal.write.JournalReplicator;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -59,16 +56,15 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Controls the journal's life cycle: compares the catalog with the origins' journals at startup,
-/// replicates changes while the two are consistent, and starts rebuilds.
-///
-/// A catalog that is empty, outdated or diverged is fenced: nothing is served or written until an
-/// operator rebuilds it. If the origins are empty too, [FoundingPolicy] decides.
+/// Runs the journal for one term of its lease. It compares the catalog with the origins' journals,
+/// reports what it finds to the [FenceStateMachine], and executes that machine's decisions.
 final class JournalCoordinator {
   private static final Logger LOG = LoggerFactory.getLogger(JournalCoordinator.class);
 
@@ -83,6 +79,11 @@ final class JournalCoordinator {
   /// Lets other nodes learn of a fence, and transactions in progress end.
   private static final Duration FENCE_SETTLE_TIME = Duration.ofSeconds(1);
 
+  /// Polling compensates for lost change events.
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
+
+  private static final Duration IDLE_POLL_INTERVAL = Duration.ofSeconds(10);
+
   /// A run of maintenance may write and verify a snapshot of the whole catalog.
   private static final Duration MAINTENANCE_STALL_LIMIT = Duration.ofHours(6);
 
@@ -92,26 +93,26 @@ final class JournalCoordinator {
   private static final Duration FOUNDING_WAIT = Duration.ofSeconds(25);
   private static final Duration BUSY_NODE_WAIT = Duration.ofSeconds(20);
 
-  private final RuntimeEnvironment env;
-  private final long epoch;
+  private final LeaseTerm env;
   private final KeyRing keys;
-  private final boolean offline;
+  private final FenceStateMachine fence;
   private final JournalDivergenceDetector divergenceDetector;
   private final JournalReplicator replicator;
   private final JournalMaintenance maintenance;
   private final ConcurrentWriterDetector writerDetector;
   private final PeriodicJob maintenanceJob;
   private final PeriodicJob writerCheckJob;
-  private final FoundingPolicy founding;
   private final LocalWitness localWitness;
+  private final Duration maintenanceInterval;
 
   /// Keeps founding and rebuilding apart from the comparisons that precede them.
   private final KeyedSerialExecutor comparisons = new KeyedSerialExecutor();
 
+  /// Only [#fire] changes it.
+  private State state = new State.Checking();
+
+  private FenceRemedy remedy;
   private Future<?> originRecheck = Future.succeededFuture();
-  private CatalogConsistencyResult consistency =
-      new CatalogConsistencyResult(
-          FenceCode.CHECKING, "the consistency check has not run yet", null);
   private @Nullable CatalogRebuilder rebuilder;
 
   /// Origins whose journals could not be read and that may hold all copies of the latest changes.
@@ -120,40 +121,22 @@ final class JournalCoordinator {
   /// Incomplete while it is unknown whether a rolled-back catalog has also diverged.
   private Future<Void> rollbackRecheck = Future.succeededFuture();
 
-  /// Overrides the result of every comparison until a rebuild has replaced the catalog's contents.
-  private @Nullable CatalogConsistencyResult damage;
-
-  /// What the node's repair of its embedded database is waiting for.
-  private @Nullable String repairObstacle;
-
-  /// The states that the node ends by itself. It does not while another node writes to its origins.
-  private List<FenceCode> repairedStates = List.of();
-
-  private boolean embeddedDatabase;
-  private boolean verdictReached;
-
-  /// Whether the catalog has been in service or was rebuilt, so that it needs no further proof.
-  private boolean proven;
-
   private boolean originsChanged;
 
   JournalCoordinator(
-      RuntimeEnvironment env,
-      long epoch,
-      KeyRing keys,
-      FoundingPolicy founding,
-      LocalWitness localWitness,
-      long snapshotBytes,
-      Duration maintenanceInterval,
-      boolean offline) {
-    this.founding = founding;
-    this.localWitness = localWitness;
-    this.offline = offline;
-    this.epoch = epoch;
+      LeaseTerm env, KeyRing keys, LocalWitness localWitness, JournalVerticle.Settings settings) {
     this.env = env;
     this.keys = keys;
+    this.localWitness = localWitness;
+    var founding =
+        new FoundingPolicy(settings.clustered(), settings.keyExisted(), settings.foundingDoubt());
+    fence = new FenceStateMachine(settings.offline(), founding);
+    var repaired = settings.repairedStates();
+    remedy = new FenceRemedy(repaired != null, repaired == null ? List.of() : repaired, null);
     divergenceDetector = new JournalDivergenceDetector(env, keys);
     replicator = new JournalReplicator(env, keys);
+    maintenanceInterval = Duration.ofMillis(settings.tuning().maintenanceMillis());
+    long snapshotBytes = settings.tuning().snapshotBytes();
     maintenance =
         new JournalMaintenance(
             env, keys, replicator, localWitness, snapshotBytes, maintenanceInterval);
@@ -163,158 +146,394 @@ final class JournalCoordinator {
         new PeriodicJob(env, TaskKind.JOURNAL_WRITER_CHECK, this::checkConcurrentWriters);
   }
 
-  void scheduleMaintenance(Duration interval) {
-    maintenanceJob.every(interval).stalledAfter(MAINTENANCE_STALL_LIMIT).start();
-    writerCheckJob.every(interval).catchingUp().stalledAfter(MAINTENANCE_STALL_LIMIT).start();
-  }
-
   /// Completes when the catalog is in service or has been fenced.
   Future<?> start() {
-    // The origins may not show a rollback that a node detected from its own commits.
-    return comparisons.submit(() ->
-        checkConsistency((fence, result) ->
-            env.bus().isClustered() && result.isConsistent() && fence.code() == FenceCode.BEHIND
-                ? new CatalogConsistencyResult(fence.code(), fence.reason(), null)
-                : result));
-  }
-
-  Future<Verdict> verdict(GetVerdict request) {
-    var rollbackReason = request.rollbackReason();
-    if (rollbackReason != null && consistency.isConsistent()) {
-      fenceAfterRollback(rollbackReason);
+    env.onEnd(() -> fire(new Event.LeaseLost()));
+    var bus = env.bus();
+    var done = new EmptyResponse();
+    bus.handle(JournalContract.SYNC, this::sync);
+    bus.handle(JournalContract.REPAIR, _ -> maintenance.repair().map(done));
+    bus.handle(JournalContract.PURGE, r -> maintenance.purgeBefore(r.generation()).map(done));
+    bus.handle(JournalContract.PUBLISH_MEMBERSHIP, _ -> publishMembership().map(done));
+    bus.handle(JournalContract.GET_JOURNAL, _ -> Future.succeededFuture(view()));
+    bus.handle(JournalContract.START_REBUILD, this::rebuild);
+    bus.handle(JournalContract.FOUND_STORE, this::found);
+    bus.handle(JournalContract.GET_VERDICT, this::verdict);
+    bus.handle(JournalContract.STATUS, _ -> Future.succeededFuture(status()));
+    bus.subscribe(DatabaseContract.DAMAGED, event -> fire(new Event.DamageFound(event.damage())));
+    if (remedy.embeddedDatabase()) {
+      bus.subscribe(
+          DatabaseContract.REPAIR_REPORTED,
+          status -> remedy = new FenceRemedy(true, remedy.repairedStates(), status.obstacle()));
     }
-    var fence = verdictReached ? new FenceState(consistency.code(), consistency.reason()) : null;
-    return Future.succeededFuture(new Verdict(env.node(), fence));
+    if (!fence.offline()) {
+      bus.subscribe(CatalogJournalContract.CHANGES_AVAILABLE, _ -> onChangesCommitted());
+      bus.subscribe(OriginContract.ORIGIN_CHANGED, _ -> originsChanged = true);
+      new IdlePacer(env).every(POLL_INTERVAL, IDLE_POLL_INTERVAL, this::poll);
+      maintenanceJob.every(maintenanceInterval).stalledAfter(MAINTENANCE_STALL_LIMIT).start();
+      writerCheckJob
+          .every(maintenanceInterval)
+          .catchingUp()
+          .stalledAfter(MAINTENANCE_STALL_LIMIT)
+          .start();
+    }
+    Function<Comparison, Event> started = result -> new Event.Started(result, bus.isClustered());
+    return bus.registered().compose(_ -> comparisons.submit(() -> compareAll(started)));
   }
 
-  private Future<?> checkConsistency() {
-    return checkConsistency((_, result) -> result);
+  /// Changes the state and starts the actions. Returns the result of the last one.
+  private Future<?> fire(Event event) {
+    var transition = fence.apply(state, event);
+    state = transition.next();
+    Future<?> result = Future.succeededFuture();
+    for (var action : transition.actions()) {
+      result = execute(action, result);
+    }
+    return result;
   }
 
-  private Future<?> checkConsistency(
-      BiFunction<FenceState, CatalogConsistencyResult, CatalogConsistencyResult> adjustResult) {
+  /// An action starts at once, unless it uses the result of the `previous` one.
+  private Future<?> execute(Action action, Future<?> previous) {
+    return switch (action) {
+      case Action.Announce(var verdict, var newClusterId) -> setFence(verdict, newClusterId);
+      case Action.NoteComparison(var comparison) -> run(() -> noteComparison(comparison));
+      case Action.ReadWitnesses(var comparison) -> readWitnesses(comparison);
+      case Action.Recheck() -> compareAll(Event.Rechecked::new);
+      case Action.RecheckRollback(var behind) -> {
+        var rechecked = Promise.<Void>promise();
+        rollbackRecheck = rechecked.future();
+        yield previous.onComplete(_ -> recheckRollback(behind, rechecked));
+      }
+      case Action.StartReplication(var comparison) ->
+          previous.compose(_ -> startReplication(comparison));
+      case Action.SalvageChanges(var comparison) ->
+          catchUp(comparison).onFailure(cause -> LOG.debug("Journal catch-up failed", cause));
+      case Action.PauseReplication() -> run(replicator::pause);
+      case Action.LogDamage() ->
+          previous.onComplete(_ -> LOG.error("CATALOG FENCED reason=\"{}\"", fenceMessage()));
+      case Action.AcceptWriter(var originIds) -> run(() -> writerDetector.acknowledge(originIds));
+      case Action.ReportWriter() -> run(this::reportWriter);
+      case Action.FlushJournal() ->
+          previous
+              .compose(_ -> sleep(FENCE_SETTLE_TIME))
+              .compose(_ -> waitAtMost(CATCH_UP_TIMEOUT, replicator.sync()))
+              .onComplete(_ -> replicator.pause());
+      case Action.AwaitComparisons() -> comparisons.submit(Future::succeededFuture);
+      case Action.Rebuild rebuild -> run(() -> runRebuild(rebuild, previous));
+      case Action.ReplaceDatabase(var request) -> {
+        rebuilder = null;
+        yield env.bus().request(DatabaseContract.REPLACE, request);
+      }
+    };
+  }
+
+  private static Future<?> run(Runnable action) {
+    action.run();
+    return Future.succeededFuture();
+  }
+
+  private Future<?> setFence(CatalogConsistencyResult verdict, boolean newClusterId) {
+    var clusterId = verdict.clusterId();
+    if (newClusterId) {
+      var id = new byte[16];
+      env.random().nextBytes(id);
+      clusterId = HexFormat.of().formatHex(id);
+    }
+    var request = new SetFence(verdict.code(), verdict.reason(), clusterId);
+    return env.bus().request(CatalogJournalContract.SET_FENCE, request);
+  }
+
+  /// Compares the catalog with all origins, and reports the result as the given event.
+  private Future<?> compareAll(Function<Comparison, Event> toEvent) {
     // Record the file sizes first, so that writes the inventory misses are detected later.
     var writerBaseline = writerDetector.check();
-    var inventory = new JournalInventoryLoader(env, keys, false).load();
+    var inventory = JournalInventoryLoader.load(env, keys);
     // Read the state last, so that it includes every inventoried change even if other nodes commit.
-    var state =
-        inventory.compose(_ ->
-            env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState()));
-    return Future.all(inventory, state, writerBaseline)
-        .compose(_ ->
-            divergenceDetector
-                .compare(state.result(), inventory.result())
-                .compose(comparison -> {
-                  var result =
-                      CatalogConsistencyResult.evaluate(
-                          state.result(), inventory.result(), comparison);
-                  var fence = state.result().fence();
-                  if (!verdictReached && fence.code() == FenceCode.DAMAGED) {
-                    damage = new CatalogConsistencyResult(fence.code(), fence.reason(), null);
-                  }
-                  if (damage != null) {
-                    return keepDamaged(damage, state.result(), inventory.result(), result);
-                  }
-                  var adjusted = adjustResult.apply(state.result().fence(), result);
-                  var obstacle =
-                      adjusted.isConsistent() && state.result().seq() == 0
-                          ? founding.findObstacle(inventory.result().origins())
-                          : null;
-                  return obstacle == null
-                      ? applyIfProven(state.result(), inventory.result(), adjusted)
-                      : awaitFounding(obstacle, fence).<Void>mapEmpty();
-                }));
+    var catalog = inventory.compose(_ -> JournalRequests.catalogState(env));
+    return Future.all(inventory, catalog, writerBaseline)
+        .compose(_ -> compare(catalog.result(), inventory.result()))
+        .compose(comparison -> fire(toEvent.apply(comparison)));
   }
 
-  /// A catalog that is in service when the journal moves here has been watched for rollbacks.
-  private Future<Void> applyIfProven(
-      JournalState catalog, JournalInventory inventory, CatalogConsistencyResult compared) {
-    if (!compared.isConsistent() || proven || catalog.seq() == 0 || catalog.fence().isUnfenced()) {
-      return applyResult(catalog, inventory, compared).mapEmpty();
-    }
+  private Future<Comparison> compare(JournalState catalog, JournalInventory inventory) {
+    return divergenceDetector
+        .compare(catalog, inventory)
+        .map(histories -> CatalogConsistencyResult.evaluate(catalog, inventory, histories))
+        .map(result -> new Comparison(catalog, inventory, result));
+  }
+
+  private Future<?> readWitnesses(Comparison comparison) {
+    var catalog = comparison.catalog();
     var local = localWitness.find(catalog.clusterId());
-    var stored = inventory.newestWitnesses(catalog.clusterId(), local);
+    var stored = comparison.inventory().newestWitnesses(catalog.clusterId(), local);
     Future<List<PoolMembership>> witnesses =
         stored.isEmpty()
             ? new PoolMembershipStore(env, keys).loadFromCatalog().map(List::of)
             : Future.succeededFuture(stored);
     return witnesses
-        .map(newest -> CatalogConsistencyResult.prove(catalog, inventory, newest, local))
-        .compose(result ->
-            result.code() == FenceCode.UNPROVEN && result.equals(consistency)
-                ? Future.succeededFuture()
-                : applyResult(catalog, inventory, result).mapEmpty());
+        .map(newest ->
+            CatalogConsistencyResult.prove(catalog, comparison.inventory(), newest, local))
+        .compose(result -> fire(new Event.WitnessesRead(comparison.with(result))));
   }
 
-  /// Draws a new cluster id, because the catalog may have adopted that of origins that are now
-  /// away. A founding that was interrupted keeps its id, because other nodes may be writing it to
-  /// their origins.
-  private Future<?> awaitFounding(String reason, FenceState fence) {
-    if (isUnfounded() || fence.isUnfenced()) {
-      return reason.equals(consistency.reason())
-          ? Future.succeededFuture()
-          : setFence(new CatalogConsistencyResult(FenceCode.UNFOUNDED, reason, null));
+  private void noteComparison(Comparison comparison) {
+    var result = comparison.result();
+    var inventory = comparison.inventory();
+    uncheckedOrigins =
+        result.isConsistent() && comparison.catalog().seq() > 0
+            ? inventory.uncheckedOrigins(comparison.catalog())
+            : Set.of();
+    if (!uncheckedOrigins.isEmpty()) {
+      LOG.warn(
+          "Cannot confirm that the catalog is current until more origins respond origins={}",
+          uncheckedOrigins);
     }
-    var id = new byte[16];
-    env.random().nextBytes(id);
-    return setFence(
-        new CatalogConsistencyResult(FenceCode.UNFOUNDED, reason, HexFormat.of().formatHex(id)));
+    inventory.rejections().forEach(detail -> LOG.warn("Journal data rejected detail={}", detail));
+    if (!result.isConsistent()) {
+      LOG.error(
+          "CATALOG FENCED, nothing is written or served code={} reason=\"{}\"",
+          result.code(),
+          fence.offline() ? result.reason() : remedy.describe(result));
+    }
   }
 
-  private boolean isUnfounded() {
-    return consistency.code() == FenceCode.UNFOUNDED;
+  /// Rechecks the origins that were waiting for the catalog and replicates its outstanding changes.
+  private Future<?> startReplication(Comparison comparison) {
+    var catalog = comparison.catalog();
+    var inventory = comparison.inventory();
+    var journals = inventory.journalsOf(catalog.clusterId());
+    long snapshotSeq =
+        JournalCoverage.durableSnapshotSeq(journals, inventory.targetCopies(catalog));
+    maintenance.resume(journals);
+    return JournalRequests.checkOrigins(env, inventory.origins())
+        .compose(_ -> {
+          var caughtUp = catchUp(comparison);
+          if (catalog.firstRetainedSeq() - 1 > snapshotSeq) {
+            replicator.markUnderReplicated();
+          }
+          caughtUp.onFailure(cause ->
+              LOG.warn("Journal catch-up failed error={}", KintsugiException.from(cause).text()));
+          return waitAtMost(
+              CATCH_UP_TIMEOUT, caughtUp.compose(_ -> maintenance.publishMembership()));
+        })
+        .onSuccess(_ ->
+            LOG.info(
+                "Journal replication started fromSeq={} durableSeq={} copies={} origins={}",
+                inventory.durableSeq(catalog),
+                replicator.durableSeq(),
+                replicator.targetCopies(),
+                replicator.appenders().stream().map(JournalAppender::originId).toList()));
+  }
+
+  private Future<Long> catchUp(Comparison comparison) {
+    var catalog = comparison.catalog();
+    int copies = comparison.inventory().targetCopies(catalog);
+    long durableSeq = comparison.inventory().durableSeq(catalog);
+    return replicator.start(catalog.clusterId(), durableSeq, catalog.maxParity(), copies);
+  }
+
+  private Future<?> waitAtMost(Duration limit, Future<?> work) {
+    var promise = Promise.<Void>promise();
+    var timer = env.after(limit, promise::tryComplete);
+    work.onComplete(_ -> {
+      timer.cancel();
+      promise.tryComplete();
+    });
+    return promise.future();
+  }
+
+  private Future<?> sleep(Duration delay) {
+    return waitAtMost(delay, Promise.promise().future());
+  }
+
+  private Future<Verdict> verdict(GetVerdict request) {
+    if (request.rollbackReason() != null) {
+      fire(new Event.RolledBack(request.rollbackReason()));
+    }
+    var current = new FenceState(state.verdict().code(), state.verdict().reason());
+    return Future.succeededFuture(
+        new Verdict(env.node(), state.announced() instanceof State.Checking ? null : current));
+  }
+
+  /// Replicates changes for which no caller requests a sync.
+  private void onChangesCommitted() {
+    if (state.isConsistent() && !replicator.isGathering()) {
+      replicator.sync().compose(_ -> maintenance.announceWriters()).onFailure(this::onSyncFailure);
+    }
+  }
+
+  private void onSyncFailure(Throwable cause) {
+    LOG.debug("Journal sync failed", cause);
+    var failure = KintsugiException.from(cause);
+    if (failure.is(FailureReason.CATALOG_BEHIND)) {
+      fire(new Event.RolledBack(failure.text()));
+    }
+  }
+
+  private void recheckRollback(CatalogConsistencyResult behind, Promise<Void> rechecked) {
+    compareAll(comparison -> new Event.RollbackRechecked(comparison, behind))
+        .onSuccess(_ -> rechecked.complete())
+        .onFailure(cause -> {
+          LOG.warn(
+              "Catalog consistency check failed, retrying error={}",
+              KintsugiException.from(cause).text());
+          env.after(CHECK_RETRY_DELAY, () -> recheckRollback(behind, rechecked));
+        });
+  }
+
+  /// Starts maintenance early if an origin has changed, for example because it is being drained.
+  private void poll() {
+    onChangesCommitted();
+    if (isAwaitingOrigins() && originRecheck.isComplete()) {
+      originRecheck =
+          comparisons
+              .submit(this::recheckAwaitedOrigins)
+              .onFailure(cause -> LOG.debug("Catalog consistency check failed", cause));
+    }
+    if (originsChanged) {
+      // A new origin's first listing is what later ones are compared with.
+      writerCheckJob.runNow();
+      maintenanceJob.runNow();
+    }
   }
 
   private boolean isAwaitingOrigins() {
-    return isUnfounded()
-        || (consistency.code() == FenceCode.UNPROVEN
-            && (rebuilder == null || rebuilder.hasEnded()));
+    var code = state.verdict().code();
+    return code == FenceCode.UNFOUNDED || (code == FenceCode.UNPROVEN && !isRebuildRunning());
   }
 
   /// Notices disks with data that have joined or been mounted since the last comparison.
   private Future<?> recheckAwaitedOrigins() {
-    return isAwaitingOrigins() ? checkConsistency() : Future.succeededFuture();
+    return isAwaitingOrigins() ? compareAll(Event.Rechecked::new) : Future.succeededFuture();
+  }
+
+  private Future<Void> maintain() {
+    if (!state.isConsistent()) {
+      return PeriodicJob.defer(fenceMessage());
+    }
+    originsChanged = false;
+    return recheckLateOrigins()
+        .compose(_ -> recheckForeignOrigins())
+        .compose(_ -> state.isConsistent() ? maintenance.run() : PeriodicJob.defer(fenceMessage()));
+  }
+
+  /// An origin that was down at startup may reveal that the catalog is outdated.
+  private Future<?> recheckLateOrigins() {
+    if (uncheckedOrigins.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    return JournalRequests.listOrigins(env)
+        .compose(origins -> {
+          // An origin that was removed will never respond.
+          var late = origins.stream().filter(o -> uncheckedOrigins.contains(o.id())).toList();
+          uncheckedOrigins = late.stream().map(OriginState::id).collect(Collectors.toSet());
+          return late.stream().anyMatch(OriginState::owned)
+              ? inspectOrigins(this::compareLateOrigins)
+              : Future.succeededFuture();
+        });
+  }
+
+  /// Reads the catalog state after the inventory, so that it includes every inventoried change.
+  private Future<?> inspectOrigins(BiFunction<JournalState, JournalInventory, Future<?>> check) {
+    var inventory = JournalInventoryLoader.load(env, keys);
+    return inventory
+        .compose(_ -> JournalRequests.catalogState(env))
+        .compose(catalog -> check.apply(catalog, inventory.result()));
+  }
+
+  private Future<?> compareLateOrigins(JournalState catalog, JournalInventory all) {
+    var inventory = all.withoutInstance(replicator.instanceId());
+    var late = inventory.restrictTo(uncheckedOrigins);
+    var stillUnchecked = new TreeSet<>(inventory.uncheckedOrigins(catalog));
+    stillUnchecked.retainAll(uncheckedOrigins);
+    if (late.lastSeq(catalog.clusterId()) == 0) {
+      uncheckedOrigins = stillUnchecked;
+      return Future.succeededFuture();
+    }
+    return compare(catalog, late)
+        .compose(comparison -> {
+          if (state.isConsistent() && comparison.result().isConsistent()) {
+            uncheckedOrigins = stillUnchecked;
+            LOG.info(
+                "Catalog is consistent with the origins that returned uncheckedOrigins={}",
+                stillUnchecked);
+          }
+          return fire(new Event.LateOriginsCompared(comparison));
+        });
+  }
+
+  /// Notices if the disks of another store have been mounted over all of the catalog's own.
+  private Future<?> recheckForeignOrigins() {
+    return JournalRequests.listOrigins(env)
+        .compose(origins ->
+            hasMarker(origins, MarkerState.FOREIGN) && !hasMarker(origins, MarkerState.OURS)
+                ? inspectOrigins(this::compareForeignOrigins)
+                : Future.succeededFuture());
+  }
+
+  private Future<?> compareForeignOrigins(JournalState catalog, JournalInventory inventory) {
+    var none = new CatalogConsistencyResult.HistoryComparison(List.of(), List.of());
+    var result = CatalogConsistencyResult.evaluate(catalog, inventory, none);
+    return fire(new Event.ForeignOriginsCompared(new Comparison(catalog, inventory, result)));
+  }
+
+  private static boolean hasMarker(List<OriginState> origins, MarkerState marker) {
+    return origins.stream().anyMatch(origin -> origin.marker() == marker);
+  }
+
+  private Future<?> checkConcurrentWriters() {
+    if (!state.isConsistent()) {
+      return PeriodicJob.defer(fenceMessage());
+    }
+    return writerDetector
+        .check()
+        .compose(ids -> ids.isEmpty() ? Future.succeededFuture() : compareWriter(ids));
+  }
+
+  private Future<?> compareWriter(Set<String> originIds) {
+    return inspectOrigins((catalog, all) ->
+        compare(catalog, all.withoutInstance(replicator.instanceId()).restrictTo(originIds))
+            .compose(comparison -> fire(new Event.WriterCompared(comparison))));
+  }
+
+  /// The node does not rebuild by itself while another node writes to its origins.
+  private void reportWriter() {
+    remedy = new FenceRemedy(remedy.embeddedDatabase(), List.of(), remedy.obstacle());
+    env.bus().publish(JournalContract.WRITER_DETECTED, new WriterDetected());
   }
 
   /// Once the store exists, a slow origin must not make the request time out. The founding ends the
   /// caller's temporary token, and only this response leads to its replacement.
-  Future<StoreFounded> found(FoundStore request) {
-    boolean existed = consistency.isConsistent();
-    var founding = foundAndInitialize(request);
+  private Future<StoreFounded> found(FoundStore request) {
+    boolean existed = state.isConsistent();
+    var founding = comparisons.submit(() -> foundAndInitialize(request));
     return waitAtMost(FOUNDING_WAIT, founding)
         .compose(_ ->
-            founding.isComplete() || !consistency.isConsistent()
-                ? founding
-                : describeStore(!existed));
+            founding.isComplete() || !state.isConsistent() ? founding : describeStore(!existed));
   }
 
   private Future<StoreFounded> foundAndInitialize(FoundStore request) {
-    return comparisons.submit(() ->
-        consistency.isConsistent()
-            ? describeStore(false)
-            : new JournalInventoryLoader(env, keys, false)
-                .load()
-                .compose(this::checkOrigins)
-                .compose(_ -> recheckAwaitedOrigins())
-                .compose(_ ->
-                    consistency.isConsistent()
-                        ? Future.succeededFuture()
-                        : foundOnBlankOrigins(request))
-                .compose(_ -> describeStore(true)));
+    if (state.isConsistent()) {
+      return describeStore(false);
+    }
+    return JournalInventoryLoader.load(env, keys)
+        .compose(inventory -> JournalRequests.checkOrigins(env, inventory.origins()))
+        .compose(_ -> recheckAwaitedOrigins())
+        .compose(
+            _ -> state.isConsistent() ? Future.succeededFuture() : foundOnBlankOrigins(request))
+        .compose(_ -> describeStore(true));
   }
 
   private Future<StoreFounded> describeStore(boolean created) {
-    return env.bus()
-        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+    return JournalRequests.catalogState(env)
         .map(catalog -> new StoreFounded(catalog.clusterId(), created));
   }
 
   private Future<?> foundOnBlankOrigins(FoundStore request) {
-    if (!isUnfounded()) {
+    if (state.verdict().code() != FenceCode.UNFOUNDED) {
       throw foundingRefused(fenceMessage());
     }
-    var catalog =
-        env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
+    var catalog = JournalRequests.catalogState(env);
     return catalog
         .compose(_ -> awaitReadableOrigins(request, env.nanos() + BUSY_NODE_WAIT.toNanos()))
         .compose(inventory -> {
@@ -323,20 +542,19 @@ final class JournalCoordinator {
             throw foundingRefused(refusal);
           }
           LOG.info("Founding a new store clusterId={}", catalog.result().clusterId());
-          return applyResult(catalog.result(), inventory, CatalogConsistencyResult.CONSISTENT)
+          return fire(new Event.Founded(catalog.result(), inventory))
               .compose(_ -> awaitInitialized(inventory));
         });
   }
 
   /// The origins of a busy node are unreadable for moments, which is no reason to refuse.
   private Future<JournalInventory> awaitReadableOrigins(FoundStore request, long deadlineNanos) {
-    return new JournalInventoryLoader(env, keys, false)
-        .load()
+    return JournalInventoryLoader.load(env, keys)
         .compose(inventory ->
             !request.force()
                     && inventory.origins().stream().anyMatch(this::isUnreadOnOtherNode)
                     && env.nanos() - deadlineNanos < 0
-                ? waitAtMost(CHECK_RETRY_DELAY, Promise.promise().future())
+                ? sleep(CHECK_RETRY_DELAY)
                     .compose(_ -> awaitReadableOrigins(request, deadlineNanos))
                 : Future.succeededFuture(inventory));
   }
@@ -354,386 +572,85 @@ final class JournalCoordinator {
 
   /// Other nodes can initialize their origins only once they have learned that the fence is lifted.
   private Future<?> awaitInitialized(JournalInventory inventory) {
-    return RetryPolicy.runWithDeadline(
-            env,
-            INITIALIZATION_WAIT_MILLIS,
-            () -> true,
-            () ->
-                checkOrigins(inventory)
-                    .compose(_ -> env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()))
-                    .<Void>compose(list ->
-                        hasMarker(list.origins(), MarkerState.NEW)
-                            ? Future.failedFuture(
-                                KintsugiException.of(FailureCode.UNAVAILABLE, "Origins are new"))
-                            : maintenance.publishMembership()))
+    Supplier<Future<Void>> attempt =
+        () ->
+            JournalRequests.checkOrigins(env, inventory.origins())
+                .compose(_ -> JournalRequests.listOrigins(env))
+                .compose(origins ->
+                    hasMarker(origins, MarkerState.NEW)
+                        ? PeriodicJob.outcome("Origins are new")
+                        : maintenance.publishMembership());
+    return RetryPolicy.runWithDeadline(env, INITIALIZATION_WAIT_MILLIS, () -> true, attempt)
         .otherwiseEmpty();
   }
 
-  private static boolean hasMarker(List<OriginState> origins, MarkerState marker) {
-    return origins.stream().anyMatch(origin -> origin.marker() == marker);
-  }
-
-  /// Fences the catalog if the disks of another store have been mounted over all of its own.
-  private Future<?> recheckForeignOrigins() {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(list ->
-            hasMarker(list.origins(), MarkerState.FOREIGN)
-                    && !hasMarker(list.origins(), MarkerState.OURS)
-                ? new JournalInventoryLoader(env, keys, false).load().compose(this::fenceIfForeign)
-                : Future.succeededFuture());
-  }
-
-  private Future<?> fenceIfForeign(JournalInventory inventory) {
-    return env.bus()
-        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
-        .compose(catalog -> {
-          var result =
-              CatalogConsistencyResult.evaluate(
-                  catalog,
-                  inventory,
-                  new CatalogConsistencyResult.HistoryComparison(List.of(), List.of()));
-          if (result.code() != FenceCode.OTHER_CLUSTER && result.code() != FenceCode.LOST) {
-            return Future.succeededFuture();
+  private Future<JournalView> rebuild(StartRebuild request) {
+    return waitAtMost(RECHECK_WAIT, rollbackRecheck)
+        .compose(_ -> {
+          if (isRebuildRunning()) {
+            throw KintsugiException.of(
+                FailureCode.CONFLICT,
+                "A catalog rebuild is already running",
+                FailureReason.REBUILD);
           }
-          replicator.pause();
-          return applyResult(catalog, inventory, result);
-        });
+          return fire(new Event.RebuildRequested(request, !rollbackRecheck.isComplete(), remedy));
+        })
+        .map(_ -> view());
   }
 
-  /// Replication continues, so that the changes that can still be read reach the journal.
-  void onDamage(DatabaseDamaged event) {
-    if (damage == null) {
-      damage =
-          new CatalogConsistencyResult(
-              FenceCode.DAMAGED, "the database is damaged: " + event.damage(), null);
-      setFence(damage).onComplete(_ -> LOG.error("CATALOG FENCED reason=\"{}\"", fenceMessage()));
-    }
+  private boolean isRebuildRunning() {
+    return rebuilder != null && !rebuilder.hasEnded();
   }
 
-  /// Replicates the changes of a catalog that is damaged but has the journal's history.
-  private Future<Void> keepDamaged(
-      CatalogConsistencyResult damaged,
-      JournalState catalog,
-      JournalInventory inventory,
-      CatalogConsistencyResult comparison) {
-    if (comparison.isConsistent() && !offline) {
-      var journals = inventory.journalsOf(catalog.clusterId());
-      int copies = JournalPlacementPolicy.targetCopies(catalog.maxParity(), inventory.origins());
-      long durableSeq =
-          JournalCoverage.durableSeq(catalog.firstRetainedSeq() - 1, journals, copies);
-      replicator
-          .start(catalog.clusterId(), durableSeq, catalog.maxParity(), copies)
-          .onFailure(cause -> LOG.debug("Journal catch-up failed", cause));
-    }
-    return setFence(damaged)
-        .onComplete(_ -> LOG.error("CATALOG FENCED reason=\"{}\"", fenceMessage()))
-        .mapEmpty();
+  private void runRebuild(Action.Rebuild action, Future<?> prepared) {
+    var started = new CatalogRebuilder(env, keys, localWitness, action.request());
+    rebuilder = started;
+    prepared
+        .transform(_ -> started.run(() -> activateRebuiltCatalog(action.request())))
+        // A refusal has changed nothing, so the catalog can return to service.
+        .recover(cause ->
+            action.inUse()
+                ? compareAll(Event.Rechecked::new).transform(_ -> Future.<Void>failedFuture(cause))
+                : Future.<Void>failedFuture(cause))
+        .onFailure(cause ->
+            LOG.error(
+                "Catalog rebuild failed error={}", KintsugiException.from(cause).text(), cause));
   }
 
-  /// Leaves the repair of a damaged database to the node, which replaces it.
-  ///
-  /// @param states those in which the node rebuilds the catalog without being asked
-  void followNodeRepair(List<FenceCode> states) {
-    repairedStates = states;
-    embeddedDatabase = true;
-    env.bus()
-        .subscribe(DatabaseContract.REPAIR_REPORTED, status -> repairObstacle = status.obstacle());
+  private Future<?> activateRebuiltCatalog(StartRebuild request) {
+    return fire(new Event.Rebuilt(request.fromEmpty()))
+        .compose(_ ->
+            state.isConsistent()
+                ? restoreOrigins()
+                : Future.failedFuture(
+                    KintsugiException.of(
+                        FailureCode.CONFLICT, "The rebuild is incomplete: " + fenceMessage())));
   }
 
-  private Future<?> applyResult(
-      JournalState catalog, JournalInventory inventory, CatalogConsistencyResult result) {
-    consistency = result;
-    proven |= result.isConsistent();
-    if (offline && result.isConsistent()) {
+  /// A failure does not fail the rebuild, because the origin feature keeps trying and reports it.
+  /// An offline rebuild leaves the catalog fenced, and the origins to the next start.
+  private Future<?> restoreOrigins() {
+    if (fence.offline()) {
       return Future.succeededFuture();
     }
-    uncheckedOrigins =
-        result.isConsistent() && catalog.seq() > 0
-            ? findUncheckedOrigins(catalog, inventory)
-            : Set.of();
-    if (!uncheckedOrigins.isEmpty()) {
-      LOG.warn(
-          "Cannot confirm that the catalog is current until more origins respond origins={}",
-          uncheckedOrigins);
-    }
-    inventory.rejections().forEach(detail -> LOG.warn("Journal data rejected detail={}", detail));
-    if (!result.isConsistent()) {
-      LOG.error(
-          "CATALOG FENCED, nothing is written or served code={} reason=\"{}\"",
-          result.code(),
-          offline ? result.reason() : describeFence());
-    }
-    return setFence(result)
-        .compose(_ ->
-            result.isConsistent()
-                ? startReplication(catalog, inventory)
-                : Future.succeededFuture());
-  }
-
-  private static Set<String> findUncheckedOrigins(
-      JournalState catalog, JournalInventory inventory) {
-    var origins =
-        inventory.journals().stream().map(JournalInventory.OriginJournal::origin).toList();
-    return inventory.uncheckedOrigins(
-        catalog.clusterId(), JournalPlacementPolicy.targetCopies(catalog.maxParity(), origins));
-  }
-
-  Future<?> setFence(CatalogConsistencyResult verdict) {
-    var result = damage == null ? verdict : damage;
-    verdictReached = true;
-    consistency = result;
     return env.bus()
-        .request(
-            CatalogJournalContract.SET_FENCE,
-            new SetFence(result.code(), result.reason(), result.clusterId()));
+        .request(OriginRegistryContract.RESTORE_ORIGINS, new RestoreOrigins())
+        .onFailure(cause ->
+            LOG.warn("Origins not restored yet error={}", KintsugiException.from(cause).text()))
+        .otherwiseEmpty();
   }
 
-  /// Rechecks the origins that were waiting for the catalog and replicates its outstanding changes.
-  Future<?> startReplication(JournalState catalog, JournalInventory inventory) {
-    long floor = catalog.firstRetainedSeq() - 1;
-    var origins =
-        inventory.journals().stream().map(JournalInventory.OriginJournal::origin).toList();
-    int copies = JournalPlacementPolicy.targetCopies(catalog.maxParity(), origins);
-    long durableSeq =
-        JournalCoverage.durableSeq(floor, inventory.journalsOf(catalog.clusterId()), copies);
-    maintenance.resume(inventory.journalsOf(catalog.clusterId()));
-    return checkOrigins(inventory)
-        .compose(_ -> {
-          var caughtUp =
-              replicator.start(catalog.clusterId(), durableSeq, catalog.maxParity(), copies);
-          if (floor
-              > JournalCoverage.durableSnapshotSeq(
-                  inventory.journalsOf(catalog.clusterId()), copies)) {
-            replicator.markUnderReplicated();
-          }
-          caughtUp.onFailure(cause ->
-              LOG.warn("Journal catch-up failed error={}", KintsugiException.from(cause).text()));
-          return waitAtMost(
-              CATCH_UP_TIMEOUT, caughtUp.compose(_ -> maintenance.publishMembership()));
-        })
-        .onSuccess(_ ->
-            LOG.info(
-                "Journal replication started fromSeq={} durableSeq={} copies={} origins={}",
-                durableSeq,
-                replicator.durableSeq(),
-                replicator.targetCopies(),
-                replicator.appenders().stream().map(JournalAppender::originId).toList()));
+  private Future<Void> publishMembership() {
+    return replicator.syncAcrossNodes().compose(_ -> maintenance.publishMembership());
   }
 
-  private Future<?> waitAtMost(Duration limit, Future<?> work) {
-    var promise = Promise.<Void>promise();
-    var timer = env.after(limit, promise::tryComplete);
-    work.onComplete(_ -> {
-      timer.cancel();
-      promise.tryComplete();
-    });
-    return promise.future();
-  }
-
-  Future<?> checkOrigins(JournalInventory inventory) {
-    var checks =
-        inventory.journals().stream()
-            .map(journal ->
-                env.bus()
-                    .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(journal.origin().id()))
-                    .onFailure(cause ->
-                        LOG.warn(
-                            "Origin check failed origin={} error={}",
-                            journal.origin().id(),
-                            KintsugiException.from(cause).text())))
-            .toList();
-    return checks.isEmpty() ? Future.succeededFuture() : Future.join(checks).otherwiseEmpty();
-  }
-
-  /// Replicates changes for which no caller requests a sync.
-  void onChangesCommitted() {
-    if (consistency.isConsistent() && !replicator.isGathering()) {
-      replicator.sync().compose(_ -> maintenance.announceWriters()).onFailure(this::onSyncFailure);
-    }
-  }
-
-  /// Fences the catalog if it lacks changes that were already journaled, which means that it was
-  /// rolled back while in use. The recheck only determines whether it has also diverged.
-  private void onSyncFailure(Throwable cause) {
-    var failure = KintsugiException.from(cause);
-    if (!consistency.isConsistent() || !failure.is(FailureReason.CATALOG_BEHIND)) {
-      LOG.debug("Journal sync failed", cause);
-      return;
-    }
-    fenceAfterRollback(failure.text());
-  }
-
-  /// Every node learns the state BEHIND at once, so that it outlasts a move of the journal.
-  private void fenceAfterRollback(String reason) {
-    replicator.pause();
-    var behind = new CatalogConsistencyResult(FenceCode.BEHIND, reason, null);
-    var rechecked = Promise.<Void>promise();
-    rollbackRecheck = rechecked.future();
-    setFence(behind).onComplete(_ -> recheckAfterRollback(behind, rechecked));
-  }
-
-  private void recheckAfterRollback(CatalogConsistencyResult fallback, Promise<Void> rechecked) {
-    checkConsistency((_, result) -> result.isConsistent() ? fallback : result)
-        .onSuccess(_ -> rechecked.complete())
-        .onFailure(cause -> {
-          LOG.warn(
-              "Catalog consistency check failed, retrying error={}",
-              KintsugiException.from(cause).text());
-          env.after(CHECK_RETRY_DELAY, () -> recheckAfterRollback(fallback, rechecked));
-        });
-  }
-
-  /// An origin that was down at startup may reveal that the catalog is outdated.
-  private Future<Void> recheckLateOrigins() {
-    if (uncheckedOrigins.isEmpty()) {
-      return Future.<Void>succeededFuture();
-    }
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .onSuccess(list ->
-            // An origin that was removed will never respond.
-            uncheckedOrigins =
-                list.origins().stream()
-                    .map(OriginState::id)
-                    .filter(uncheckedOrigins::contains)
-                    .collect(Collectors.toSet()))
-        .compose(list ->
-            list.origins().stream().anyMatch(this::isLateOriginAvailable)
-                ? new JournalInventoryLoader(env, keys, false)
-                    .load()
-                    .compose(this::recheckLateOrigins)
-                : Future.<Void>succeededFuture());
-  }
-
-  /// Another writer with the same history shares this database and is accepted.
-  private Future<?> checkConcurrentWriters() {
-    if (!consistency.isConsistent()) {
-      return PeriodicJob.defer(fenceMessage());
-    }
-    return writerDetector
-        .check()
-        .compose(origins ->
-            origins.isEmpty()
-                ? Future.succeededFuture()
-                : new JournalInventoryLoader(env, keys, false)
-                    .load()
-                    .compose(all ->
-                        compareConcurrentWriter(
-                            all.withoutInstance(replicator.instanceId()).restrictTo(origins))));
-  }
-
-  private Future<?> compareConcurrentWriter(JournalInventory inventory) {
-    return env.bus()
-        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
-        .compose(catalog ->
-            divergenceDetector
-                .compare(catalog, inventory)
-                .compose(comparison -> {
-                  var result = CatalogConsistencyResult.evaluate(catalog, inventory, comparison);
-                  if (result.isConsistent() || !consistency.isConsistent()) {
-                    writerDetector.acknowledge(inventory.respondingOrigins());
-                    return Future.succeededFuture();
-                  }
-                  replicator.pause();
-                  repairedStates = List.of();
-                  env.bus().publish(JournalContract.WRITER_DETECTED, new WriterDetected());
-                  return applyResult(catalog, inventory, result.withConcurrentWriterWarning());
-                }));
-  }
-
-  private boolean isLateOriginAvailable(OriginState origin) {
-    return uncheckedOrigins.contains(origin.id()) && origin.owned();
-  }
-
-  /// Reads the catalog state after the inventory, so that it includes every inventoried change.
-  private Future<Void> recheckLateOrigins(JournalInventory fullInventory) {
-    return env.bus()
-        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
-        .compose(catalog ->
-            recheckLateOrigins(catalog, fullInventory.withoutInstance(replicator.instanceId())));
-  }
-
-  private Future<Void> recheckLateOrigins(JournalState catalog, JournalInventory inventory) {
-    var lateInventory = inventory.restrictTo(uncheckedOrigins);
-    var stillUnchecked = new TreeSet<>(findUncheckedOrigins(catalog, inventory));
-    stillUnchecked.retainAll(uncheckedOrigins);
-    if (lateInventory.lastSeq(catalog.clusterId()) == 0) {
-      uncheckedOrigins = stillUnchecked;
-      return Future.<Void>succeededFuture();
-    }
-    return divergenceDetector
-        .compare(catalog, lateInventory)
-        .compose(comparison -> {
-          var result = CatalogConsistencyResult.evaluate(catalog, lateInventory, comparison);
-          if (!consistency.isConsistent()) {
-            return Future.<Void>succeededFuture();
-          }
-          if (result.isConsistent()) {
-            uncheckedOrigins = stillUnchecked;
-            LOG.info(
-                "Catalog is consistent with the origins that returned uncheckedOrigins={}",
-                stillUnchecked);
-            return Future.<Void>succeededFuture();
-          }
-          replicator.pause();
-          return applyResult(catalog, lateInventory, result).<Void>mapEmpty();
-        });
-  }
-
-  void onOriginChanged() {
-    originsChanged = true;
-  }
-
-  /// Starts maintenance early if an origin has changed, for example because it is being drained.
-  void poll() {
-    onChangesCommitted();
-    if (isAwaitingOrigins() && originRecheck.isComplete()) {
-      originRecheck =
-          comparisons
-              .submit(this::recheckAwaitedOrigins)
-              .onFailure(cause -> LOG.debug("Catalog consistency check failed", cause));
-    }
-    if (originsChanged) {
-      // A new origin's first listing is what later ones are compared with.
-      writerCheckJob.runNow();
-      maintenanceJob.runNow();
-    }
-  }
-
-  private Future<Void> maintain() {
-    if (!consistency.isConsistent()) {
-      return PeriodicJob.defer(fenceMessage());
-    }
-    originsChanged = false;
-    return recheckLateOrigins()
-        .compose(_ -> recheckForeignOrigins())
-        .compose(_ ->
-            consistency.isConsistent() ? maintenance.run() : PeriodicJob.defer(fenceMessage()));
-  }
-
-  Future<EmptyResponse> repair(RepairJournal request) {
-    return maintenance.repair().map(new EmptyResponse());
-  }
-
-  Future<EmptyResponse> purge(JournalContract.PurgeJournal request) {
-    return maintenance.purgeBefore(request.generation()).map(new EmptyResponse());
-  }
-
-  Future<EmptyResponse> publishMembership(PublishMembership request) {
-    return replicator
-        .syncAcrossNodes()
-        .compose(_ -> maintenance.publishMembership())
-        .map(new EmptyResponse());
-  }
-
-  Future<JournalSynced> sync(SyncJournal request) {
+  private Future<JournalSynced> sync(SyncJournal request) {
     return (request.oneNodeSuffices() ? replicator.sync() : replicator.syncAcrossNodes())
         .compose(seq -> tellWitnesses(request, seq).map(new JournalSynced(seq)));
   }
 
   private Future<?> tellWitnesses(SyncJournal request, long seq) {
-    if (!consistency.isConsistent()) {
+    if (!state.isConsistent()) {
       return Future.succeededFuture();
     }
     if (Boolean.TRUE.equals(request.seal())) {
@@ -746,165 +663,24 @@ final class JournalCoordinator {
     return maintenance.announceWriters().compose(_ -> updated);
   }
 
-  void stop() {
-    replicator.pause();
-  }
-
-  Future<JournalView> view(GetJournal request) {
-    return Future.succeededFuture(view());
-  }
-
   private JournalView view() {
-    var running = rebuilder;
-    var remedy = findRemedy();
+    var verdict = state.verdict();
+    var repair = remedy.findRepair(verdict);
     return new JournalView(
-        consistency.code(),
-        remedy == null ? consistency.reason() : consistency.reason() + "; " + remedy,
+        verdict.code(),
+        repair == null ? verdict.reason() : verdict.reason() + "; " + repair,
         replicator.durableSeq(),
         replicator.targetCopies(),
         replicator.appenders().stream().map(JournalAppender::originId).toList(),
         replicator.warning(),
-        running == null ? null : running.view());
+        rebuilder == null ? null : rebuilder.view());
   }
 
-  Future<JournalView> rebuild(StartRebuild request) {
-    return waitAtMost(RECHECK_WAIT, rollbackRecheck).compose(_ -> startRebuild(request));
-  }
-
-  private Future<JournalView> startRebuild(StartRebuild request) {
-    var running = rebuilder;
-    if (running != null && !running.hasEnded()) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT, "A catalog rebuild is already running", FailureReason.REBUILD);
-    }
-    if (!request.dryRun() && embeddedDatabase && damage != null) {
-      rebuilder = null;
-      return env.bus().request(DatabaseContract.REPLACE, request).map(_ -> view());
-    }
-    if (!request.dryRun()) {
-      requireRebuildable(request);
-    }
-    var newRebuilder = new CatalogRebuilder(env, epoch, keys, localWitness, request);
-    rebuilder = newRebuilder;
-    boolean inUse = !request.dryRun() && consistency.isConsistent();
-    Future<?> prepared =
-        !request.dryRun() && (inUse || damage != null)
-            ? flushForRebuild()
-            : comparisons.submit(Future::succeededFuture);
-    prepared
-        .transform(_ ->
-            newRebuilder.run(() -> {
-              if (request.fromEmpty()) {
-                damage = null;
-              }
-              return activateRebuiltCatalog();
-            }))
-        // A refusal has changed nothing, so the catalog can return to service.
-        .recover(cause ->
-            inUse
-                ? checkConsistency().transform(_ -> Future.<Void>failedFuture(cause))
-                : Future.<Void>failedFuture(cause))
-        .onFailure(cause ->
-            LOG.error(
-                "Catalog rebuild failed error={}", KintsugiException.from(cause).text(), cause));
-    return Future.succeededFuture(view());
-  }
-
-  /// Fences the catalog, and journals what it has committed before it is discarded.
-  private Future<?> flushForRebuild() {
-    return setFence(
-            new CatalogConsistencyResult(FenceCode.REBUILDING, "a rebuild was requested", null))
-        .compose(_ -> waitAtMost(FENCE_SETTLE_TIME, Promise.promise().future()))
-        .compose(_ -> waitAtMost(CATCH_UP_TIMEOUT, replicator.sync()))
-        .onComplete(_ -> replicator.pause());
-  }
-
-  private Future<?> activateRebuiltCatalog() {
-    proven = true;
-    return checkConsistency()
-        .compose(_ ->
-            consistency.isConsistent()
-                ? restoreOrigins()
-                : Future.failedFuture(
-                    KintsugiException.of(
-                        FailureCode.CONFLICT, "The rebuild is incomplete: " + fenceMessage())));
-  }
-
-  /// A failure does not fail the rebuild, because the origin feature keeps trying and reports it.
-  /// An offline rebuild leaves the catalog fenced, and the origins to the next start.
-  private Future<?> restoreOrigins() {
-    if (offline) {
-      return Future.succeededFuture();
-    }
-    return env.bus()
-        .request(OriginRegistryContract.RESTORE_ORIGINS, new RestoreOrigins())
-        .onFailure(cause ->
-            LOG.warn("Origins not restored yet error={}", KintsugiException.from(cause).text()))
-        .otherwiseEmpty();
-  }
-
-  private void requireRebuildable(StartRebuild request) {
-    if (!rollbackRecheck.isComplete()) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
-          "Cannot rebuild yet: the catalog is still being compared with the origins. Try again"
-              + " shortly. It is fenced because of this: "
-              + consistency.reason(),
-          FailureReason.REBUILD);
-    }
-    switch (consistency.code()) {
-      case LOST, BEHIND, REBUILDING -> {}
-      case FORKED -> {
-        if (!request.fromEmpty() && request.discardJournals().isEmpty()) {
-          throw KintsugiException.of(
-              FailureCode.CONFLICT,
-              "Cannot rebuild: the catalog is forked: " + consistency.reason(),
-              FailureReason.CATALOG_FORKED);
-        }
-      }
-      case UNPROVEN -> {
-        if (!request.acceptGap()) {
-          throw KintsugiException.of(
-              FailureCode.CONFLICT, "Cannot rebuild: " + fenceMessage(), FailureReason.JOURNAL_GAP);
-        }
-      }
-      case DAMAGED -> {
-        if (!request.fromEmpty()) {
-          throw KintsugiException.of(
-              FailureCode.CONFLICT, "Cannot rebuild: " + fenceMessage(), FailureReason.REBUILD);
-        }
-      }
-      case READY -> {
-        if (!request.fromEmpty()) {
-          throw KintsugiException.of(
-              FailureCode.CONFLICT,
-              "There is nothing to rebuild: the catalog is in use and has every change found on the"
-                  + " reachable origins. If you distrust its contents, use --from-empty.",
-              FailureReason.CATALOG_CONSISTENT);
-        }
-      }
-      case UNFOUNDED ->
-          throw KintsugiException.of(
-              FailureCode.CONFLICT,
-              "Cannot rebuild: " + consistency.reason(),
-              FailureReason.JOURNAL);
-      default ->
-          throw KintsugiException.of(
-              FailureCode.CONFLICT,
-              "Cannot rebuild the catalog in state " + consistency.code(),
-              FailureReason.DETAIL_NAME,
-              consistency.code().label());
-    }
-  }
-
-  Future<SubsystemStatus> status(SubsystemStatus.GetStatus request) {
-    var problem = consistency.isConsistent() ? warning() : fenceMessage();
-    return Future.succeededFuture(
-        new SubsystemStatus(
-            "journal",
-            consistency.isConsistent() ? RunState.RUNNING : RunState.FAILED,
-            env.clock().instant(),
-            problem));
+  private SubsystemStatus status() {
+    var now = env.clock().instant();
+    return state.isConsistent()
+        ? new SubsystemStatus("journal", RunState.RUNNING, now, warning())
+        : new SubsystemStatus("journal", RunState.FAILED, now, fenceMessage());
   }
 
   private @Nullable String warning() {
@@ -914,36 +690,7 @@ final class JournalCoordinator {
             + String.join(", ", uncheckedOrigins.stream().sorted().toList());
   }
 
-  /// Returns what will or must be done about a database that is being repaired, or null.
-  private @Nullable String findRemedy() {
-    if (repairObstacle != null && !consistency.isConsistent()) {
-      return repairObstacle;
-    }
-    if (consistency.code() != FenceCode.DAMAGED) {
-      return null;
-    }
-    return embeddedDatabase
-        ? "the node replaces it and rebuilds the catalog by itself"
-        : "check its server's storage, then run 'kintsugi rebuild-catalog --from-empty'. If the damage returns, restart with a new, empty database and rebuild that";
-  }
-
   private String fenceMessage() {
-    return "the catalog is fenced (" + consistency.code() + "): " + describeFence();
-  }
-
-  /// Returns the reason for the fence, followed by what ends it.
-  private String describeFence() {
-    var text = String.valueOf(consistency.reason());
-    var remedy = findRemedy();
-    if (remedy != null) {
-      return text + "; " + remedy;
-    }
-    if (repairedStates.contains(consistency.code())) {
-      return text + "; the node rebuilds the catalog by itself";
-    }
-    return List.of(FenceCode.LOST, FenceCode.BEHIND, FenceCode.REBUILDING)
-            .contains(consistency.code())
-        ? text + "; run 'kintsugi rebuild-catalog'"
-        : text;
+    return remedy.fenceMessage(state.verdict());
   }
 }

@@ -34,12 +34,6 @@ public record PoolMembership(
     writers = writers == null ? null : List.copyOf(writers);
   }
 
-  /// A membership that does not say where the journal is being written.
-  public static PoolMembership of(
-      long seq, int copies, List<Member> members, List<String> removed) {
-    return new PoolMembership(seq, copies, members, removed, null);
-  }
-
   /// One origin of the pool.
   ///
   /// @param definition with its encrypted credentials; null if no node has recorded the origin

@@ -1,8 +1,6 @@
 package io.kintsugi.metadata.journal;
 
 import io.kintsugi.common.journal.StoredOriginMapper;
-import io.kintsugi.contract.catalog.CatalogJournalContract;
-import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
@@ -15,11 +13,8 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.origin.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.origin.CatalogRegistryContract.ListRecordedOrigins;
 import io.kintsugi.contract.origin.CatalogRegistryContract.RecordedOrigins;
-import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginJournalContract;
-import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.WriteMembership;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
@@ -80,13 +75,13 @@ public final class PoolMembershipStore {
 
   public Future<PoolMembership> loadFromCatalog() {
     var bus = env.bus();
-    var state = bus.request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
+    var state = JournalRequests.catalogState(env);
     var rows = bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
     var definitions = bus.request(CatalogRegistryContract.LIST_DEFINITIONS, new ListDefinitions());
     var recorded =
         bus.request(CatalogRegistryContract.LIST_RECORDED_ORIGINS, new ListRecordedOrigins());
     var drains = bus.request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false));
-    var origins = bus.request(OriginContract.LIST_ORIGINS, new ListOrigins());
+    var origins = JournalRequests.listOrigins(env);
     return Future.all(state, rows, definitions, recorded, drains, origins)
         .map(_ ->
             toMembership(
@@ -95,7 +90,7 @@ public final class PoolMembershipStore {
                 definitions.result().rows(),
                 recorded.result(),
                 drains.result().drains(),
-                origins.result().origins()));
+                origins.result()));
   }
 
   private static PoolMembership toMembership(
@@ -146,7 +141,7 @@ public final class PoolMembershipStore {
             .map(PoolMembership.Member::domain)
             .toList();
     int copies = JournalPlacementPolicy.targetCopiesForDomains(catalog.maxParity(), activeDomains);
-    return PoolMembership.of(catalog.seq(), copies, members, removed);
+    return new PoolMembership(catalog.seq(), copies, members, removed, /* writers= */ null);
   }
 
   /// The row keeps the path at which a disk was initialized, but the definition follows its moves.
@@ -161,9 +156,8 @@ public final class PoolMembershipStore {
   /// @param minSeq see [PoolMembership#matches]
   /// @param onError told of each failure on an origin that should have accepted the write
   public Future<Void> publish(PoolMembership membership, long minSeq, Consumer<String> onError) {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(list -> publish(membership, minSeq, list.origins(), onError));
+    return JournalRequests.listOrigins(env)
+        .compose(origins -> publish(membership, minSeq, origins, onError));
   }
 
   /// Does the same for a caller that has newer states of the origins than their list.
@@ -227,8 +221,7 @@ public final class PoolMembershipStore {
       return Future.succeededFuture(new EmptyResponse());
     }
     knownCopies.remove(originId);
-    return env.bus()
-        .request(OriginJournalContract.LIST_JOURNAL.at(originId), new ListJournal())
+    return JournalRequests.listFiles(env, originId)
         .compose(files -> {
           var clusterId = files.clusterId();
           var incarnation = files.markerIncarnation();

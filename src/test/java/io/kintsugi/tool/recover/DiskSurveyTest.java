@@ -16,7 +16,7 @@ class DiskSurveyTest {
 
   private static PoolMembership pool(long seq, String incarnationOfA, String... removed) {
     var member = new PoolMembership.Member("a", incarnationOfA, "/mnt/a", "a", false, null, null);
-    return PoolMembership.of(seq, 2, List.of(member), List.of(removed));
+    return new PoolMembership(seq, 2, List.of(member), List.of(removed), null);
   }
 
   private static Disk disk(String path, String id, String incarnation, PoolMembership pool) {
@@ -58,7 +58,7 @@ class DiskSurveyTest {
         List.of(
             new PoolMembership.Member("a", OLD, "/mnt/a", "a", false, null, "n1"),
             new PoolMembership.Member("b", OLD, "/mnt/a", "b", false, null, "n2"));
-    var pool = PoolMembership.of(5, 2, members, List.of());
+    var pool = new PoolMembership(5, 2, members, List.of(), null);
 
     assertThat(new DiskSurvey(List.of(disk("/a", "a", OLD, pool))).findProblem("key").orElseThrow())
         .contains("a cluster of the nodes n1, n2", "kintsugi rebuild-catalog");

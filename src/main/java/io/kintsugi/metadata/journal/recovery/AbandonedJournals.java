@@ -1,7 +1,7 @@
 package io.kintsugi.metadata.journal.recovery;
 
-import io.kintsugi.contract.origin.OriginJournalContract;
-import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
+import static io.kintsugi.metadata.journal.recovery.JournalInventory.instanceOf;
+
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -9,6 +9,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.journal.JournalRequests;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.OriginJournal;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
@@ -106,10 +107,6 @@ final class AbandonedJournals {
     return seq <= ancestorLastSeqs.getOrDefault(instanceOf(file), -1L);
   }
 
-  private static long instanceOf(String file) {
-    return JournalFileName.parse(file).orElseThrow().instanceId();
-  }
-
   /// Returns the last abandoned change, or 0. The membership files of other origins may name it.
   long lastSeq() {
     return journals.stream().mapToLong(OriginJournal::lastSeq).max().orElse(0);
@@ -148,12 +145,8 @@ final class AbandonedJournals {
     if (names.isEmpty()) {
       return Future.succeededFuture();
     }
-    return env.bus()
-        .request(
-            OriginJournalContract.REMOVE_JOURNAL.at(journal.origin().id()),
-            new RemoveJournal(
-                Objects.requireNonNull(journal.markerIncarnation()),
-                names,
-                "discarded by the operator"));
+    var incarnation = Objects.requireNonNull(journal.markerIncarnation());
+    return JournalRequests.removeFiles(
+        env, journal.origin().id(), incarnation, names, "discarded by the operator");
   }
 }

@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.journal.recovery;
 
+import static java.util.Objects.requireNonNull;
+
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.origin.MarkerState;
@@ -8,9 +10,9 @@ import io.kintsugi.core.Pure;
 import io.kintsugi.metadata.journal.PoolMembership;
 import io.kintsugi.metadata.journal.PoolMembership.Member;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.OriginJournal;
-import java.util.Comparator;
+import java.util.Collections;
 import java.util.List;
-import java.util.Objects;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -23,8 +25,11 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public record CatalogConsistencyResult(
     FenceCode code, @Nullable String reason, @Nullable String clusterId) {
-  public static final CatalogConsistencyResult CONSISTENT =
-      new CatalogConsistencyResult(FenceCode.READY, null, null);
+  public static final CatalogConsistencyResult CONSISTENT = of(FenceCode.READY, null);
+
+  public static CatalogConsistencyResult of(FenceCode code, @Nullable String reason) {
+    return new CatalogConsistencyResult(code, reason, null);
+  }
 
   public boolean isConsistent() {
     return code == FenceCode.READY;
@@ -49,7 +54,7 @@ public record CatalogConsistencyResult(
   public static CatalogConsistencyResult evaluate(
       JournalState catalog, JournalInventory inventory, HistoryComparison comparison) {
     if (catalog.rebuilding()) {
-      return new CatalogConsistencyResult(FenceCode.REBUILDING, "a rebuild was interrupted", null);
+      return of(FenceCode.REBUILDING, "a rebuild was interrupted");
     }
     var withData =
         inventory.journals().stream().filter(journal -> journal.clusterId() != null).toList();
@@ -62,16 +67,15 @@ public record CatalogConsistencyResult(
           clusterJournals.isEmpty() ? mostCommonClusterId(withData) : null);
     }
     if (clusterJournals.isEmpty() && !withData.isEmpty()) {
-      return new CatalogConsistencyResult(
+      return of(
           FenceCode.OTHER_CLUSTER,
           ("the origins (%s) belong to store %s, but the database holds store %s. Restart the node"
                   + " with the origins' own database, or with an empty one and rebuild the catalog")
-              .formatted(originIds(withData), mostCommonClusterId(withData), catalog.clusterId()),
-          null);
+              .formatted(originIds(withData), mostCommonClusterId(withData), catalog.clusterId()));
     }
     // Check for a fork first: changes of a different history must never be replayed.
     if (!comparison.diverging().isEmpty()) {
-      return new CatalogConsistencyResult(FenceCode.FORKED, describeFork(comparison), null);
+      return of(FenceCode.FORKED, describeFork(comparison));
     }
     long lastSeq = clusterJournals.stream().mapToLong(OriginJournal::lastKnownSeq).max().orElse(0);
     if (lastSeq > catalog.seq()) {
@@ -79,11 +83,10 @@ public record CatalogConsistencyResult(
           clusterJournals.stream()
               .filter(journal -> journal.lastKnownSeq() > catalog.seq())
               .toList();
-      return new CatalogConsistencyResult(
+      return of(
           FenceCode.BEHIND,
           "it ends at change %d, but the journal reaches %d (%s): an older state was restored"
-              .formatted(catalog.seq(), lastSeq, originIds(ahead)),
-          null);
+              .formatted(catalog.seq(), lastSeq, originIds(ahead)));
     }
     return CONSISTENT;
   }
@@ -101,11 +104,10 @@ public record CatalogConsistencyResult(
       List<PoolMembership> witnesses,
       @Nullable PoolMembership local) {
     if (local != null && local.seq() > catalog.seq()) {
-      return new CatalogConsistencyResult(
+      return of(
           FenceCode.BEHIND,
           "it ends at change %d, but this node has journaled change %d: an older state was restored"
-              .formatted(catalog.seq(), local.seq()),
-          null);
+              .formatted(catalog.seq(), local.seq()));
     }
     // An origin is not initialized while the catalog is fenced, so waiting for that would not end.
     var blank =
@@ -131,13 +133,12 @@ public record CatalogConsistencyResult(
             .collect(Collectors.joining(", "));
     return unread.isEmpty()
         ? CONSISTENT
-        : new CatalogConsistencyResult(
+        : of(
             FenceCode.UNPROVEN,
             "it could be an older copy, because later changes may be on origins that are unreadable: "
                 + unread
                 + ". It goes into service when enough of them return. If they are lost, run"
-                + " 'kintsugi rebuild-catalog --accept-gap', which keeps its contents",
-            null);
+                + " 'kintsugi rebuild-catalog --accept-gap', which keeps its contents");
   }
 
   private static String describeFork(HistoryComparison comparison) {
@@ -164,15 +165,9 @@ public record CatalogConsistencyResult(
         .collect(Collectors.joining(", "));
   }
 
-  private static @Nullable String mostCommonClusterId(List<OriginJournal> journals) {
+  private static String mostCommonClusterId(List<OriginJournal> withData) {
     var counts = new TreeMap<String, Long>();
-    journals.stream()
-        .map(OriginJournal::clusterId)
-        .filter(Objects::nonNull)
-        .forEach(id -> counts.merge(id, 1L, Long::sum));
-    return counts.entrySet().stream()
-        .max(Comparator.comparingLong(java.util.Map.Entry::getValue))
-        .map(java.util.Map.Entry::getKey)
-        .orElse(null);
+    withData.forEach(journal -> counts.merge(requireNonNull(journal.clusterId()), 1L, Long::sum));
+    return Collections.max(counts.entrySet(), Map.Entry.comparingByValue()).getKey();
   }
 }

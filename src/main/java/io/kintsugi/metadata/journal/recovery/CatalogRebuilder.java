@@ -1,11 +1,11 @@
 package io.kintsugi.metadata.journal.recovery;
 
 import io.kintsugi.common.journal.StoredOriginMapper;
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
-import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
@@ -16,9 +16,6 @@ import io.kintsugi.contract.metadata.JournalContract.RebuildProgress;
 import io.kintsugi.contract.metadata.JournalContract.RebuildView;
 import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DefinitionRow;
-import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
-import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.AttachOrigins;
@@ -26,14 +23,15 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.journal.JournalRequests;
 import io.kintsugi.metadata.journal.LocalWitness;
 import io.kintsugi.metadata.journal.PoolMembership;
 import io.kintsugi.metadata.journal.PoolMembershipStore;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.vertx.core.CompositeFuture;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.ArrayDeque;
@@ -68,8 +66,7 @@ public final class CatalogRebuilder {
 
   private static final long PEER_DISK_WAIT_MILLIS = 5_000;
 
-  private final RuntimeEnvironment env;
-  private final long epoch;
+  private final LeaseTerm env;
   private final KeyRing keys;
   private final StartRebuild request;
   private final JournalRecordReader reader;
@@ -85,8 +82,8 @@ public final class CatalogRebuilder {
   private RebuildPhase phase = RebuildPhase.READING;
   private Supplier<RebuildProgress> progress = () -> RebuildProgress.NONE;
   private int loadedRecords;
-  private @Nullable JournalInventory loadedInventory;
-  private @Nullable CatalogRebuildPlan chosenPlan;
+  private JournalInventory inventory = new JournalInventory(List.of(), List.of());
+  private CatalogRebuildPlan chosenPlan = new CatalogRebuildPlan(null, List.of(), List.of(), 0);
   private String clusterId = "";
   private long fromSeq;
   private long seq;
@@ -95,14 +92,8 @@ public final class CatalogRebuilder {
   private @Nullable Instant ended;
   private @Nullable String error;
 
-  /// @param epoch that of the journal's lease
   public CatalogRebuilder(
-      RuntimeEnvironment env,
-      long epoch,
-      KeyRing keys,
-      LocalWitness localWitness,
-      StartRebuild request) {
-    this.epoch = epoch;
+      LeaseTerm env, KeyRing keys, LocalWitness localWitness, StartRebuild request) {
     this.env = env;
     this.keys = keys;
     this.localWitness = localWitness;
@@ -122,8 +113,7 @@ public final class CatalogRebuilder {
   /// @param activateCatalog puts the rebuilt catalog into service; not called in a dry run
   public Future<Void> run(Supplier<Future<?>> activateCatalog) {
     return checkOrigins()
-        .compose(
-            _ -> env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState()))
+        .compose(_ -> JournalRequests.catalogState(env))
         .compose(catalog -> {
           fromSeq = catalog.seq();
           seq = request.fromEmpty() ? 0 : catalog.seq();
@@ -183,8 +173,8 @@ public final class CatalogRebuilder {
     return loader
         .load()
         .compose(all -> abandoned.exclude(all, clusterId, request.fromEmpty() || fromSeq == 0))
-        .compose(inventory -> {
-          loadedInventory = inventory;
+        .compose(loaded -> {
+          inventory = loaded;
           return inventory
               .newestMembership(clusterId)
               .map(this::discoverOrigins)
@@ -199,7 +189,7 @@ public final class CatalogRebuilder {
       return Future.succeededFuture();
     }
     return new JournalDivergenceDetector(env, keys)
-        .compare(catalog, inventory())
+        .compare(catalog, inventory)
         .map(comparison -> {
           if (!comparison.diverging().isEmpty()) {
             throw KintsugiException.of(
@@ -215,7 +205,7 @@ public final class CatalogRebuilder {
   private Future<Void> discoverOrigins(PoolMembership membership) {
     var definitions =
         membership.members().stream()
-            .filter(member -> !inventory().isInPlace(member))
+            .filter(member -> !inventory.isInPlace(member))
             .map(PoolMembership.Member::definition)
             .filter(Objects::nonNull)
             .map(StoredOriginMapper::fromStored)
@@ -250,34 +240,23 @@ public final class CatalogRebuilder {
   private Future<?> awaitPeerDisks(List<DefinitionRow> definitions) {
     var ids = definitions.stream().map(row -> row.definition().id()).toList();
     var peers = env.bus().reachablePeers();
-    return RetryPolicy.runWithDeadline(
-            env,
-            PEER_DISK_WAIT_MILLIS,
-            () -> true,
-            () ->
-                env.bus()
-                    .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-                    .compose(list ->
-                        Future.all(
-                            list.origins().stream()
-                                .filter(origin -> ids.contains(origin.id()))
-                                .filter(origin ->
-                                    origin.node() != null && peers.contains(origin.node()))
-                                .map(origin ->
-                                    env.bus()
-                                        .request(
-                                            OriginContract.CHECK_ORIGIN,
-                                            new CheckOrigin(origin.id())))
-                                .toList())))
+    Supplier<Future<CompositeFuture>> check =
+        () ->
+            JournalRequests.listOrigins(env)
+                .compose(origins ->
+                    Future.all(
+                        origins.stream()
+                            .filter(origin -> ids.contains(origin.id()))
+                            .filter(
+                                origin -> origin.node() != null && peers.contains(origin.node()))
+                            .map(origin -> JournalRequests.checkOrigin(env, origin.id()))
+                            .toList()));
+    return RetryPolicy.runWithDeadline(env, PEER_DISK_WAIT_MILLIS, () -> true, check)
         .otherwiseEmpty();
   }
 
-  private JournalInventory inventory() {
-    return Objects.requireNonNull(loadedInventory);
-  }
-
   private List<PoolMembership> newestWitnesses() {
-    return inventory().newestWitnesses(clusterId, localWitness.find(clusterId));
+    return inventory.newestWitnesses(clusterId, localWitness.find(clusterId));
   }
 
   /// Origins that were away while changes were acknowledged hold the same files as if there had
@@ -290,7 +269,7 @@ public final class CatalogRebuilder {
     }
     var unread =
         witnesses.stream()
-            .flatMap(witness -> witness.possibleSoleHolders(inventory()::isInPlace).stream())
+            .flatMap(witness -> witness.possibleSoleHolders(inventory::isInPlace).stream())
             .map(PoolMembership.Member::id)
             .distinct()
             .collect(Collectors.joining(", "));
@@ -304,7 +283,7 @@ public final class CatalogRebuilder {
 
   /// Fails if there may be changes after `lastSeq`, unless the operator has accepted their loss.
   private void requireLatest(PoolMembership membership, long lastSeq) {
-    var unread = membership.possiblyNewerMembers(inventory()::isInPlace);
+    var unread = membership.possiblyNewerMembers(inventory::isInPlace);
     if (!unread.isEmpty()) {
       requireAccepted(
           "later changes may be on origins that are unreadable or not at their location: "
@@ -335,27 +314,25 @@ public final class CatalogRebuilder {
   }
 
   private Future<CatalogRebuildPlan> choosePlan() {
-    var inventory = inventory();
+
     var plan = CatalogRebuildPlan.choose(seq, inventory, clusterId);
     chosenPlan = plan;
     caveat = findCaveat();
     newestWitnesses().forEach(witness -> requireLatest(witness, plan.lastSeq()));
     if (plan.isEmpty() && seq == 0) {
-      return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.NOT_FOUND,
-              "Cannot rebuild: no origin holds a journal. Check the origins and the cluster key.",
-              FailureReason.JOURNAL));
+      throw KintsugiException.of(
+          FailureCode.NOT_FOUND,
+          "Cannot rebuild: no origin holds a journal. Check the origins and the cluster key.",
+          FailureReason.JOURNAL);
     }
     if (!plan.gaps().isEmpty() && !request.acceptGap() && !request.dryRun()) {
-      return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.CONFLICT,
-              "Cannot rebuild: the journal is incomplete, because changes "
-                  + plan.gaps()
-                  + " are not on any reachable origin. Restore the missing origins or use"
-                  + " --accept-gap.",
-              FailureReason.JOURNAL_GAP));
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot rebuild: the journal is incomplete, because changes "
+              + plan.gaps()
+              + " are not on any reachable origin. Restore the missing origins or use"
+              + " --accept-gap.",
+          FailureReason.JOURNAL_GAP);
     }
     return new JournalDivergenceDetector(env, keys)
         .requireSingleHistory(inventory.records(clusterId))
@@ -370,7 +347,7 @@ public final class CatalogRebuilder {
             record ->
                 reader
                     .readRows(record)
-                    .onSuccess(dryRunCounter::addRows)
+                    .onSuccess(rows -> rows.forEach(dryRunCounter::addRow))
                     .onSuccess(_ -> loadedRecords++))
         .andThen(_ -> enterReplaying(plan))
         .compose(_ ->
@@ -378,9 +355,9 @@ public final class CatalogRebuilder {
                 plan.replayPath(),
                 record ->
                     reader
-                        .readChanges(record)
+                        .readChanges(List.of(record))
                         .onSuccess(changes -> {
-                          dryRunCounter.addChanges(unapplied(changes));
+                          unapplied(changes).forEach(dryRunCounter::addChange);
                           seq = Math.max(seq, record.lastSeq());
                         })))
         .onSuccess(_ -> counts = dryRunCounter.counts());
@@ -389,7 +366,7 @@ public final class CatalogRebuilder {
   /// Applies the plan and returns the restored membership. That may name further origins, because
   /// membership files lag behind the journal.
   private Future<PoolMembership> restore(CatalogRebuildPlan plan, boolean fromEmpty) {
-    var begin = new BeginRebuild(fromEmpty || !plan.snapshotRecords().isEmpty(), epoch);
+    var begin = new BeginRebuild(fromEmpty || !plan.snapshotRecords().isEmpty(), env.epoch());
     return env.bus()
         .request(CatalogJournalContract.BEGIN_REBUILD, begin)
         .andThen(_ -> CrashPoint.REBUILD_STARTED.hit())
@@ -398,15 +375,16 @@ public final class CatalogRebuilder {
           enterReplaying(plan);
           return replayAll(plan.replayPath());
         })
-        .compose(
-            _ -> env.bus().request(CatalogJournalContract.RESTORE_TABLES, new RestoreTables(epoch)))
+        .compose(_ ->
+            env.bus()
+                .request(CatalogJournalContract.RESTORE_TABLES, new RestoreTables(env.epoch())))
         .compose(_ -> membershipStore.loadFromCatalog())
         .compose(membership -> discoverOrigins(membership).map(membership))
         .compose(membership -> {
-          if (inventory().lastSeq(clusterId) > plan.lastSeq()) {
+          if (inventory.lastSeq(clusterId) > plan.lastSeq()) {
             return choosePlan().compose(next -> restore(next, false));
           }
-          var newest = inventory().newestMembership(clusterId);
+          var newest = inventory.newestMembership(clusterId);
           requireLatest(membership.withNodesOf(newest.orElse(null)), seq);
           newestWitnesses().forEach(witness -> requireLatest(witness, seq));
           caveat = findCaveat();
@@ -421,14 +399,15 @@ public final class CatalogRebuilder {
             membership -> checkOrigins().compose(origins -> resetWitnesses(membership, origins)))
         .compose(_ -> abandoned.delete())
         .compose(_ -> {
-          var finder = new UnjournaledVersionFinder(env, epoch, keys);
+          var finder = new UnjournaledVersionFinder(env, keys);
           enterPhase(RebuildPhase.IMPORTING, finder::progress);
           return finder.adopt(
-              inventory().inPlaceIds(clusterId), this::requireAccepted, adopted, notAdopted);
+              inventory.inPlaceIds(clusterId), this::requireAccepted, adopted, notAdopted);
         })
         .compose(_ -> {
           enterPhase(RebuildPhase.FINISHING, () -> RebuildProgress.NONE);
-          return env.bus().request(CatalogJournalContract.FINISH_REBUILD, new FinishRebuild(epoch));
+          return env.bus()
+              .request(CatalogJournalContract.FINISH_REBUILD, new FinishRebuild(env.epoch()));
         })
         .map(contents -> {
           CrashPoint.REBUILD_FINISHED.hit();
@@ -480,7 +459,8 @@ public final class CatalogRebuilder {
 
   private Future<?> loadRows(List<SnapshotRow> rows, @Nullable Long finalSeq) {
     return env.bus()
-        .request(CatalogJournalContract.LOAD_SNAPSHOT, new LoadSnapshot(rows, finalSeq, epoch));
+        .request(
+            CatalogJournalContract.LOAD_SNAPSHOT, new LoadSnapshot(rows, finalSeq, env.epoch()));
   }
 
   /// Reads each group of records while the catalog replays the one before.
@@ -494,7 +474,7 @@ public final class CatalogRebuilder {
           while (reads.size() < 2 && unread.hasNext()) {
             reads.add(reader.readChanges(unread.next()));
           }
-          return reads.remove().compose(changes -> replay(unapplied(changes), 0));
+          return reads.remove().compose(changes -> replay(unapplied(changes)));
         });
   }
 
@@ -509,59 +489,42 @@ public final class CatalogRebuilder {
     return next;
   }
 
-  private Future<?> replay(List<Change> changes, int from) {
-    if (from >= changes.size()) {
-      return Future.succeededFuture();
-    }
-    int to = Math.min(changes.size(), from + REPLAY_BATCH_SIZE);
-    return env.bus()
-        .request(
-            CatalogJournalContract.REPLAY_CHANGES,
-            new ReplayChanges(changes.subList(from, to), request.acceptGap(), epoch))
-        .compose(replayed -> {
-          seq = replayed.seq();
-          return replay(changes, to);
-        });
+  private Future<Void> replay(List<Change> changes) {
+    return SequentialFutures.forEach(
+        SequentialFutures.partition(changes, REPLAY_BATCH_SIZE),
+        batch ->
+            env.bus()
+                .request(
+                    CatalogJournalContract.REPLAY_CHANGES,
+                    new ReplayChanges(batch, request.acceptGap(), env.epoch()))
+                .map(replayed -> seq = replayed.seq()));
   }
 
   /// Probes the origins, to notice disks that were just mounted and markers that restored rows have
   /// made verifiable. The list shows the returned states only after each node's next heartbeat.
   private Future<List<OriginState>> checkOrigins() {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(list -> Future.all(list.origins().stream().map(this::checkOrigin).toList()))
-        .map(checked -> checked.list());
-  }
-
-  private Future<OriginState> checkOrigin(OriginState origin) {
-    return env.bus()
-        .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(origin.id()))
-        .otherwise(origin);
+    return JournalRequests.listOrigins(env)
+        .compose(origins -> JournalRequests.checkOrigins(env, origins));
   }
 
   private boolean isLossAccepted() {
-    boolean skipsGap = request.acceptGap() && chosenPlan != null && !chosenPlan.gaps().isEmpty();
+    boolean skipsGap = request.acceptGap() && !chosenPlan.gaps().isEmpty();
     return skipsGap || !acceptedRisks.isEmpty() || !abandoned.isEmpty();
   }
 
   public RebuildView view() {
-    var inventory = loadedInventory;
-    var plan = chosenPlan;
     return new RebuildView(
         request.dryRun(),
         phase,
         progress.get(),
         fromSeq,
-        plan == null ? 0 : plan.lastSeq(),
+        chosenPlan.lastSeq(),
         seq,
-        plan == null ? 0 : plan.snapshotSeq(),
-        inventory == null ? List.of() : sources(inventory),
-        plan == null
-            ? List.of()
-            : plan.gaps().stream().map(JournalCoverage.Span::toString).toList(),
-        inventory == null
-            ? List.of()
-            : Stream.concat(inventory.rejections().stream(), acceptedRisks.stream()).toList(),
+        chosenPlan.snapshotSeq(),
+        inventory.originIds(
+            journal -> !journal.records().isEmpty() || !journal.snapshots().isEmpty()),
+        chosenPlan.gaps().stream().map(JournalCoverage.Span::toString).toList(),
+        Stream.concat(inventory.rejections().stream(), acceptedRisks.stream()).toList(),
         adopted,
         notAdopted,
         isLossAccepted(),
@@ -570,12 +533,5 @@ public final class CatalogRebuilder {
         started,
         ended,
         error);
-  }
-
-  private static List<String> sources(JournalInventory inventory) {
-    return inventory.journals().stream()
-        .filter(journal -> !journal.records().isEmpty() || !journal.snapshots().isEmpty())
-        .map(journal -> journal.origin().id())
-        .toList();
   }
 }

@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -58,6 +59,12 @@ public final class JournalCoverage {
     return durableSeq;
   }
 
+  public static Optional<Snapshot> newestSnapshot(List<OriginJournal> journals) {
+    return journals.stream()
+        .flatMap(journal -> journal.snapshots().stream())
+        .max(Comparator.comparingLong(Snapshot::seq));
+  }
+
   /// Returns the newest snapshot that is complete in at least `copies` failure domains, or 0.
   public static long durableSnapshotSeq(List<OriginJournal> journals, int copies) {
     return durableSnapshotSeq(journals, copies, Long.MAX_VALUE);
@@ -66,13 +73,11 @@ public final class JournalCoverage {
   /// Considers only the snapshots up to `maxSeq`.
   public static long durableSnapshotSeq(List<OriginJournal> journals, int copies, long maxSeq) {
     var holders = new TreeMap<Long, Set<OriginState>>();
-    journals.forEach(journal ->
-        journal
-            .snapshots()
-            .forEach(snapshot ->
-                holders
-                    .computeIfAbsent(snapshot.seq(), _ -> new HashSet<>())
-                    .add(journal.origin())));
+    for (var journal : journals) {
+      for (var snapshot : journal.snapshots()) {
+        holders.computeIfAbsent(snapshot.seq(), _ -> new HashSet<>()).add(journal.origin());
+      }
+    }
     return holders.headMap(maxSeq, true).descendingMap().entrySet().stream()
         .filter(entry -> isReplicated(entry.getValue(), journals, copies))
         .map(Map.Entry::getKey)

@@ -130,7 +130,7 @@ public final class JournalDivergenceDetector {
 
   private Future<Optional<Change>> readChange(RecordLocation record, long seq) {
     return reader
-        .readChanges(record)
+        .readChanges(List.of(record))
         .map(list -> list.stream().filter(change -> change.seq() == seq).findFirst());
   }
 

@@ -162,6 +162,10 @@ public final class JournalFileIndexer {
             record.lastSeq()));
   }
 
+  JournalFileName name() {
+    return name;
+  }
+
   public List<RecordLocation> changes() {
     return name.snapshot() ? List.of() : records;
   }

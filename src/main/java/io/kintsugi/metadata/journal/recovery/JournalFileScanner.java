@@ -1,8 +1,6 @@
 package io.kintsugi.metadata.journal.recovery;
 
-import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
-import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.JournalBodyFormat;
@@ -10,12 +8,9 @@ import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.JournalRecord.Decoded;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.journal.JournalRequests;
 import io.kintsugi.metadata.journal.SnapshotTrailer;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
 import io.vertx.core.Future;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /// Reads one journal file from an origin and indexes the records with a valid MAC.
 final class JournalFileScanner {
@@ -29,18 +24,13 @@ final class JournalFileScanner {
   private int chunkBytes = JournalFileIndexer.CHUNK_BYTES;
 
   JournalFileScanner(
-      RuntimeEnvironment env,
-      KeyRing keys,
-      String originId,
-      String clusterId,
-      JournalFile file,
-      JournalFileName name) {
+      RuntimeEnvironment env, KeyRing keys, String originId, String clusterId, JournalFile file) {
     this.env = env;
     this.keys = keys;
     this.originId = originId;
     this.clusterId = clusterId;
     this.file = file;
-    this.name = name;
+    name = JournalFileName.parse(file.name()).orElseThrow();
     indexer =
         new JournalFileIndexer(
             (source, offset, end) -> JournalRecord.decode(source, offset, end, keys),
@@ -49,30 +39,29 @@ final class JournalFileScanner {
             name);
   }
 
-  Future<JournalFileScanner> scan() {
-    return SequentialFutures.repeat(this::readChunk).map(this);
+  Future<JournalFileIndexer> scan(boolean verifySnapshots) {
+    return verifySnapshots || !name.snapshot()
+        ? SequentialFutures.repeat(this::readChunk).map(indexer)
+        : readTrailerOnly();
   }
 
   /// Checks only the trailer of a snapshot to decide whether it is complete.
-  Future<JournalFileScanner> readTrailerOnly() {
+  private Future<JournalFileIndexer> readTrailerOnly() {
     int length = SnapshotTrailer.sizeBytes(clusterId, keys.current());
     if (file.sizeBytes() < length) {
-      return Future.succeededFuture(this);
+      return Future.succeededFuture(indexer);
     }
     long offset = file.sizeBytes() - length;
-    return env.bus()
-        .request(
-            OriginJournalContract.READ_JOURNAL.at(originId),
-            new ReadJournal(file.name(), offset, length))
+    return JournalRequests.readFile(env, originId, file.name(), offset, length)
         .map(response -> {
-          var bytes = response.bytes().toByteArray();
+          var bytes = response.toByteArray();
           if (JournalRecord.decode(bytes, 0, bytes.length, keys)
                   instanceof Decoded.Ok(var trailer, _)
               && trailer.instanceId() == name.instanceId()
               && JournalBodyFormat.decodeClusterId(trailer.body()).equals(clusterId)) {
             indexer.accept(trailer, offset, length);
           }
-          return this;
+          return indexer;
         });
   }
 
@@ -83,12 +72,9 @@ final class JournalFileScanner {
     if (offset >= file.sizeBytes()) {
       return Future.succeededFuture(false);
     }
-    return env.bus()
-        .request(
-            OriginJournalContract.READ_JOURNAL.at(originId),
-            new ReadJournal(file.name(), offset, length))
+    return JournalRequests.readFile(env, originId, file.name(), offset, length)
         .compose(response -> {
-          var bytes = response.bytes().toByteArray();
+          var bytes = response.toByteArray();
           // A short read means that the file shrank after it was listed.
           boolean endOfFile = bytes.length < length || offset + bytes.length >= file.sizeBytes();
           return env.compute(() -> indexer.index(bytes, endOfFile))
@@ -97,22 +83,5 @@ final class JournalFileScanner {
                 return nextBytes > 0;
               });
         });
-  }
-
-  JournalFileName name() {
-    return name;
-  }
-
-  List<RecordLocation> changes() {
-    return indexer.changes();
-  }
-
-  /// Returns null unless the file is a complete snapshot.
-  @Nullable Snapshot snapshot() {
-    return indexer.snapshot();
-  }
-
-  @Nullable String rejection() {
-    return indexer.rejection();
   }
 }

@@ -1,14 +1,18 @@
 package io.kintsugi.metadata.journal.recovery;
 
+import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.metadata.journal.PoolMembership;
+import io.kintsugi.metadata.journal.write.JournalPlacementPolicy;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -41,8 +45,8 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
       files = List.copyOf(files);
     }
 
-    static OriginJournal unreachable(OriginState origin, String reason) {
-      return new OriginJournal(origin, null, null, List.of(), List.of(), List.of(), null, reason);
+    static OriginJournal empty(OriginState origin, @Nullable String error) {
+      return new OriginJournal(origin, null, null, List.of(), List.of(), List.of(), null, error);
     }
 
     OriginJournal withoutInstance(long instanceId) {
@@ -50,15 +54,11 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
           origin,
           clusterId,
           markerIncarnation,
-          records.stream().filter(record -> !isWrittenBy(record.file(), instanceId)).toList(),
-          snapshots.stream().filter(snapshot -> !isWrittenBy(snapshot.file(), instanceId)).toList(),
+          records.stream().filter(record -> instanceOf(record.file()) != instanceId).toList(),
+          snapshots.stream().filter(snapshot -> instanceOf(snapshot.file()) != instanceId).toList(),
           files.stream().filter(file -> file.instanceId() != instanceId).toList(),
           membership,
           error);
-    }
-
-    private static boolean isWrittenBy(String file, long instanceId) {
-      return JournalFileName.parse(file).map(name -> name.instanceId() == instanceId).orElse(false);
     }
 
     public boolean hasCompleteSnapshot(JournalFileName name) {
@@ -71,15 +71,14 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
     }
 
     long lastSeq() {
-      long last = 0;
-      for (var record : records) {
-        last = Math.max(last, record.lastSeq());
-      }
-      for (var snapshot : snapshots) {
-        last = Math.max(last, snapshot.seq());
-      }
-      return last;
+      var ends = records.stream().mapToLong(RecordLocation::lastSeq);
+      return LongStream.concat(ends, snapshots.stream().mapToLong(Snapshot::seq)).max().orElse(0);
     }
+  }
+
+  /// Returns the process instance that wrote an inventoried file.
+  static long instanceOf(String file) {
+    return JournalFileName.parse(file).orElseThrow().instanceId();
   }
 
   /// The position and sequence range of a verified record.
@@ -102,18 +101,30 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
     }
   }
 
-  /// Returns the origins that showed no journal of this cluster if they could hold all `copies` of
+  public int targetCopies(JournalState catalog) {
+    return JournalPlacementPolicy.targetCopies(catalog.maxParity(), origins());
+  }
+
+  /// Returns the change up to which the catalog's change log has all its copies.
+  public long durableSeq(JournalState catalog) {
+    return JournalCoverage.durableSeq(
+        catalog.firstRetainedSeq() - 1, journalsOf(catalog.clusterId()), targetCopies(catalog));
+  }
+
+  /// Returns the origins that showed no journal of this cluster if they could hold all copies of
   /// the latest changes, otherwise an empty set.
-  public Set<String> uncheckedOrigins(String clusterId, int copies) {
-    var withoutJournal =
-        journals.stream().filter(journal -> !clusterId.equals(journal.clusterId())).toList();
+  public Set<String> uncheckedOrigins(JournalState catalog) {
+    var clusterId = catalog.clusterId();
+    Predicate<OriginJournal> lacksJournal = journal -> !clusterId.equals(journal.clusterId());
     long domains =
-        withoutJournal.stream().map(journal -> journal.origin().domain()).distinct().count();
-    return lastSeq(clusterId) > 0 && domains < copies
+        journals.stream()
+            .filter(lacksJournal)
+            .map(journal -> journal.origin().domain())
+            .distinct()
+            .count();
+    return lastSeq(clusterId) > 0 && domains < targetCopies(catalog)
         ? Set.of()
-        : withoutJournal.stream()
-            .map(journal -> journal.origin().id())
-            .collect(Collectors.toUnmodifiableSet());
+        : Set.copyOf(originIds(lacksJournal));
   }
 
   public JournalInventory restrictTo(Set<String> originIds) {
@@ -126,11 +137,8 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
     return journals.stream().map(OriginJournal::origin).toList();
   }
 
-  public List<String> respondingOrigins() {
-    return journals.stream()
-        .filter(journal -> journal.error() == null)
-        .map(journal -> journal.origin().id())
-        .toList();
+  public List<String> originIds(Predicate<OriginJournal> filter) {
+    return journals.stream().filter(filter).map(journal -> journal.origin().id()).toList();
   }
 
   public JournalInventory withoutInstance(long instanceId) {

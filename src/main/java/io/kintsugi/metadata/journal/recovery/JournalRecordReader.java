@@ -2,8 +2,6 @@ package io.kintsugi.metadata.journal.recovery;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
-import io.kintsugi.contract.origin.OriginJournalContract;
-import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -13,6 +11,7 @@ import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.metadata.journal.JournalBodyCodec;
 import io.kintsugi.metadata.journal.JournalCipher;
+import io.kintsugi.metadata.journal.JournalRequests;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -58,10 +57,6 @@ final class JournalRecordReader {
         && next.offset() + next.bytes() - group.getFirst().offset() <= MAX_GROUP_BYTES;
   }
 
-  Future<List<Change>> readChanges(RecordLocation location) {
-    return readChanges(List.of(location));
-  }
-
   /// Reads one group of [#groupAdjacent].
   Future<List<Change>> readChanges(List<RecordLocation> group) {
     return read(
@@ -85,12 +80,10 @@ final class JournalRecordReader {
       List<RecordLocation> group, Function<JournalRecord, List<T>> decodeEntries) {
     var first = group.getFirst();
     int lengthBytes = (int) (group.getLast().offset() - first.offset()) + group.getLast().bytes();
-    return env.bus()
-        .request(
-            OriginJournalContract.READ_JOURNAL.at(first.originId()),
-            new ReadJournal(first.file(), first.offset(), lengthBytes))
+    return JournalRequests.readFile(
+            env, first.originId(), first.file(), first.offset(), lengthBytes)
         .compose(response -> {
-          var bytes = response.bytes().toByteArray();
+          var bytes = response.toByteArray();
           return env.compute(() ->
               group.stream()
                   .map(location ->

@@ -7,7 +7,6 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.vertx.core.json.JsonObject;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -26,11 +25,7 @@ final class RebuildDryRunCounter {
 
   private long changes;
 
-  void addRows(List<SnapshotRow> rows) {
-    rows.forEach(this::addRow);
-  }
-
-  private void addRow(SnapshotRow row) {
+  void addRow(SnapshotRow row) {
     var json = new JsonObject(row.rowJson());
     switch (row.table()) {
       case "bucket" -> {
@@ -55,11 +50,7 @@ final class RebuildDryRunCounter {
     }
   }
 
-  void addChanges(List<Change> list) {
-    list.forEach(this::addChange);
-  }
-
-  private void addChange(Change change) {
+  void addChange(Change change) {
     changes++;
     var json = new JsonObject(change.bodyJson());
     switch (ChangeKind.of(change.kind())) {

@@ -1,20 +1,17 @@
 package io.kintsugi.metadata.journal.recovery;
 
+import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknownWrites;
 import io.kintsugi.contract.metadata.JournalContract.RebuildProgress;
-import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
-import io.kintsugi.contract.origin.OriginContract.ListOrigins;
-import io.kintsugi.contract.origin.OriginContract.ListPartitions;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.PartialManifest;
+import io.kintsugi.metadata.journal.JournalRequests;
 import io.kintsugi.metadata.journal.recovery.RecoveryFooterReader.VerifiedShard;
 import io.kintsugi.metadata.journal.recovery.ShardNameLister.StoredShard;
 import io.kintsugi.metadata.journal.recovery.UnjournaledVersionValidator.ValidationResult;
@@ -41,8 +38,7 @@ final class UnjournaledVersionFinder {
   private static final Logger LOG = LoggerFactory.getLogger(UnjournaledVersionFinder.class);
   private static final int REQUEST_BATCH_SIZE = 5_000;
 
-  private final RuntimeEnvironment env;
-  private final long epoch;
+  private final LeaseTerm env;
   private final RecoveryFooterReader footerReader;
   private final Map<String, Set<StoredShard>> unknownWrites = new TreeMap<>();
   private final Map<String, List<VerifiedShard>> versions = new TreeMap<>();
@@ -55,8 +51,7 @@ final class UnjournaledVersionFinder {
   private int searchedOrigins;
   private int totalOrigins;
 
-  UnjournaledVersionFinder(RuntimeEnvironment env, long epoch, KeyRing keys) {
-    this.epoch = epoch;
+  UnjournaledVersionFinder(LeaseTerm env, KeyRing keys) {
     this.env = env;
     footerReader = new RecoveryFooterReader(env, keys);
   }
@@ -71,10 +66,9 @@ final class UnjournaledVersionFinder {
       Consumer<String> onRisk,
       List<String> adopted,
       List<String> rejected) {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(list -> {
-          var ids = list.origins().stream().map(OriginState::id).toList();
+    return JournalRequests.listOrigins(env)
+        .compose(origins -> {
+          var ids = origins.stream().map(OriginState::id).toList();
           totalOrigins = ids.size();
           return SequentialFutures.forEach(
               ids,
@@ -116,8 +110,7 @@ final class UnjournaledVersionFinder {
             env,
             readable ? RetryPolicy.DELAYS : List.of(),
             () ->
-                env.bus()
-                    .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(id))
+                JournalRequests.checkOrigin(env, id)
                     .compose(origin -> searchShards(id, requireIncarnation(origin))))
         .otherwise(cause -> {
           if (readable || ownedIds.contains(id)) {
@@ -137,15 +130,7 @@ final class UnjournaledVersionFinder {
 
   private Future<Void> searchShards(String id, String incarnation) {
     ownedIds.add(id);
-    return env.bus()
-        .request(OriginContract.LIST_PARTITIONS.at(id), new ListPartitions(incarnation))
-        .compose(partitions ->
-            SequentialFutures.forEach(
-                partitions.partitions(),
-                partition ->
-                    ShardNameLister.list(env, id, incarnation, partition)
-                        .compose(this::collectUnknown)))
-        .compose(_ -> new UnindexedPackScanner(env, id, incarnation).run(this::collectUnknown));
+    return new ShardNameLister(env, id, incarnation).run(this::collectUnknown);
   }
 
   private void recordFailure(String originId, Throwable cause) {
@@ -247,7 +232,7 @@ final class UnjournaledVersionFinder {
       return Future.succeededFuture();
     }
     return env.bus()
-        .request(CatalogJournalContract.IMPORT_VERSION, version.withEpoch(epoch))
+        .request(CatalogJournalContract.IMPORT_VERSION, version.withEpoch(env.epoch()))
         .onSuccess(response -> {
           if (response.reason() == null) {
             adopted.add(result.name());

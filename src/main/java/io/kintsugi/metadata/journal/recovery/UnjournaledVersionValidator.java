@@ -16,8 +16,11 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Checks whether unjournaled shards form a complete object version: every segment must be present
@@ -39,16 +42,13 @@ final class UnjournaledVersionValidator {
     if (first.upload() != null) {
       return rejected(name, "part of a multipart upload; upload it again");
     }
-    var bySegment = new TreeMap<Integer, List<VerifiedShard>>();
-    shards.forEach(shard ->
-        bySegment
-            .computeIfAbsent(shard.manifest().draft().segment().ordinal(), _ -> new ArrayList<>())
-            .add(shard));
+    var bySegment = groupBy(shards, draft -> draft.segment().ordinal());
     var segments = new ArrayList<Segment>();
     long offset = 0;
     for (var segmentShards : bySegment.values()) {
-      var segment =
-          mostRedundantSegment(groupByWrite(segmentShards), segments.size(), offset, originIds);
+      // A restriped or rewritten segment has several writes, any of which is sufficient.
+      var writes = groupBy(segmentShards, draft -> draft.writeId().toString()).values();
+      var segment = mostRedundantSegment(writes, segments.size(), offset, originIds);
       if (segment == null) {
         return rejected(name, "segment " + segments.size() + " is incomplete");
       }
@@ -91,14 +91,11 @@ final class UnjournaledVersionValidator {
         draft.created());
   }
 
-  /// A restriped or rewritten segment has several writes, any of which is sufficient.
-  private static Collection<List<VerifiedShard>> groupByWrite(List<VerifiedShard> shards) {
-    var writes = new TreeMap<String, List<VerifiedShard>>();
-    shards.forEach(shard ->
-        writes
-            .computeIfAbsent(shard.manifest().draft().writeId().toString(), _ -> new ArrayList<>())
-            .add(shard));
-    return writes.values();
+  private static <K extends Comparable<K>> NavigableMap<K, List<VerifiedShard>> groupBy(
+      List<VerifiedShard> shards, Function<PartialManifest, K> key) {
+    return new TreeMap<>(
+        shards.stream()
+            .collect(Collectors.groupingBy(shard -> key.apply(shard.manifest().draft()))));
   }
 
   private static @Nullable Segment mostRedundantSegment(

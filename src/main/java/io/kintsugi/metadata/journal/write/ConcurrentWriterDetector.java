@@ -1,13 +1,10 @@
 package io.kintsugi.metadata.journal.write;
 
-import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
-import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.JournalFileName;
+import io.kintsugi.metadata.journal.JournalRequests;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
@@ -52,11 +49,10 @@ public final class ConcurrentWriterDetector {
     }
     checking = true;
     var changedOrigins = new TreeSet<String>();
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(list ->
+    return JournalRequests.listOrigins(env)
+        .compose(origins ->
             Future.join(
-                list.origins().stream()
+                origins.stream()
                     .filter(this::takeTurn)
                     .map(o -> check(o.id(), changedOrigins))
                     .toList()))
@@ -78,8 +74,7 @@ public final class ConcurrentWriterDetector {
   }
 
   private Future<?> check(String originId, Set<String> changedOrigins) {
-    return env.bus()
-        .request(OriginJournalContract.LIST_JOURNAL.at(originId), new ListJournal())
+    return JournalRequests.listFiles(env, originId)
         .map(files -> {
           var current =
               files.files().stream()

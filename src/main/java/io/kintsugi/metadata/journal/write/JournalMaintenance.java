@@ -2,16 +2,11 @@ package io.kintsugi.metadata.journal.write;
 
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
-import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.RecordNodes;
-import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginJournalContract;
-import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -19,6 +14,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.journal.JournalRequests;
 import io.kintsugi.metadata.journal.LocalWitness;
 import io.kintsugi.metadata.journal.PoolMembership;
 import io.kintsugi.metadata.journal.PoolMembershipStore;
@@ -30,7 +26,6 @@ import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -112,10 +107,7 @@ public final class JournalMaintenance {
   /// hasten the next snapshot.
   public void resume(List<OriginJournal> journals) {
     trackReplicas(journals);
-    var newest =
-        journals.stream()
-            .flatMap(journal -> journal.snapshots().stream())
-            .max(Comparator.comparingLong(Snapshot::seq));
+    var newest = JournalCoverage.newestSnapshot(journals);
     long snapshotSeq = newest.map(Snapshot::seq).orElse(0L);
     lastSnapshotBytes = newest.map(snapshot -> snapshot.records().getLast().offset()).orElse(0L);
     var bytesByFirstSeq =
@@ -202,21 +194,18 @@ public final class JournalMaintenance {
             })
             .compose(_ -> {
               purgedGeneration = generation;
-              return new JournalInventoryLoader(env, keys, false).load();
+              return JournalInventoryLoader.load(env, keys);
             })
             .compose(inventory ->
                 SequentialFutures.forEach(
                     inventory.journalsOf(replicator.clusterId()),
                     journal -> remove(journal, filesBefore(generation, journal), "key is retired")))
-            .compose(_ -> new JournalInventoryLoader(env, keys, false).load())
+            .compose(_ -> JournalInventoryLoader.load(env, keys))
             .compose(inventory -> {
               trackReplicas(usable(inventory.journalsOf(replicator.clusterId())));
               var unfinished =
-                  inventory.journals().stream()
-                      .filter(journal ->
-                          journal.error() != null || !filesBefore(generation, journal).isEmpty())
-                      .map(journal -> journal.origin().id())
-                      .toList();
+                  inventory.originIds(journal ->
+                      journal.error() != null || !filesBefore(generation, journal).isEmpty());
               return unfinished.isEmpty()
                   ? remoteCopier.copyNow()
                   : PeriodicJob.outcome("Cannot remove the old journal files from " + unfinished);
@@ -287,12 +276,7 @@ public final class JournalMaintenance {
   }
 
   private Future<List<OriginState>> listOrigins() {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .map(list -> {
-          replicator.updateTargetCopies(list.origins());
-          return list.origins();
-        });
+    return JournalRequests.listOrigins(env).onSuccess(replicator::updateTargetCopies);
   }
 
   private Future<Void> runIfNeeded(List<OriginState> origins) {
@@ -323,8 +307,7 @@ public final class JournalMaintenance {
     replicator.clearUnderReplicated();
     // The inventory may miss later changes, which are written to usable origins anyway.
     long upToSeq = replicator.durableSeq();
-    return env.bus()
-        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+    return JournalRequests.catalogState(env)
         .compose(catalog ->
             loadJournals(catalog, false)
                 .compose(journals -> {
@@ -338,10 +321,9 @@ public final class JournalMaintenance {
                               : Future.succeededFuture());
                 })
                 .compose(_ -> loadJournals(catalog, false)))
-        .<Void>map(journals -> {
+        .compose(journals -> {
           trackReplicas(usable(journals));
-          requireCopies(usable(journals), copies, upToSeq);
-          return null;
+          return requireCopies(usable(journals), copies, upToSeq);
         })
         .onComplete(result -> {
           if (result.failed() || copies < replicator.targetCopies()) {
@@ -360,14 +342,12 @@ public final class JournalMaintenance {
     return replicator.recopy(afterSeq, upToSeq, complete);
   }
 
-  private static void requireCopies(List<OriginJournal> journals, int copies, long upToSeq) {
+  private static Future<Void> requireCopies(
+      List<OriginJournal> journals, int copies, long upToSeq) {
     long snapshotSeq = JournalCoverage.durableSnapshotSeq(journals, copies);
     long durableSeq = JournalCoverage.durableSeq(snapshotSeq, journals, copies);
-    if (durableSeq < upToSeq) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
-          "Change %d has fewer than %d copies".formatted(durableSeq + 1, copies));
-    }
+    var shortage = "Change %d has fewer than %d copies".formatted(durableSeq + 1, copies);
+    return PeriodicJob.outcome(durableSeq < upToSeq ? shortage : null);
   }
 
   private Future<List<OriginJournal>> loadJournals(JournalState catalog, boolean verifySnapshots) {
@@ -396,14 +376,14 @@ public final class JournalMaintenance {
               JournalPlacementPolicy.choose(origins, List.of(), Set.of(), Set.of(), copies);
           return new SnapshotWriter(env, keys.current(), catalog.clusterId(), name, chosen).run();
         })
-        .compose(written ->
+        .compose(sizeBytes ->
             loadJournals(catalog, true)
                 .compose(verified -> {
                   if (verified.stream().filter(journal -> journal.hasCompleteSnapshot(name)).count()
                       < copies) {
                     return discardSnapshot(verified, name);
                   }
-                  lastSnapshotBytes = written.sizeBytes();
+                  lastSnapshotBytes = sizeBytes;
                   replicator.setWrittenBytes(0);
                   return truncate(
                       catalog,
@@ -446,10 +426,7 @@ public final class JournalMaintenance {
     if (names.isEmpty() || incarnation == null) {
       return Future.succeededFuture();
     }
-    return env.bus()
-        .request(
-            OriginJournalContract.REMOVE_JOURNAL.at(id),
-            new RemoveJournal(incarnation, names, reason))
+    return JournalRequests.removeFiles(env, id, incarnation, names, reason)
         .onFailure(cause -> {
           var error = KintsugiException.from(cause).text();
           originError = "Cannot prune the journal on " + id + ": " + error;

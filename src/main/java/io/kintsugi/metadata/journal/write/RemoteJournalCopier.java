@@ -1,15 +1,10 @@
 package io.kintsugi.metadata.journal.write;
 
-import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ChangePage;
-import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
-import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
-import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
-import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -17,6 +12,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.metadata.journal.JournalRequests;
 import io.kintsugi.metadata.journal.recovery.JournalCoverage;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.OriginJournal;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
@@ -25,7 +21,6 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -102,11 +97,7 @@ final class RemoteJournalCopier {
   /// Continues from what the origins were found to hold.
   void onInventory(List<OriginJournal> journals) {
     copies.clear();
-    newestSnapshot =
-        journals.stream()
-            .flatMap(journal -> journal.snapshots().stream())
-            .max(Comparator.comparingLong(Snapshot::seq))
-            .orElse(null);
+    newestSnapshot = JournalCoverage.newestSnapshot(journals).orElse(null);
     for (var journal : journals) {
       var incarnation = journal.markerIncarnation();
       if (journal.origin().remote() && incarnation != null) {
@@ -157,15 +148,13 @@ final class RemoteJournalCopier {
   }
 
   private Future<Void> run() {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(list -> {
+    return JournalRequests.listOrigins(env)
+        .compose(origins -> {
           var appending = replicator.appenders().stream().map(JournalAppender::originId).toList();
           // The replicator advances these, so they must be read again when it leaves them.
           appending.forEach(copies::remove);
           var targets =
-              JournalPlacementPolicy.chooseBatched(list.origins(), replicator.targetCopies())
-                  .stream()
+              JournalPlacementPolicy.chooseBatched(origins, replicator.targetCopies()).stream()
                   .filter(origin -> !appending.contains(origin.id()))
                   .toList();
           return targets.isEmpty() || !replicator.isOpen()
@@ -179,8 +168,7 @@ final class RemoteJournalCopier {
   private Future<?> loadUnknown(List<OriginState> targets) {
     return targets.stream().allMatch(origin -> find(origin) != null)
         ? Future.succeededFuture()
-        : new JournalInventoryLoader(env, keys, false)
-            .load()
+        : JournalInventoryLoader.load(env, keys)
             .onSuccess(inventory -> onInventory(inventory.journalsOf(replicator.clusterId())));
   }
 
@@ -193,16 +181,13 @@ final class RemoteJournalCopier {
   private Future<Void> update(OriginState origin) {
     var copy = find(origin);
     if (copy == null) {
-      return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE, "the journal on " + origin.id() + " cannot be read"));
+      return PeriodicJob.outcome("the journal on " + origin.id() + " cannot be read");
     }
     if (copy.seq >= replicator.durableSeq() && missingSnapshot(copy) == null) {
       return Future.succeededFuture();
     }
     postpone();
-    return env.bus()
-        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+    return JournalRequests.catalogState(env)
         .compose(catalog -> {
           long floor = catalog.firstRetainedSeq() - 1;
           if (copy.sealedSeq < floor) {
@@ -278,17 +263,14 @@ final class RemoteJournalCopier {
     int length = (int) Math.min(SNAPSHOT_CHUNK_BYTES, sizeBytes - offset.get());
     long start = offset.getAndAdd(length);
     boolean last = offset.get() == sizeBytes;
-    return env.bus()
-        .request(
-            OriginJournalContract.READ_JOURNAL.at(snapshot.originId()),
-            new ReadJournal(snapshot.file(), start, length))
-        .compose(read -> {
-          if (read.bytes().sizeBytes() != length) {
+    return JournalRequests.readFile(env, snapshot.originId(), snapshot.file(), start, length)
+        .compose(chunk -> {
+          if (chunk.sizeBytes() != length) {
             throw KintsugiException.of(
                 FailureCode.CORRUPT,
                 "snapshot " + snapshot.file() + " on " + snapshot.originId() + " is truncated");
           }
-          return append(copy, snapshot.file(), start, read.bytes(), last);
+          return append(copy, snapshot.file(), start, chunk, last);
         })
         .map(!last);
   }
@@ -303,9 +285,6 @@ final class RemoteJournalCopier {
   }
 
   private Future<?> remove(RemoteCopy copy, String name, String reason) {
-    return env.bus()
-        .request(
-            OriginJournalContract.REMOVE_JOURNAL.at(copy.originId),
-            new RemoveJournal(copy.incarnation, List.of(name), reason));
+    return JournalRequests.removeFiles(env, copy.originId, copy.incarnation, List.of(name), reason);
   }
 }

@@ -57,8 +57,8 @@ final class SnapshotWriter {
     this.origins = new ArrayList<>(origins);
   }
 
-  /// Completes when every origin has the complete snapshot.
-  Future<SnapshotWriter> run() {
+  /// Returns the snapshot's size in bytes, once every origin has all of it.
+  Future<Long> run() {
     return env.bus()
         .request(CatalogJournalContract.CREATE_SNAPSHOT, new CreateSnapshot())
         .compose(snapshot -> {
@@ -67,14 +67,15 @@ final class SnapshotWriter {
           nextPage = readPage(0);
           return SequentialFutures.repeat(this::writePage);
         })
-        .compose(_ -> writeTrailer())
+        .map(_ -> SnapshotTrailer.of(clusterId, name.instanceId(), seq, recordCount))
+        .compose(trailer -> append(trailer, true))
         .onSuccess(_ ->
             LOG.info(
                 "Journal snapshot written seq={} bytes={} origins={}",
                 seq,
                 sizeBytes,
                 origins.stream().map(OriginState::id).toList()))
-        .map(this);
+        .map(_ -> sizeBytes);
   }
 
   private Future<SnapshotPage> readPage(long after) {
@@ -96,10 +97,6 @@ final class SnapshotWriter {
           .compose(record -> append(record, false))
           .map(next != null);
     });
-  }
-
-  private Future<?> writeTrailer() {
-    return append(SnapshotTrailer.of(clusterId, name.instanceId(), seq, recordCount), true);
   }
 
   private JournalRecord toRecord(SnapshotPage page) {
@@ -142,9 +139,5 @@ final class SnapshotWriter {
                     + ": "
                     + KintsugiException.from(cause).text())
             .withCause(cause));
-  }
-
-  long sizeBytes() {
-    return sizeBytes;
   }
 }

@@ -98,11 +98,11 @@ class JournalForgeryTest {
       return bytes;
     });
     var file = new JournalFile(CHANGES.fileName(), 1L << 60);
-    var scanner =
-        client.runOnContext(() ->
-            new JournalFileScanner(client.env(), KEYS, "evil", CLUSTER, file, CHANGES).scan());
-    assertThat(scanner.rejection()).startsWith("evil");
-    assertThat(scanner.changes()).hasSize(content.equals("repeated record") ? 1 : 0);
+    var index =
+        client.runOnContext(
+            () -> new JournalFileScanner(client.env(), KEYS, "evil", CLUSTER, file).scan(true));
+    assertThat(index.rejection()).startsWith("evil");
+    assertThat(index.changes()).hasSize(content.equals("repeated record") ? 1 : 0);
   }
 
   @Test
