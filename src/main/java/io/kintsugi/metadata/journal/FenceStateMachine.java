@@ -99,7 +99,7 @@ record FenceStateMachine(boolean offline, FoundingPolicy founding) {
 
     record DamageFound(String damage) implements Event {}
 
-    /// While `rechecking`, it is unknown whether a rolled-back catalog has also diverged.
+    /// While `rechecking`, a comparison is under way that can change the verdict.
     record RebuildRequested(StartRebuild request, boolean rechecking, FenceRemedy remedy)
         implements Event {}
 

@@ -118,8 +118,9 @@ final class JournalCoordinator {
   /// Origins whose journals could not be read and that may hold all copies of the latest changes.
   private Set<String> uncheckedOrigins = Set.of();
 
-  /// Incomplete while it is unknown whether a rolled-back catalog has also diverged.
-  private Future<Void> rollbackRecheck = Future.succeededFuture();
+  /// Incomplete while the catalog is compared after a rollback or a refused rebuild. No rebuild may
+  /// start meanwhile, because the comparison can change or lift the fence.
+  private Future<?> recheck = Future.succeededFuture();
 
   private boolean originsChanged;
 
@@ -201,7 +202,7 @@ final class JournalCoordinator {
       case Action.Recheck() -> compareAll(Event.Rechecked::new);
       case Action.RecheckRollback(var behind) -> {
         var rechecked = Promise.<Void>promise();
-        rollbackRecheck = rechecked.future();
+        recheck = rechecked.future();
         yield previous.onComplete(_ -> recheckRollback(behind, rechecked));
       }
       case Action.StartReplication(var comparison) ->
@@ -585,7 +586,7 @@ final class JournalCoordinator {
   }
 
   private Future<JournalView> rebuild(StartRebuild request) {
-    return waitAtMost(RECHECK_WAIT, rollbackRecheck)
+    return waitAtMost(RECHECK_WAIT, recheck)
         .compose(_ -> {
           if (isRebuildRunning()) {
             throw KintsugiException.of(
@@ -593,7 +594,7 @@ final class JournalCoordinator {
                 "A catalog rebuild is already running",
                 FailureReason.REBUILD);
           }
-          return fire(new Event.RebuildRequested(request, !rollbackRecheck.isComplete(), remedy));
+          return fire(new Event.RebuildRequested(request, !recheck.isComplete(), remedy));
         })
         .map(_ -> view());
   }
@@ -609,9 +610,13 @@ final class JournalCoordinator {
         .transform(_ -> started.run(() -> activateRebuiltCatalog(action.request())))
         // A refusal has changed nothing, so the catalog can return to service.
         .recover(cause ->
-            action.inUse()
-                ? compareAll(Event.Rechecked::new).transform(_ -> Future.<Void>failedFuture(cause))
-                : Future.<Void>failedFuture(cause))
+            {
+          if (!action.inUse()) {
+            return Future.<Void>failedFuture(cause);
+          }
+          recheck = compareAll(Event.Rechecked::new);
+          return recheck.transform(_ -> Future.<Void>failedFuture(cause));
+        })
         .onFailure(cause ->
             LOG.error(
                 "Catalog rebuild failed error={}", KintsugiException.from(cause).text(), cause));

@@ -75,6 +75,8 @@ final class JournalFakeOrigins {
   /// Selects the origins that never respond to a health check.
   volatile Predicate<String> checkHangs = _ -> false;
 
+  volatile Predicate<String> listingHangs = _ -> false;
+
   /// How many more listings of its shards fail on each origin.
   final Map<String, Integer> failingSearches = new ConcurrentHashMap<>();
 
@@ -159,7 +161,7 @@ final class JournalFakeOrigins {
   }
 
   private void register(MessageBus bus, String id) {
-    bus.handle(OriginJournalContract.LIST_JOURNAL.at(id), _ -> respond(id, list(id)));
+    bus.handle(OriginJournalContract.LIST_JOURNAL.at(id), _ -> listingHangs.test(id) ? Promise.<JournalFiles>promise().future() : respond(id, list(id)));
     bus.handle(
         OriginJournalContract.READ_JOURNAL.at(id), request -> respond(id, read(id, request)));
     bus.handle(OriginJournalContract.APPEND_JOURNAL.at(id), request -> append(id, request));

@@ -45,6 +45,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -521,6 +522,22 @@ class JournalVerticleTest {
     awaitCondition(() -> errorMessage() == null);
     assertThat(catalog.fenceStates).doesNotContain(FenceCode.BEHIND, FenceCode.FORKED);
     assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.READY);
+  }
+
+  @Test
+  void rebuildWaitsForTheComparisonAfterARefusedOne() {
+    maintenanceMillis = 3_600_000;
+    startPool(4);
+    syncWitnessed();
+    disks.down.addAll(disks.withJournal());
+    // The first listing behind the fence is the rebuild's, and the next is the comparison's.
+    var listings = new AtomicInteger();
+    disks.listingHangs =
+        id -> id.equals("disk-8") && catalog.fenceStates.getLast() == FenceCode.REBUILDING && listings.incrementAndGet() > 1;
+    assertThat(rebuild(new StartRebuild(false, false, true)).error()).isNotNull();
+
+    var refusal = catchThrowable(() -> rebuild(new StartRebuild(false, true, true)));
+    assertThat(refusal).hasMessageContaining("still being compared");
   }
 
   @Test
