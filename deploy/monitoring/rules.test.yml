@@ -92,7 +92,7 @@ tests:
           - exp_labels: {severity: warning, job: kintsugi, layout: "2+1"}
             exp_annotations:
               summary: The pool is more than 80% full for layout 2+1
-              description: kintsugi plan shows what another disk would give.
+              description: kintsugi pool plan shows what another disk would give.
       - {alertname: KintsugiPoolFilling, eval_time: 100m}
 
   - interval: 1m
@@ -339,7 +339,7 @@ tests:
           - exp_labels: {severity: warning, job: kintsugi, layout: 2+1}
             exp_annotations:
               summary: The pool will be full for layout 2+1 within a week
-              description: kintsugi plan shows what another disk would give.
+              description: kintsugi pool plan shows what another disk would give.
       - {alertname: KintsugiPoolFullSoon, eval_time: 100m}
 
   - interval: 1m
@@ -579,7 +579,7 @@ tests:
           - exp_labels: {severity: critical, job: kintsugi}
             exp_annotations:
               summary: The catalog is fenced and serves no objects
-              description: Run kintsugi catalog for the reason.
+              description: Run kintsugi system catalog for the reason.
       - {alertname: KintsugiCatalogFenced, eval_time: 100m}
 
   - interval: 1m
@@ -729,7 +729,7 @@ tests:
           - exp_labels: {severity: warning, job: kintsugi, channel: ops}
             exp_annotations:
               summary: Notifications to channel ops are failing
-              description: kintsugi channels shows the error.
+              description: kintsugi alerts channels shows the error.
       - {alertname: KintsugiChannelFailing, eval_time: 100m}
 
   - interval: 1m
@@ -744,7 +744,7 @@ tests:
           - exp_labels: {severity: warning, job: kintsugi, notification_target: app}
             exp_annotations:
               summary: Bucket events are not reaching target app
-              description: kintsugi notifications shows the error.
+              description: kintsugi buckets notifications shows the error.
       - {alertname: KintsugiNotificationTargetBehind, eval_time: 100m}
 
   - interval: 1m
@@ -774,5 +774,5 @@ tests:
           - exp_labels: {severity: warning, job: kintsugi, part: journal}
             exp_annotations:
               summary: Component journal is degraded
-              description: kintsugi health shows the cause.
+              description: kintsugi system health shows the cause.
       - {alertname: KintsugiComponentDegraded, eval_time: 100m}

@@ -50,7 +50,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The pool is more than 80% full for layout {{ $labels.layout }}
-          description: kintsugi plan shows what another disk would give.
+          description: kintsugi pool plan shows what another disk would give.
 
       - alert: KintsugiOriginFull
         expr: max by (job, origin) (kintsugi_origin_used_ratio) > 0.95
@@ -182,7 +182,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The pool will be full for layout {{ $labels.layout }} within a week
-          description: kintsugi plan shows what another disk would give.
+          description: kintsugi pool plan shows what another disk would give.
 
       - alert: KintsugiBucketUnderprotected
         expr: max by (job) (kintsugi_buckets_underprotected) > 0
@@ -310,7 +310,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The catalog is fenced and serves no objects
-          description: Run kintsugi catalog for the reason.
+          description: Run kintsugi system catalog for the reason.
 
       - alert: KintsugiDatabaseRebuilt
         expr: min by (job) (kintsugi_database_rebuild_age_seconds) < 86400
@@ -390,7 +390,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Notifications to channel {{ $labels.channel }} are failing
-          description: kintsugi channels shows the error.
+          description: kintsugi alerts channels shows the error.
 
       - alert: KintsugiNotificationTargetBehind
         expr: max by (job, notification_target) (kintsugi_notification_backlog_age_seconds) > 300
@@ -398,7 +398,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Bucket events are not reaching target {{ $labels.notification_target }}
-          description: kintsugi notifications shows the error.
+          description: kintsugi buckets notifications shows the error.
 
       - alert: KintsugiNotificationEventsDropped
         expr: min by (job, notification_target) (kintsugi_notification_drop_age_seconds) < 3600
@@ -414,4 +414,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Component {{ $labels.part }} is degraded
-          description: kintsugi health shows the cause.
+          description: kintsugi system health shows the cause.

@@ -14,7 +14,7 @@ paths:
           x-data:
             type: object
             properties:
-              mode: {type: string, enum: ["off", remote, all]}
+              mode: {type: string, enum: [remote, all]}
               limit_bytes: {type: integer, description: Cache capacity}
               bytes: {type: integer, description: Size of the cached objects}
               copies: {type: integer, description: Number of cached objects}

@@ -74,7 +74,7 @@ public final class AnalyticsProcess {
           new AnalyticsWorkerVerticle.Settings(
               config.dataDir(),
               config.databaseFile(),
-              config.snapshotEntries(),
+              AnalyticsOptions.DEFAULT_SNAPSHOT_ENTRIES,
               // Without a catalog there is no retention policy to read.
               RetentionPolicy.DEFAULT.metricsMillis(),
               /* startDelayMillis= */ 0,

@@ -33,8 +33,7 @@ public final class ConfigReloader {
   private static final Duration CERTIFICATE_CHECK_INTERVAL = Duration.ofSeconds(30);
 
   /// The verticles besides `origin` that have reloadable settings.
-  private static final List<String> VERTICLES =
-      List.of("access", "s3", "catalog", "gc", "cache", "tree");
+  private static final List<String> VERTICLES = List.of("access", "s3", "catalog", "cache", "tree");
 
   private final KintsugiNode node;
   private final Supplier<NodeConfig> source;

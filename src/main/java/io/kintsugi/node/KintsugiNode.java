@@ -1,6 +1,7 @@
 package io.kintsugi.node;
 
 import io.kintsugi.common.config.NodeConfig;
+import io.kintsugi.common.config.NodeMode;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.config.VerticleDeploymentConfig;
@@ -370,18 +371,18 @@ public final class KintsugiNode {
   /// Reports the node as not ready, gives load balancers time to notice, and then closes the
   /// listeners and waits for the requests in progress.
   public void drain() throws InterruptedException {
-    var shutdown = config.shutdown();
+    var timeout = Duration.ofSeconds(config.mode() == NodeMode.DEV ? 2 : 30);
     reporter.reportStopping();
     bus().publish(MemberContract.NODE_STOPPING, new NodeStopping());
     LOG.info(
         "Draining requests delayMillis={} timeoutMillis={}",
-        shutdown.delay().toMillis(),
-        shutdown.drainTimeout().toMillis());
-    Thread.sleep(shutdown.delay());
+        config.shutdownDelay().toMillis(),
+        timeout.toMillis());
+    Thread.sleep(config.shutdownDelay());
     try {
       HttpServerRegistry.of(vertx)
-          .drain(shutdown.drainTimeout())
-          .await(shutdown.drainTimeout().plusSeconds(1).toMillis(), TimeUnit.MILLISECONDS);
+          .drain(timeout)
+          .await(timeout.plusSeconds(1).toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException | RuntimeException e) {
       LOG.warn("Requests did not finish before the drain timeout cause=\"{}\"", e.toString());
     }

@@ -6,7 +6,6 @@ import io.kintsugi.common.config.NodeMode;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.common.verticle.FeatureVerticle.NoSettings;
-import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.core.Secret;
 import io.kintsugi.gateway.rest.RestVerticle;
@@ -62,6 +61,9 @@ record VerticleSettingsFactory(
   /// Keeps the loading of DuckDB from competing with the rest of the startup.
   private static final long ANALYTICS_START_DELAY_MILLIS = 2_000;
 
+  private static final long ORPHAN_GRACE_MILLIS = 24 * 3_600_000;
+  private static final int COMPACT_BELOW_PERCENT = 50;
+
   /// A class of verticle, and how to derive its settings.
   record Wiring<S extends Record>(
       Class<? extends FeatureVerticle<S>> type, Function<NodeConfig, S> settings) {}
@@ -83,8 +85,7 @@ record VerticleSettingsFactory(
                 AnalyticsControlVerticle.class,
                 _ -> new AnalyticsControlVerticle.Settings(/* choosesFounder= */ true, null)),
             new Wiring<>(GrpcVerticle.class, this::grpc),
-            new Wiring<>(
-                GcVerticle.class, config -> new GcVerticle.Settings(config.compactBelowPercent())),
+            new Wiring<>(GcVerticle.class, _ -> new GcVerticle.Settings(COMPACT_BELOW_PERCENT)),
             new Wiring<>(
                 BackupVerticle.class,
                 config ->
@@ -122,7 +123,8 @@ record VerticleSettingsFactory(
         config.shardOrigins().size(),
         config.pool().strategy(),
         config.gcGraceMillis(),
-        config.gcOrphanGraceMillis(),
+        // Orphans are never deleted sooner than data that is known to be garbage.
+        Math.max(ORPHAN_GRACE_MILLIS, config.gcGraceMillis()),
         config.maxLockRetentionMillis(),
         config.s3Protocol().publicAcls(),
         CatalogVerticle.Tuning.DEFAULT);
@@ -182,8 +184,8 @@ record VerticleSettingsFactory(
   }
 
   private CacheSettings cache(NodeConfig config) {
-    var mode = LabeledEnum.parse(CacheSettings.Mode.class, config.cacheMode());
-    return new CacheSettings(config.dataDir().resolve("cache"), mode, config.cacheBytes());
+    return new CacheSettings(
+        config.dataDir().resolve("cache"), CacheSettings.Mode.REMOTE, config.cacheBytes());
   }
 
   private MetricsVerticle.Settings metrics(NodeConfig config) {

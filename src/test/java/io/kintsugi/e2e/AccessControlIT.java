@@ -640,11 +640,11 @@ class AccessControlIT {
     assertThat(key).isEqualTo(new Key("g_1", "eight+/8"));
     var token = createToken(JsonObject.of("user", "gina")).getString("token");
     var deny = accessPolicy("Deny", "s3:*", "arn:aws:s3:::private*", "arn:aws:s3:::photos/file");
-    cli("access-policies", "set", "fence", Files.writeString(temp.resolve("p"), deny).toString());
+    cli("users", "policies", "set", "fence", Files.writeString(temp.resolve("p"), deny).toString());
     try (var store = s3(key)) {
       var s3 = store.client();
       assertThat(bucketNames(store)).isEmpty();
-      cli("groups", "add", "Staff", "--member=gina", "--policy=readwrite");
+      cli("users", "groups", "add", "Staff", "--member=gina", "--policy=readwrite");
       await().until(() -> bucketNames(store).containsAll(List.of("mine", "photos", "private")));
       store.createBucket("ginas");
       copy(s3, "private", "ginas");
@@ -652,7 +652,7 @@ class AccessControlIT {
       assertThat(status("GET", "/api/v1/blocks", token)).isEqualTo(403);
       assertThat(status("GET", "/api/v1/users", token)).isEqualTo(403);
 
-      cli("access-policies", "attach", "fence", "--user=gina");
+      cli("users", "policies", "attach", "fence", "--user=gina");
       await().until(() -> !bucketNames(store).contains("private"));
       assertThat(isDenied(() -> copy(s3, "private", "ginas"))).isTrue();
       assertThat(isDenied(() -> s3.createBucket(r -> r.bucket("private-2")))).isTrue();
@@ -679,7 +679,7 @@ class AccessControlIT {
       await().until(() -> isDenied(s3::listBuckets));
       await().until(() -> status("GET", "/api/v1/trees/photos/files", token) == 401);
     }
-    assertThat(cli("audit", "list", "--kind=changes")).contains("policies=[\"fence\"]");
+    assertThat(cli("system", "audit", "--kind=changes")).contains("policies=[\"fence\"]");
   }
 
   @Test
@@ -887,7 +887,7 @@ class AccessControlIT {
     assertThat(status("POST", "/admin/system/stop", limited.getString("token"))).isEqualTo(403);
     assertThat(status("GET", "/api/v1/users", ann)).isEqualTo(200);
 
-    assertThat(cli("audit", "list", "--user=ann", "--period=1h").lines().skip(1))
+    assertThat(cli("system", "audit", "--user=ann", "--period=1h").lines().skip(1))
         .satisfiesExactly(
             line ->
                 assertThat(line)
@@ -942,13 +942,13 @@ class AccessControlIT {
 
     await()
         .untilAsserted(() ->
-            assertThat(cli("audit", "list", "--kind=failed-logins"))
+            assertThat(cli("system", "audit", "--kind=failed-logins"))
                 .containsPattern(
                     "2001:db8::/64 +failedLogin +AUTH_ERROR +reason=unknown attempts=59 ")
                 .containsPattern(key.accessKey() + " +2001:db8::/64 .*wrong-signature attempts=1 ")
                 .doesNotContain(guess)
                 .hasLineCount(6));
-    assertThat(cli("audit", "list", "--kind=changes")).doesNotContain("failedLogin");
+    assertThat(cli("system", "audit", "--kind=changes")).doesNotContain("failedLogin");
     assertThat(status("GET", "/api/v1/audit?kind=other", adminToken)).isEqualTo(400);
     assertThat(call("GET", "/metrics", null, adminToken).response().body())
         .contains("kintsugi_failed_logins_total{protocol=\"s3\",reason=\"unknown\"} 59");
@@ -978,7 +978,7 @@ class AccessControlIT {
     forwardedFor = "192.0.2.7";
     createToken(new JsonObject());
     forwardedFor = LOOPBACK;
-    assertThat(cli("audit", "list", "--kind=changes", "--limit=1")).contains("192.0.2.7");
+    assertThat(cli("system", "audit", "--kind=changes", "--limit=1")).contains("192.0.2.7");
   }
 
   @Test
@@ -1104,8 +1104,14 @@ class AccessControlIT {
     cli("users", "add", "member");
     var deny = accessPolicy("Deny", "s3:GetObject", "arn:aws:s3:::private/*");
     admin("PUT", "/api/v1/access-policies/not-private", JsonObject.of("document", deny));
-    cli("groups", "add", "readers", "--member=member", "--policy=readonly,not-private,writeonly");
-    cli("access-policies", "detach", "writeonly", "--group=readers");
+    cli(
+        "users",
+        "groups",
+        "add",
+        "readers",
+        "--member=member",
+        "--policy=readonly,not-private,writeonly");
+    cli("users", "policies", "detach", "writeonly", "--group=readers");
     var membersKey = parseKey(cli("keys", "add", "--user=member"));
     shareSomeObjects();
     node.terminate();

@@ -54,7 +54,7 @@ class AlertsIT {
     webhook = new WebhookReceiver();
     disks = SmallDisks.mount(data.resolve("origins"), DISKS + 1, DISK_BYTES);
     node = disks.startNode(data, DISKS, RESERVE_BYTES, "--verticles", file.toString());
-    cli("channels add hook --type webhook --endpoint " + webhook.url());
+    cli("alerts channels add hook --type webhook --endpoint " + webhook.url());
     cli("buckets add drill --layout 2+1");
     try (var store = new NodeS3Client(node.s3Url())) {
       store.put("drill", "object", NodeS3Client.randomBytes(1, 1_000_000));
@@ -280,7 +280,7 @@ class AlertsIT {
   @Test
   void failedTaskRaisesOneAlert() throws Exception {
     // The repair has nowhere to write while the only eligible disk is full.
-    cli("rules set OriginAlmostFull --enabled false");
+    cli("alerts rules set OriginAlmostFull --enabled false");
     var shard =
         new NodeShardFiles(disks.hostPath(data))
             .shards("drill", "object").stream()
@@ -302,20 +302,20 @@ class AlertsIT {
     disks.free(3);
     check(3);
     // Shortens the look-back period instead of waiting an hour.
-    cli("rules set TaskFailure --below 1");
+    cli("alerts rules set TaskFailure --below 1");
     webhook.awaitAccepted("firing: A heal task failed", "resolved: A heal task failed");
     await()
         .atMost(TIMEOUT)
-        .until(
-            () -> cli("rules test OriginAlmostFull --json").json().path("breaching").asInt() == 0);
-    cli("rules set OriginAlmostFull --enabled true");
+        .until(() ->
+            cli("alerts rules test OriginAlmostFull --json").json().path("breaching").asInt() == 0);
+    cli("alerts rules set OriginAlmostFull --enabled true");
     node.rest().awaitFullRedundancy();
   }
 
   @Test
   @Tag("smoke")
   void pulledDiskRaisesOneAlertThatNamesIt() throws Exception {
-    cli("rules set OriginDown --for 0s --resolve-after 0s");
+    cli("alerts rules set OriginDown --for 0s --resolve-after 0s");
     var marker = disks.hostPath(1).resolve("kintsugi-origin.json");
     var hidden = Files.move(marker, marker.resolveSibling("hidden"));
     check(1);
@@ -337,7 +337,7 @@ class AlertsIT {
     Files.move(hidden, marker);
     check(1);
     webhook.awaitAccepted("firing: Origin disk-1 is down", "resolved: Origin disk-1 is down");
-    cli("rules set OriginDown --for 30s");
+    cli("alerts rules set OriginDown --for 30s");
   }
 
   @Test
@@ -346,12 +346,13 @@ class AlertsIT {
         " Threads --metric jvm_threads_live_threads --aggregation max --window 30s --above 1 --title Busy";
     await()
         .atMost(TIMEOUT)
-        .untilAsserted(
-            () -> assertThat(run("rules test" + rule).out()).contains("1 of 1 series would alert"));
-    cli("rules add" + rule);
+        .untilAsserted(() ->
+            assertThat(run("alerts rules test" + rule).out())
+                .contains("1 of 1 series would alert"));
+    cli("alerts rules add" + rule);
     webhook.awaitAccepted("firing: Busy");
-    assertThat(cli("rules").out()).contains("max(jvm_threads_live_threads, 30s) > 1");
-    cli("rules remove Threads");
+    assertThat(cli("alerts rules").out()).contains("max(jvm_threads_live_threads, 30s) > 1");
+    cli("alerts rules remove Threads");
     webhook.awaitAccepted("firing: Busy", "resolved: Busy");
   }
 
@@ -364,41 +365,42 @@ class AlertsIT {
             JsonObject.of("id", "spare", "origin_type", "local", "path", path.toString()).encode());
     await()
         .atMost(TIMEOUT)
-        .until(() -> cli("rules test OriginDown").out().contains("0 of 4 series"));
+        .until(() -> cli("alerts rules test OriginDown").out().contains("0 of 4 series"));
     node.rest().patch("/api/v1/origins/spare", "{\"enabled\":false}");
     await()
         .atMost(TIMEOUT)
-        .until(() -> cli("rules test OriginDown").out().contains("0 of 3 series"));
-    assertThat(cli("rules history origin_up").out()).contains("origin=disk-1");
+        .until(() -> cli("alerts rules test OriginDown").out().contains("0 of 3 series"));
+    assertThat(cli("metrics history origin_up").out()).contains("origin=disk-1");
   }
 
   @Test
   void restoreBringsBackRulesChannelsAndAlerts() {
-    cli("rules add Saved --metric objects_total --above 1000.5");
+    cli("alerts rules add Saved --metric objects_total --above 1000.5");
     var id = cli("alerts add Saved --json").json().path("id").asText();
     webhook.awaitAccepted("firing: Saved");
     var backup = data.resolve("backup");
-    cli("backup " + backup);
-    cli("rules remove Saved");
-    cli("channels remove hook");
-    cli("restore " + backup);
-    assertThat(cli("rules show Saved").out()).contains("1000.5");
+    cli("backup create " + backup);
+    cli("alerts rules remove Saved");
+    cli("alerts channels remove hook");
+    cli("backup restore " + backup);
+    assertThat(cli("alerts rules show Saved").out()).contains("1000.5");
     cli("alerts resolve " + id);
     webhook.awaitAccepted("firing: Saved", "resolved: Saved");
   }
 
   @Test
   void refusesBadInput() {
-    assertThat(run("rules add X --metric colour --above 1").err())
+    assertThat(run("alerts rules add X --metric colour --above 1").err())
         .contains("metric 'colour' is unknown", "INVALID_REQUEST");
     assertThat(
-            run("rules add X --metric objects_total --aggregation avg --window 900d --above 1")
+            run("alerts rules add X --metric objects_total --aggregation avg --window 900d --above 1")
                 .err())
         .contains("window must be from 30s to 24h");
-    assertThat(run("rules remove OriginDown").err()).contains("Disable it instead", "CONFLICT");
-    assertThat(run("channels add x --type webhook --endpoint http://169.254.169.254/").err())
+    assertThat(run("alerts rules remove OriginDown").err())
+        .contains("Disable it instead", "CONFLICT");
+    assertThat(run("alerts channels add x --type webhook --endpoint http://169.254.169.254/").err())
         .contains("cloud metadata address");
-    assertThat(run("silences add a=b --duration 0s").err()).contains("duration must be");
+    assertThat(run("alerts silences add a=b --duration 0s").err()).contains("duration must be");
     assertThat(run("alerts show 1").err()).contains("NOT_FOUND");
   }
 
@@ -416,7 +418,7 @@ class AlertsIT {
     call(openApi, "POST /rules/dry-run", "", rule);
     call(openApi, "PATCH /rules/{name}", "R", "{'for':'5m'}");
     call(openApi, "POST /rules/{name}/reset", "NodeDown", "");
-    assertThat(run("rules reset R").err()).contains("is not built in");
+    assertThat(run("alerts rules reset R").err()).contains("is not built in");
     call(
         openApi,
         "POST /channels",

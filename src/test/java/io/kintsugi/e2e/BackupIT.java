@@ -61,12 +61,13 @@ class BackupIT {
       var token = cli("tokens add --user viewer").path("token").asText();
       var revoked = cli("tokens add --user viewer");
       var metrics = aggregate(node);
-      assertThat(run("backup " + backup).out()).containsPattern("Samples of user metrics +3\\n");
+      assertThat(run("backup create " + backup).out())
+          .containsPattern("Samples of user metrics +3\\n");
       assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(backup)))
           .isEqualTo("rw-------");
-      assertThat(run("backup " + backup).err()).contains("already exists");
-      assertThat(runAs(token, "backup --force " + backup).err()).contains("FORBIDDEN");
-      assertThat(runAs(token, "restore " + backup).err()).contains("FORBIDDEN");
+      assertThat(run("backup create " + backup).err()).contains("already exists");
+      assertThat(runAs(token, "backup create --force " + backup).err()).contains("FORBIDDEN");
+      assertThat(runAs(token, "backup restore " + backup).err()).contains("FORBIDDEN");
 
       cli("tokens remove " + revoked.path("id").asText());
       var later = cli("tokens add --user viewer").path("token").asText();
@@ -77,12 +78,12 @@ class BackupIT {
       environment.put("KINTSUGI_URL", node.httpUrl());
       awaitAnalytics(node);
       requireRefusalOfDamagedFiles(backup);
-      assertThat(cli("restore --dry-run " + backup).path("changed_policies").toString())
+      assertThat(cli("backup restore --dry-run " + backup).path("changed_policies").toString())
           .isEqualTo(
               "[\"scan\",\"bucket-policy/photos\",\"bucket-policy/private\",\"retention/photos\",\"retention/private\"]");
       assertThat(node.rest().get(SCAN_POLICY).path("concurrent_scanners").asInt()).isEqualTo(5);
 
-      assertThat(run("restore " + backup).out()).contains("Changed policy retention/photos");
+      assertThat(run("backup restore " + backup).out()).contains("Changed policy retention/photos");
 
       assertThat(runAs(token, "status").code()).isZero();
       assertThat(runAs(later, "status").code()).isZero();
@@ -91,7 +92,8 @@ class BackupIT {
       assertThat(aggregate(node)).isEqualTo(metrics).contains("30");
       assertThat(node.rest().get("/api/v1/monitoring/rules/HealStalled").path("threshold").asInt())
           .isEqualTo(9);
-      assertThat(cli("audit").toString()).containsSubsequence("restoreBackup", "createBackup");
+      assertThat(cli("system audit").toString())
+          .containsSubsequence("restoreBackup", "createBackup");
       assertThat(cli("retention show --bucket photos").path("rules")).hasSize(1);
       assertThat(cli("retention show --bucket private").path("rules")).isEmpty();
       assertThat(cli("retention show --bucket reused").path("rules")).isEmpty();
@@ -105,7 +107,7 @@ class BackupIT {
                   .contains("photos/*");
             });
       }
-      assertThat(cli("restore " + backup).path("changed_policies")).isEmpty();
+      assertThat(cli("backup restore " + backup).path("changed_policies")).isEmpty();
     }
   }
 
@@ -204,10 +206,10 @@ class BackupIT {
     var damaged = scratch.resolve("damaged");
     for (int kept : List.of(2, 4)) {
       Files.write(damaged, lines.subList(0, kept));
-      assertThat(run("restore " + damaged).err()).contains("its end is missing");
+      assertThat(run("backup restore " + damaged).err()).contains("its end is missing");
     }
     Files.writeString(damaged, Files.readString(backup).replaceFirst("created=2", "created=1"));
-    assertThat(run("restore " + damaged).err()).contains("is damaged", "INVALID_REQUEST");
+    assertThat(run("backup restore " + damaged).err()).contains("is damaged", "INVALID_REQUEST");
   }
 
   private void awaitAnalytics(RunningNode node) {

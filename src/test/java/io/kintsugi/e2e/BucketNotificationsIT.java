@@ -233,7 +233,7 @@ class BucketNotificationsIT {
   void configurationIsValidatedReturnedAndFiltersEvents() throws Exception {
     var s3 = store.client();
     store.createBucket("filtered");
-    cli("notifications add images --endpoint " + webhook.url() + "/hook?key=hidden");
+    cli("buckets notifications add images --endpoint " + webhook.url() + "/hook?key=hidden");
     var prefix = FilterRule.builder().name("prefix").value("in/").build();
     var suffix = FilterRule.builder().name("suffix").value(".jpg").build();
     var queue =
@@ -288,12 +288,12 @@ class BucketNotificationsIT {
     assertThat(accepted(webhook)).containsExactly("ObjectCreated:Put in%2Fa.jpg");
     assertThat(webhook.requests.getFirst().uri()).isEqualTo("/hook?key=hidden");
 
-    assertThat(cli("notifications show images")).doesNotContain("hidden");
-    assertThat(run("notifications remove images").err()).contains("rules of filtered");
-    cli("notifications unsubscribe filtered images");
-    cli("notifications subscribe filtered images --suffix .png");
-    assertThat(cli("notifications rules filtered")).contains(".png").doesNotContain(".jpg");
-    cli("notifications remove images --force");
+    assertThat(cli("buckets notifications show images")).doesNotContain("hidden");
+    assertThat(run("buckets notifications remove images").err()).contains("rules of filtered");
+    cli("buckets notifications unsubscribe filtered images");
+    cli("buckets notifications subscribe filtered images --suffix .png");
+    assertThat(cli("buckets notifications rules filtered")).contains(".png").doesNotContain(".jpg");
+    cli("buckets notifications remove images --force");
     assertThat(
             s3.getBucketNotificationConfiguration(b -> b.bucket("filtered")).queueConfigurations())
         .isEmpty();
@@ -303,17 +303,18 @@ class BucketNotificationsIT {
   void tokenStaysSecretAndMetadataServicesAreRefused() throws Exception {
     store.createBucket("guarded");
     subscribe(node, "guarded", webhook, CREATED);
-    cli("notifications test guarded");
+    cli("buckets notifications test guarded");
     assertThat(webhook.requests.getFirst().json().getString("EventName")).isEqualTo("s3:TestEvent");
     assertThat(node.rest().get(TARGETS).toString()).doesNotContain("s3cret");
-    assertThat(run("notifications set guarded --endpoint http://127.0.0.1:1").err())
+    assertThat(run("buckets notifications set guarded --endpoint http://127.0.0.1:1").err())
         .contains("must be given again");
-    assertThat(run("notifications add cloud --endpoint http://169.254.169.254/").err())
+    assertThat(run("buckets notifications add cloud --endpoint http://169.254.169.254/").err())
         .contains("metadata");
-    assertThat(run("notifications add guarded --endpoint " + webhook.url()).err())
+    assertThat(run("buckets notifications add guarded --endpoint " + webhook.url()).err())
         .contains("already exists");
     webhook.status = 302;
-    assertThat(run("notifications test guarded").err()).contains("redirects are not followed");
+    assertThat(run("buckets notifications test guarded").err())
+        .contains("redirects are not followed");
   }
 
   @Test
@@ -322,29 +323,29 @@ class BucketNotificationsIT {
     store.createBucket("dead");
     webhook.status = 503;
     subscribe(node, "dead", webhook, CREATED, REMOVED);
-    cli("notifications set dead --max-backlog 3");
+    cli("buckets notifications set dead --max-backlog 3");
     try (var other = new WebhookReceiver()) {
-      cli("notifications add alive --endpoint " + other.url());
-      cli("notifications subscribe dead alive");
+      cli("buckets notifications add alive --endpoint " + other.url());
+      cli("buckets notifications subscribe dead alive");
       for (int i = 0; i < 2; i++) {
         store.put("dead", "k", BODY);
         store.client().deleteObject(b -> b.bucket("dead").key("k"));
       }
       await().atMost(TIMEOUT).until(() -> accepted(other).size() == 4);
-      cli("notifications remove alive --force");
+      cli("buckets notifications remove alive --force");
     }
     await()
         .atMost(TIMEOUT)
         .untilAsserted(() -> {
           assertThat(cli("alerts list"))
               .contains("not reaching target dead", "events for target dead were dropped");
-          assertThat(cli("notifications")).contains("HTTP 503");
+          assertThat(cli("buckets notifications")).contains("HTTP 503");
         });
     assertThat(node.rest().text("/metrics"))
         .contains("notification_dropped_events{notification_target=\"dead\"} 1");
 
     webhook.status = 200;
-    cli("notifications set dead --max-backlog 100");
+    cli("buckets notifications set dead --max-backlog 100");
     awaitAccepted(webhook, "ObjectCreated:Put k", "ObjectRemoved:Delete k", "ObjectCreated:Put k");
 
     webhook.status = 400;
@@ -360,7 +361,7 @@ class BucketNotificationsIT {
     store.createBucket("poisoned");
     store.createBucket("sound");
     subscribe(node, "poisoned", webhook, CREATED);
-    cli("notifications subscribe sound poisoned");
+    cli("buckets notifications subscribe sound poisoned");
     webhook.failing = body -> body.contains("poisoned/");
     store.put("poisoned", "first", BODY);
     await().atMost(TIMEOUT).until(() -> !webhook.requests.isEmpty());
@@ -373,7 +374,7 @@ class BucketNotificationsIT {
   @Test
   void ownerUsesATargetThroughEitherApiOnlyWhileItIsListed() throws Exception {
     store.createBucket("owned");
-    cli("notifications add private --endpoint " + webhook.url());
+    cli("buckets notifications add private --endpoint " + webhook.url());
     node.rest().post("/api/v1/users", "{\"name\":\"owner\"}");
     var grants = "{\"user\":\"owner\",\"grants\":{\"owned\":\"owner\"}}";
     var key = node.rest().post("/api/v1/keys", grants);
@@ -404,13 +405,13 @@ class BucketNotificationsIT {
 
     assertThatThrownBy(throughS3::run).hasMessageContaining("you may not use it");
     assertThat(send(throughRest)).isEqualTo(400);
-    cli("notifications set private --users owner");
+    cli("buckets notifications set private --users owner");
     throughS3.run();
     assertThat(send(throughRest)).isEqualTo(200);
-    cli("notifications set private --max-backlog 5");
-    assertThat(cli("notifications rules owned")).contains("private");
-    cli("notifications set private --users=");
-    assertThat(cli("notifications rules owned")).contains("no notification rules");
+    cli("buckets notifications set private --max-backlog 5");
+    assertThat(cli("buckets notifications rules owned")).contains("private");
+    cli("buckets notifications set private --users=");
+    assertThat(cli("buckets notifications rules owned")).contains("no notification rules");
   }
 
   @Test
@@ -466,7 +467,7 @@ class BucketNotificationsIT {
     subscribe(node, "repaired", webhook, CREATED, REMOVED);
     store.put("repaired", "k", NodeS3Client.randomBytes(1, 1_000_000));
     cli("buckets set repaired --layout 2+2");
-    await().atMost(TIMEOUT).until(() -> cli("explain repaired/k").contains("2+2"));
+    await().atMost(TIMEOUT).until(() -> cli("buckets explain repaired/k").contains("2+2"));
     node.rest().awaitFullRedundancy();
     store.client().deleteObject(b -> b.bucket("repaired").key("k"));
     awaitAccepted(webhook, "ObjectCreated:Put k", "ObjectRemoved:Delete k");
@@ -477,7 +478,7 @@ class BucketNotificationsIT {
   void mcManagesRulesAndMirrorsAsChangesHappen(@TempDir Path work) throws Exception {
     store.createBucket("source");
     store.put("source", "first", BODY);
-    cli("notifications add PRIMARY --endpoint " + webhook.url());
+    cli("buckets notifications add PRIMARY --endpoint " + webhook.url());
     var arn = "arn:minio:sqs::PRIMARY:webhook";
     assertThat(mc(work, "event", "add", "k/source", arn, "--suffix", ".txt").waitFor()).isZero();
     var listing = mc(work, "event", "ls", "k/source");
@@ -507,7 +508,7 @@ class BucketNotificationsIT {
                     ".txt")
                 .waitFor())
         .isZero();
-    assertThat(cli("notifications rules source")).contains("no notification rules");
+    assertThat(cli("buckets notifications rules source")).contains("no notification rules");
   }
 
   /// Runs the `mc` next to the program that `MINIO` names, or else the one on the path.

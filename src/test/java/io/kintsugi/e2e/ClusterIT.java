@@ -83,7 +83,7 @@ class ClusterIT {
           assertThat(scan.path("status").asText()).as("%s", scan).isEqualTo("Completed");
           assertThat(scan.at("/progress/physical_bytes").asLong()).as("%s", scan).isPositive();
         }
-        runCli(node, "explain " + bucket + "/kept");
+        runCli(node, "buckets explain " + bucket + "/kept");
         runCli(node, "retention add tmp --prefix tmp/ --set expire_after=1s --bucket " + bucket);
         await("expiry")
             .atMost(TIMEOUT)

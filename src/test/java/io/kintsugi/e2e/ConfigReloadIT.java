@@ -74,9 +74,7 @@ class ConfigReloadIT {
           hosts = ["127.0.0.1"]
           [gc]
           grace = "1h"
-          compact_below_percent = 10
           [cache]
-          content = "all"
           content_cache_gb = 1
           metadata_cache_mb = 1
           [pool]
@@ -96,7 +94,8 @@ class ConfigReloadIT {
 
       writeConfig(settings + origins("a", "b", "d", "e"));
       assertThat(awaitLogged(node, "Configuration reloaded", 1).getString("applied"))
-          .contains("origins", "pool", "gc.grace", "cache.content", "health.unhealthy_threshold")
+          .contains(
+              "origins", "pool", "gc.grace", "cache.content_cache_gb", "health.unhealthy_threshold")
           .doesNotContain("server");
       assertThat(awaitLogged(node, "after a restart", 1).getString("settings"))
           .isEqualTo("[server.hosts]");
@@ -104,7 +103,7 @@ class ConfigReloadIT {
       assertThat(rest.get("/api/v1/pool").toString()).contains("LeastLoaded");
       assertThat(rest.get("/api/v1/origins/a/health").path("fall").asInt()).isEqualTo(4);
       assertThat(rest.get("/api/v1/gc").path("grace_ms").asLong()).isEqualTo(3_600_000);
-      assertThat(rest.get("/api/v1/cache").toString()).contains("\"all\"", "1000000000");
+      assertThat(rest.get("/api/v1/cache").toString()).contains("1000000000");
       assertThat(addTree(node, directory.resolve("used"))).contains("allowed_roots");
       assertThat(addTree(node, directory.resolve("data/postgres"))).contains("data directory");
       s3.createBucket("after");

@@ -147,7 +147,7 @@ class DashboardOverviewIT extends DashboardFixture {
       quoteCharacter = '"',
       textBlock =
           """
-          Run 'kintsugi catalog' for the remedy. | Use <a href="#/system">System</a> for the remedy.
+          Run 'kintsugi system catalog' for the remedy. | Use <a href="#/system">System</a> for the remedy.
           To rewrite them, run: kintsugi policy heal --set a=b | To rewrite them, use <a href="#/policies">Scan and heal</a>.
           if it is new, run 'kintsugi origins replace d' | if it is new, use "Replace"
           Run 'kintsugi recover' on <b> | Run <code>kintsugi recover</code> on &lt;b&gt;

@@ -69,7 +69,8 @@ class DeclaredSetupIT {
             Files.writeString(
                 temp.resolve("policy"),
                 "{\"Statement\":{\"Effect\":\"Allow\",\"Action\":\"s3:GetObject\",\"Resource\":\"*\"}}");
-        assertThat(CliResult.run(url, "access-policies", "set", "later", policy.toString()).code())
+        assertThat(
+                CliResult.run(url, "users", "policies", "set", "later", policy.toString()).code())
             .isZero();
         await().until(() -> rest.get("/readyz").status() == 200);
         assertThat(s3.get("logs", "k")).isEqualTo(CONTENT);

@@ -69,7 +69,8 @@ class DiagnosticsIT {
   void explainAndTasksFollowShardFromLossToRepair() throws Exception {
     cli("policy heal --set auto_heal_enabled=false");
     Files.delete(new NodeShardFiles(data).shards("photos", "2026/a.jpg").getFirst());
-    assertThat(cli("explain photos/2026/a.jpg").out()).contains("layout 2+1", "missing", "parity");
+    assertThat(cli("buckets explain photos/2026/a.jpg").out())
+        .contains("layout 2+1", "missing", "parity");
 
     node.rest().awaitScan(node.rest().startScan("Deep"));
     assertThat(cli("tasks").out())
@@ -77,7 +78,7 @@ class DiagnosticsIT {
 
     cli("policy heal --set auto_heal_enabled=true");
     await().atMost(TIMEOUT).until(() -> !cli("tasks").out().contains("auto/scan"));
-    assertThat(cli("explain photos/2026/a.jpg").out())
+    assertThat(cli("buckets explain photos/2026/a.jpg").out())
         .contains("Repairs:", "healed")
         .doesNotContain("missing", "never");
     new OpenApiValidator(new JsonObject(node.rest().text("/openapi.json")))
@@ -111,7 +112,7 @@ class DiagnosticsIT {
       store.put("drained", "k", NodeS3Client.randomBytes(2, 1_000_000));
     }
     node.rest().awaitFullRedundancy();
-    var origin = cli("explain drained/k --json").json().findValue("origin").asText();
+    var origin = cli("buckets explain drained/k --json").json().findValue("origin").asText();
     node.rest().post("/admin/system/stop", "{}");
     try {
       node.rest().post("/api/v1/origins/" + origin + "/drain", "{\"action\":\"start\"}");
@@ -150,7 +151,7 @@ class DiagnosticsIT {
   void jobThatKeepsFailingRaisesAlertUntilItSucceeds() throws Exception {
     var database = new NodeDatabase(data);
     var labels = "{service=\"retention\",task_id=\"retention\"} ";
-    cli("rules set JobFailing --for 0s");
+    cli("alerts rules set JobFailing --for 0s");
     database.execute(
         """
         CREATE FUNCTION access.refuse() RETURNS trigger LANGUAGE plpgsql

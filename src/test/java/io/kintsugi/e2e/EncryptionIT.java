@@ -98,7 +98,7 @@ class EncryptionIT {
 
   @BeforeAll
   static void start() throws Exception {
-    node = RunningNode.start(data, "--cache", "all");
+    node = RunningNode.startCachingAll(data);
     store = new NodeS3Client(node.s3Url());
     s3 = store.client();
     store.createBucket(BUCKET);

@@ -89,8 +89,8 @@ class FailedServiceIT {
   @Test
   void commandLineNamesTheFailedServices() {
     var env = Map.of("KINTSUGI_URL", healthy.httpUrl());
-    for (var command : List.of("status", "health", "nodes")) {
-      assertThat(CliResult.run(env, command).toString())
+    for (var command : List.of("status", "system health", "nodes")) {
+      assertThat(CliResult.run(env, command.split(" ", -1)).toString())
           .contains(MESSAGES)
           .containsIgnoringCase("degraded");
     }

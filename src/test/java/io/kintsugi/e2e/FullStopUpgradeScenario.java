@@ -194,7 +194,7 @@ class FullStopUpgradeScenario {
             [health]
             check_interval_secs = 5
             [cache]
-            content = "off"
+            content_cache_gb = 0
             [log.levels]
             scan = "info"
             """);
@@ -215,11 +215,11 @@ class FullStopUpgradeScenario {
             "policy heal --set auto_heal_enabled=false",
             "users add ann --permission monitoring:read",
             "users add bob",
-            "rules add Busy --metric objects_total --above 1e15 --for 10m",
-            "rules set StorageCapacityWarning --above 0.85",
-            "silences add origin=nas --duration 24h --comment Maintenance",
+            "alerts rules add Busy --metric objects_total --above 1e15 --for 10m",
+            "alerts rules set StorageCapacityWarning --above 0.85",
+            "alerts silences add origin=nas --duration 24h --comment Maintenance",
             "alerts add Manual --severity warning",
-            "channels add ops --type webhook --endpoint http://127.0.0.1:%d/hook --secret-file %s"
+            "alerts channels add ops --type webhook --endpoint http://127.0.0.1:%d/hook --secret-file %s"
                 .formatted(
                     webhook.getAddress().getPort(), file("signing.key", "0123456789abcdef")))) {
       previousCli(node, command);
@@ -242,7 +242,7 @@ class FullStopUpgradeScenario {
       assertThat(rest.call("POST", "/api/v1/blocks", "{}").status()).isBetween(200, 201);
     }
     previousCli(node, "trees verify album --watch");
-    previousCli(node, "backup " + root.resolve("old.backup"));
+    previousCli(node, "backup create " + root.resolve("old.backup"));
     var inventory = inventory(node);
     assertThat(inventory.values())
         .containsKeys("ann key sha256", "customer key sha256", "album/a/existing sha256")
@@ -471,7 +471,7 @@ class FullStopUpgradeScenario {
     restart(nodes);
     var node = nodes.getFirst();
     assertUnchanged("upgrade", nodes, before);
-    assertThat(cli(node, "audit list --json")).contains("bob");
+    assertThat(cli(node, "system audit --json")).contains("bob");
     assertThat(cli(node, "alerts list")).contains("Manual");
 
     assertThat(countQueuedHeals(node)).isPositive();
@@ -487,7 +487,7 @@ class FullStopUpgradeScenario {
         assertThat(node.rest().get("/admin/catalog").path("state").asText()).isEqualTo("lost"));
     retry(() -> cli(node, "rebuild-catalog"));
     assertUnchanged("rebuild", nodes, before);
-    cli(node, "restore " + root.resolve("old.backup"));
+    cli(node, "backup restore " + root.resolve("old.backup"));
     assertThat(cli(node, "alerts list")).contains("Manual");
     assertUnchanged("restore", List.of(node), before);
     assertThat(node.rest().deepScanIssues()).isEmpty();
@@ -513,7 +513,7 @@ class FullStopUpgradeScenario {
       retry(() -> assertThat(inventory(node).differencesFrom(before)).as(step).isEmpty());
     }
     webhookSignatures.clear();
-    cli(nodes.getLast(), "channels test ops");
+    cli(nodes.getLast(), "alerts channels test ops");
     assertThat(webhookSignatures).isNotEmpty().allMatch(signature -> signature.contains(",v1="));
     System.out.printf("%s: %d values unchanged%n", step, before.values().size());
   }

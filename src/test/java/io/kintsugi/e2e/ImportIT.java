@@ -401,7 +401,7 @@ class ImportIT {
     assertThat(cli("import status " + id).out()).contains("failed", "quota");
     assertThat(cli("tasks").out()).containsPattern(id + ".*failing");
     assertThat(cli("buckets set taken --quota 500").code()).isZero();
-    run(0, "resume " + id);
+    assertThat(cli("tasks resume " + id).code()).isZero();
     run(0, "status --wait " + id);
     assertEqualToSource("taken");
   }
@@ -416,7 +416,7 @@ class ImportIT {
     assertThat(cli("tasks pause " + id).code()).isZero();
     assertThat(s3().listMultipartUploads(r -> r.bucket("crash")).uploads()).isEmpty();
     big.stalled = false;
-    run(0, "resume " + id);
+    assertThat(cli("tasks resume " + id).code()).isZero();
     await().until(() -> big.stalled);
     var upload = s3().listMultipartUploads(r -> r.bucket("crash")).uploads().getFirst().uploadId();
     var parts =

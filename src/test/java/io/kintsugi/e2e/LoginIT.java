@@ -135,13 +135,13 @@ class LoginIT {
   @Tag("long")
   void commandsSetChangeAndRemoveAPassword() {
     var admin = LoginClient.ADMIN_TOKEN;
-    cli(PASSWORD + "\n", admin, "passwords", "set", "admin");
-    cli(PASSWORD + "\n" + NEW_PASSWORD + "\n", "", "passwords", "change", "admin");
-    assertThat(cli("", admin, "--json", "passwords", "show", "admin")).contains("true");
+    cli(PASSWORD + "\n", admin, "users", "passwords", "set", "admin");
+    cli(PASSWORD + "\n" + NEW_PASSWORD + "\n", "", "users", "passwords", "change", "admin");
+    assertThat(cli("", admin, "--json", "users", "passwords", "show", "admin")).contains("true");
     var session = Session.of(client.signIn("admin", NEW_PASSWORD));
     assertThat(client.call(session, "GET", "/api/v1/users", null).status()).isEqualTo(200);
 
-    cli("", admin, "passwords", "remove", "admin");
+    cli("", admin, "users", "passwords", "remove", "admin");
 
     awaitEnded(session);
     var path = "/api/v1/users/admin/password";

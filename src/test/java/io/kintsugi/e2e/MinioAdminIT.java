@@ -72,7 +72,7 @@ class MinioAdminIT {
         .contains("readwrite")
         .containsPattern("enabled +app +uploads");
     assertThat(mc("mc admin info s")).contains("3 drives online", "Kintsugi");
-    assertThat(RunningMinio.cli(node, "audit").out())
+    assertThat(RunningMinio.cli(node, "system audit").out())
         .contains("createUser", "accessKey=app", "policies=[\"uploads\"]")
         .doesNotContain("-secret-key");
   }
@@ -153,7 +153,7 @@ class MinioAdminIT {
     assertThat(refusal(ROOT, "mc quota info s/absent")).contains("bucket does not exist");
     assertThat(refusal("app", "mc admin policy attach s readwrite --user app"))
         .contains("Access denied");
-    assertThat(RunningMinio.cli(node, "audit").out()).contains("FORBIDDEN");
+    assertThat(RunningMinio.cli(node, "system audit").out()).contains("FORBIDDEN");
     assertThat(mc("curl -s $MINIO_URL/minio/admin/v3/list-users")).contains("AccessDenied");
   }
 
@@ -224,7 +224,7 @@ class MinioAdminIT {
               .executeAsyncScript(
                   "import('/ui/js/api.js').then((api) => api.send('DELETE', '/api/v1/session/keys/app')).catch((e) => e.status).then(arguments[0])");
       assertThat(foreign).isEqualTo(404L);
-      assertThat(RunningMinio.cli(node, "audit").out()).contains("createOwnS3Key");
+      assertThat(RunningMinio.cli(node, "system audit").out()).contains("createOwnS3Key");
 
       mc("mc admin user add s Dave another-secret-key");
       await()

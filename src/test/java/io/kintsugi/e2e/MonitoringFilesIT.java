@@ -98,7 +98,7 @@ class MonitoringFilesIT {
   @DisplayName("D5: health covers the database, storage and SCST")
   @Tag("smoke")
   void reportsComponentHealth() {
-    var components = cli("health", "--json").path("components");
+    var components = cli("system", "health", "--json").path("components");
     assertThat(components.at("/database/status").asText()).isEqualTo("healthy");
     assertThat(components.at("/scst/status").asText()).isEqualTo("healthy");
     assertThat(components.at("/storage/status").asText()).isIn("healthy", "degraded");

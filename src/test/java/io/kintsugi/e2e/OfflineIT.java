@@ -41,7 +41,7 @@ class OfflineIT {
   @DisplayName("test_serve_cached_offline")
   @Tag("smoke")
   void servesCachedObjectsDuringOutage() throws Exception {
-    try (var node = RunningNode.start(data, "--cache", "all")) {
+    try (var node = RunningNode.startCachingAll(data)) {
       try (var store = new NodeS3Client(node.s3Url())) {
         store.createBucket(BUCKET);
         store.put(BUCKET, "large", content(1, 3_000_000));
@@ -52,7 +52,7 @@ class OfflineIT {
       }
       assertThat(awaitCopies(node, 2)).isEqualTo(2);
     }
-    try (var node = RunningNode.start(data, "--cache", "all");
+    try (var node = RunningNode.startCachingAll(data);
         var store = new NodeS3Client(node.s3Url())) {
       var outages = new OutageSimulator(node);
       for (int i = 1; i <= DISKS; i++) {
@@ -91,12 +91,11 @@ class OfflineIT {
         file,
         """
         [cache]
-        content = "all"
         content_cache_gb = 1
         metadata_cache_mb = %d
         """
             .formatted(metadataMegabytes));
-    return RunningNode.start(data, "--config", file.toString(), "--origins", "2");
+    return RunningNode.startCachingAll(data, "--config", file.toString(), "--origins", "2");
   }
 
   private static String header(SdkResponse response, String name) {

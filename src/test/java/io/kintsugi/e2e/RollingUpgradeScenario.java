@@ -33,7 +33,7 @@ class RollingUpgradeScenario {
 
   /// Each of these collects its answer from several nodes, or from the holder of a lease.
   private static final List<String> REPORTS =
-      List.of("status", "nodes", "origins", "tasks", "alerts", "workers", "durability");
+      List.of("status", "nodes", "origins", "tasks", "alerts", "metrics workers", "durability");
 
   @TempDir Path root;
   private final NodeBuild previous = NodeBuild.findPrevious();
@@ -207,7 +207,7 @@ class RollingUpgradeScenario {
   }
 
   private static CliResult cli(RunningNode node, String command) {
-    return CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), command);
+    return CliResult.run(Map.of("KINTSUGI_URL", node.httpUrl()), command.split(" ", -1));
   }
 
   /// Two commits between releases have the same version and level, so nothing tells them apart.

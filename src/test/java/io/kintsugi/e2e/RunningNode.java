@@ -4,6 +4,7 @@ import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.tool.recover.RecoverCommand;
+import io.vertx.core.json.JsonObject;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -102,6 +103,20 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   static String verticlesWithoutAnalytics() throws IOException {
     return Files.readString(Path.of("verticles.json"))
         .replaceAll(".*io.kintsugi.monitoring.analytics.*\n", "");
+  }
+
+  /// Starts a node that also caches the objects of its local origins.
+  static RunningNode startCachingAll(Path data, String... flags) throws IOException {
+    var verticles = new JsonObject(verticlesWithoutAnalytics());
+    verticles
+        .getJsonObject("verticles")
+        .getJsonObject("cache")
+        .put("config", JsonObject.of("mode", "all"));
+    var file = Files.createTempFile(Path.of("target").toAbsolutePath(), "verticles-", ".json");
+    file.toFile().deleteOnExit();
+    var options = new ArrayList<>(List.of(flags));
+    options.addAll(List.of("--verticles", Files.writeString(file, verticles.encode()).toString()));
+    return start(data, options.toArray(String[]::new));
   }
 
   /// Starts a node and waits until it is ready.

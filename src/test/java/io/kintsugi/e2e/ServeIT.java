@@ -231,7 +231,7 @@ class ServeIT {
     writeConfig(toml.formatted("data/tls/key.pem"));
     server.signal("HUP");
     server.awaitLog("does not belong to the certificate rsa.pem");
-    assertThat(cli("logging")).doesNotContain("trace");
+    assertThat(cli("system", "logging")).doesNotContain("trace");
 
     writeConfig(toml.formatted("rsa.key"));
     server.signal("HUP");
@@ -240,7 +240,7 @@ class ServeIT {
     assertThatThrownBy(() -> send(get(restUrl + "/livez")))
         .isInstanceOf(SSLHandshakeException.class);
     trustedCertificate = directory.resolve("rsa.pem");
-    assertThat(cli("logging")).contains("trace");
+    assertThat(cli("system", "logging")).contains("trace");
     var scrape = get(restUrl + "/metrics/prometheus").header("Authorization", "Bearer " + token);
     await("the two days of the new certificate")
         .atMost(TIMEOUT)

@@ -89,7 +89,7 @@ public final class LayoutAdvisor {
                 .formatted(bucket.name(), current, offered);
     var command = "kintsugi buckets set " + bucket.name() + " --layout ";
     if (reachable == null) {
-      return problem + " There is no room to re-encode it; see 'kintsugi plan'.";
+      return problem + " There is no room to re-encode it; see 'kintsugi pool plan'.";
     }
     return problem
         + switch (bucket.layoutMode()) {

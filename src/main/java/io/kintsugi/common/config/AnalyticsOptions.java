@@ -44,7 +44,6 @@ public final class AnalyticsOptions {
       @Nullable TlsConfig tls,
       Path dataDir,
       @Nullable Path databaseFile,
-      long snapshotEntries,
       Secret adminToken,
       ClusterConfig cluster,
       boolean ownCertificates) {}
@@ -113,11 +112,6 @@ public final class AnalyticsOptions {
           "Silence after which another process is unreachable (KINTSUGI_PEER_TIMEOUT), default 2s.")
   private @Nullable String peerTimeout;
 
-  @Option(
-      names = "--snapshot-entries",
-      description = "Log entries between snapshots, default 5000.")
-  private long snapshotEntries = DEFAULT_SNAPSHOT_ENTRIES;
-
   /// Throws [StartupException] for a missing or invalid setting.
   public Resolved resolve(boolean worker, Map<String, String> env) {
     var token = SuppliedSecrets.resolve(env).adminToken();
@@ -125,9 +119,6 @@ public final class AnalyticsOptions {
       throw new StartupException(
           "Set KINTSUGI_ADMIN_TOKEN to the same value for the control and all workers. Generate one"
               + " with: openssl rand -hex 24");
-    }
-    if (snapshotEntries < 1) {
-      throw new StartupException("--snapshot-entries must be at least 1");
     }
     var node = worker ? "worker-" + pick(id, env, "NODE_ID", hostName()) : "control";
     ClusterOptions.requireValidNodeName(node);
@@ -141,10 +132,8 @@ public final class AnalyticsOptions {
     var control = pick(controlHost, env, "CONTROL_HOST", "127.0.0.1");
     var peers =
         new ArrayList<>(List.of(membershipEndpoint(control, worker ? CONTROL_PORT : httpPort)));
-    for (var host : pick(workerHosts, env, "WORKER_HOSTS", "").split(",", -1)) {
-      if (!host.isBlank()) {
-        peers.add(membershipEndpoint(host.strip(), CONTROL_PORT + 1));
-      }
+    for (var host : SettingResolver.split(pick(workerHosts, env, "WORKER_HOSTS", ""))) {
+      peers.add(membershipEndpoint(host, CONTROL_PORT + 1));
     }
     var address = pick(clusterAddress, env, "KINTSUGI_CLUSTER_ADDRESS", "");
     var certs = pick(clusterCerts, env, "KINTSUGI_CLUSTER_CERTS", "");
@@ -163,12 +152,11 @@ public final class AnalyticsOptions {
         worker,
         node,
         pick(listen, env, "KINTSUGI_LISTEN", "127.0.0.1"),
-        ListenerOptions.resolveTrustedProxies(trustedProxies, env, List.of()),
+        ListenerOptions.resolveTrustedProxies(trustedProxies, new SettingResolver(env), null),
         httpPort,
         tls(pick(tlsCert, env, "KINTSUGI_TLS_CERT", ""), pick(tlsKey, env, "KINTSUGI_TLS_KEY", "")),
         dataDir.toAbsolutePath(),
         database.isEmpty() ? null : Path.of(database).toAbsolutePath(),
-        snapshotEntries,
         token,
         cluster,
         !certs.isEmpty());

@@ -139,7 +139,7 @@ public final class CertificateAuthority {
     }
   }
 
-  private static BigInteger newSerial() {
+  static BigInteger newSerial() {
     return new BigInteger(SERIAL_BITS, new SecureRandom()).add(BigInteger.ONE);
   }
 

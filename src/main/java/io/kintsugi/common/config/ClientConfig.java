@@ -3,7 +3,7 @@ package io.kintsugi.common.config;
 import io.kintsugi.core.Secret;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.Optional;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Settings that CLI commands share with the node. Environment variables override `kintsugi.toml`,
@@ -18,32 +18,26 @@ public record ClientConfig(
     @Nullable Path mountPoint,
     @Nullable Path cacheDir,
     int cacheGb) {
-  private static final int DEFAULT_CACHE_GB = 10;
 
   /// Loads KINTSUGI_S3_ACCESS_KEY, KINTSUGI_S3_SECRET_KEY and the configuration file
   /// (KINTSUGI_CONFIG, or `./kintsugi.toml`).
   public static ClientConfig load(Map<String, String> env) {
     var file = TomlConfig.load(null, env);
-    var s3 = Optional.ofNullable(file.s3());
-    var accessKey =
-        Optional.ofNullable(env.get("KINTSUGI_S3_ACCESS_KEY"))
-            .filter(value -> !value.isBlank())
-            .or(() -> s3.map(TomlConfig.S3::accessKey))
-            .orElse(NodeConfig.DEV_ACCESS_KEY);
-    var secretKey =
-        Optional.ofNullable(env.get("KINTSUGI_S3_SECRET_KEY"))
-            .filter(value -> !value.isBlank())
-            .or(() ->
-                s3.map(TomlConfig.S3::secretFile)
-                    .map(secretFile -> SecretFile.read(Path.of(secretFile))))
-            .orElse(NodeConfig.DEV_SECRET_KEY);
-    var cacheGb = Optional.ofNullable(file.cache()).map(TomlConfig.Cache::contentCacheGb);
+    var settings = new SettingResolver(env);
+    var s3 = file.s3();
+    var secretKey = settings.text(null, "S3_SECRET_KEY", null, "");
+    if (secretKey.isBlank()) {
+      secretKey =
+          s3.secretFile() == null
+              ? NodeConfig.DEV_SECRET_KEY
+              : SecretFile.read(Path.of(s3.secretFile()));
+    }
     return new ClientConfig(
-        accessKey,
+        settings.text(null, "S3_ACCESS_KEY", s3.accessKey(), NodeConfig.DEV_ACCESS_KEY),
         new Secret(secretKey.strip()),
         toPath(file.mountPoint()),
         toPath(file.cacheDir()),
-        cacheGb.orElse(DEFAULT_CACHE_GB));
+        Objects.requireNonNullElse(file.cache().contentCacheGb(), NodeConfig.DEFAULT_CACHE_GB));
   }
 
   private static @Nullable Path toPath(@Nullable String text) {

@@ -1,6 +1,5 @@
 package io.kintsugi.common.config;
 
-import static io.kintsugi.common.config.NodeOptions.resolveString;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.units.DurationFormat;
@@ -9,8 +8,6 @@ import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -62,13 +59,10 @@ public final class ClusterOptions {
   private @Nullable String zone;
 
   /// Returns null for a single node.
-  @Nullable ClusterConfig resolve(Map<String, String> env, TomlConfig file, String node) {
-    var table = requireNonNullElse(file.cluster(), TomlConfig.Cluster.EMPTY);
-    var endpoint = resolveString(address, env, "CLUSTER_ADDRESS", table.address(), "");
-    var peerList =
-        ListenerOptions.resolveList(
-            peers, env, "PEERS", requireNonNullElse(table.peers(), List.of()));
-    var certsDir = resolveString(certs, env, "CLUSTER_CERTS", table.certs(), "");
+  @Nullable ClusterConfig resolve(SettingResolver settings, TomlConfig.Cluster table, String node) {
+    var endpoint = settings.text(address, "CLUSTER_ADDRESS", table.address(), "");
+    var peerList = settings.list(peers, "PEERS", table.peers(), "");
+    var certsDir = settings.text(certs, "CLUSTER_CERTS", table.certs(), "");
     if (endpoint.isEmpty() && peerList.isEmpty() && certsDir.isEmpty()) {
       return null;
     }
@@ -84,21 +78,15 @@ public final class ClusterOptions {
     }
     int port =
         parsePort("--cluster-address", requireNonNullElse(parts.group(2), "" + DEFAULT_PORT));
-    var busPortText =
-        resolveString(
-            busPort,
-            env,
-            "CLUSTER_BUS_PORT",
-            Objects.toString(table.busPort(), null),
-            "" + (port + 1));
-    var zoneLabel = resolveString(zone, env, "ZONE", table.zone(), "").strip();
+    var busPortText = settings.text(busPort, "CLUSTER_BUS_PORT", table.busPort(), port + 1);
+    var zoneLabel = settings.text(zone, "ZONE", table.zone(), "").strip();
     return new ClusterConfig(
         resolvePrivateAddress(parts.group(1)),
         port,
         parsePort("--cluster-bus-port", busPortText),
         parsePeers(peerList),
         Path.of(certsDir).toAbsolutePath(),
-        parseTimeout(resolveString(peerTimeout, env, "PEER_TIMEOUT", table.peerTimeout(), "2s")),
+        parseTimeout(settings.text(peerTimeout, "PEER_TIMEOUT", table.peerTimeout(), "2s")),
         zoneLabel.isEmpty() ? null : zoneLabel,
         table.monitorFile() == null ? null : Path.of(table.monitorFile()));
   }

@@ -20,7 +20,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The buckets, users and keys that the configuration file and the environment declare.
@@ -89,10 +88,7 @@ public record DeclaredSetup(
   }
 
   private static List<String> split(@Nullable String list) {
-    return Stream.of(requireNonNullElse(list, "").split(",", -1))
-        .map(String::strip)
-        .filter(entry -> !entry.isEmpty())
-        .toList();
+    return SettingResolver.split(requireNonNullElse(list, ""));
   }
 
   private static void require(boolean condition, String setting, String problem) {

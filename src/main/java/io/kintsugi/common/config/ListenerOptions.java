@@ -1,22 +1,14 @@
 package io.kintsugi.common.config;
 
-import static io.kintsugi.common.config.NodeOptions.resolveString;
-import static java.util.Objects.requireNonNullElse;
-
 import io.kintsugi.common.authorization.AddressRange;
-import io.kintsugi.common.units.DurationFormat;
 import java.net.InetAddress;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
-import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/// Options that apply to all client listeners: addresses, proxies, TLS and the drain at shutdown.
+/// Options that apply to all client listeners: addresses, proxies and TLS.
 final class ListenerOptions {
   private static final Pattern HOST_NAME = Pattern.compile("(\\*\\.)?[\\w-]+(\\.[\\w-]+)*");
 
@@ -70,14 +62,13 @@ final class ListenerOptions {
               + " X-Forwarded-Proto are believed (KINTSUGI_TRUSTED_PROXIES).")
   private @Nullable String trustedProxies;
 
-  List<String> resolveTrustedProxies(Map<String, String> env, TomlConfig file) {
-    var fromFile = file.server() == null ? null : file.server().trustedProxies();
-    return resolveTrustedProxies(trustedProxies, env, requireNonNullElse(fromFile, List.of()));
+  List<String> resolveTrustedProxies(SettingResolver settings, TomlConfig.Server table) {
+    return resolveTrustedProxies(trustedProxies, settings, table.trustedProxies());
   }
 
   static List<String> resolveTrustedProxies(
-      @Nullable String flag, Map<String, String> env, List<String> fromFile) {
-    var ranges = resolveList(flag, env, "TRUSTED_PROXIES", fromFile);
+      @Nullable String flag, SettingResolver settings, @Nullable List<String> fromFile) {
+    var ranges = settings.list(flag, "TRUSTED_PROXIES", fromFile, "");
     var setting = "--trusted-proxies ([server] trusted_proxies)";
     for (var range : ranges) {
       try {
@@ -96,10 +87,9 @@ final class ListenerOptions {
     return ranges;
   }
 
-  List<String> resolveHosts(NodeMode mode, Map<String, String> env, TomlConfig file) {
-    var fromFile = file.server() == null ? null : file.server().hosts();
-    var defaults = mode == NodeMode.DEV ? List.of("127.0.0.1", "::1") : List.of("0.0.0.0");
-    var hosts = resolveList(listen, env, "LISTEN", requireNonNullElse(fromFile, defaults));
+  List<String> resolveHosts(NodeMode mode, SettingResolver settings, TomlConfig.Server table) {
+    var defaults = mode == NodeMode.DEV ? "127.0.0.1,::1" : "0.0.0.0";
+    var hosts = settings.list(listen, "LISTEN", table.hosts(), defaults);
     if (hosts.isEmpty()) {
       throw new StartupException("--listen ([server] hosts) must name at least one address");
     }
@@ -108,23 +98,28 @@ final class ListenerOptions {
 
   /// Returns null if TLS is off.
   @Nullable TlsConfig resolveTls(
-      NodeMode mode, Map<String, String> env, TomlConfig file, List<String> hosts, Path dataDir) {
-    var table = requireNonNullElse(file.tls(), TomlConfig.Tls.EMPTY);
-    var certificateFile = resolveString(certificate, env, "TLS_CERT", table.certFile(), "");
-    var keyFile = resolveString(key, env, "TLS_KEY", table.keyFile(), "");
+      NodeMode mode,
+      SettingResolver settings,
+      TomlConfig.Tls table,
+      List<String> hosts,
+      Path dataDir) {
+    var certificateFile = settings.text(certificate, "TLS_CERT", table.certFile(), "");
+    var keyFile = settings.text(key, "TLS_KEY", table.keyFile(), "");
     if (certificateFile.isEmpty() != keyFile.isEmpty()) {
       throw new StartupException("--tls-cert and --tls-key must be given together");
     }
     boolean byDefault = mode == NodeMode.SERVE || !certificateFile.isEmpty();
-    if (!resolveSwitch(tls, env, "TLS", requireNonNullElse(table.enabled(), byDefault))) {
-      requirePlainHttpAllowed(env, table, hosts);
+    if (!settings.isOn(tls, "TLS", table.enabled(), byDefault)) {
+      if (!allowPlainHttp
+          && !settings.isOn(null, "ALLOW_PLAIN_HTTP", table.allowPlainHttp(), false)) {
+        requireLoopback(hosts);
+      }
       return null;
     }
     if (!certificateFile.isEmpty()) {
       return new TlsConfig(Path.of(certificateFile), Path.of(keyFile), false, List.of());
     }
-    var extraNames =
-        resolveList(names, env, "TLS_NAMES", requireNonNullElse(table.names(), List.of()));
+    var extraNames = settings.list(names, "TLS_NAMES", table.names(), "");
     for (var name : extraNames) {
       if (parseAddress(name) == null && !HOST_NAME.matcher(name).matches()) {
         throw new StartupException(
@@ -135,12 +130,7 @@ final class ListenerOptions {
         dataDir.resolve("tls/cert.pem"), dataDir.resolve("tls/key.pem"), true, extraNames);
   }
 
-  private void requirePlainHttpAllowed(
-      Map<String, String> env, TomlConfig.Tls table, List<String> hosts) {
-    boolean fromFile = Boolean.TRUE.equals(table.allowPlainHttp());
-    if (allowPlainHttp || resolveSwitch(null, env, "ALLOW_PLAIN_HTTP", fromFile)) {
-      return;
-    }
+  private static void requireLoopback(List<String> hosts) {
     for (var host : hosts) {
       var address = parseAddress(host);
       if (address == null ? !host.equals("localhost") : !address.isLoopbackAddress()) {
@@ -151,49 +141,6 @@ final class ListenerOptions {
                 + " --listen 127.0.0.1, or --allow-plain-http if the network is trusted.");
       }
     }
-  }
-
-  static ShutdownConfig resolveShutdown(NodeMode mode, Map<String, String> env, TomlConfig file) {
-    var table = requireNonNullElse(file.shutdown(), new TomlConfig.Shutdown(null, null));
-    boolean dev = mode == NodeMode.DEV;
-    return new ShutdownConfig(
-        resolveDuration("delay", env, table.delay(), dev ? "0s" : "2s"),
-        resolveDuration("drain_timeout", env, table.drainTimeout(), dev ? "2s" : "30s"));
-  }
-
-  private static Duration resolveDuration(
-      String tomlKey, Map<String, String> env, @Nullable String fromFile, String defaultValue) {
-    var suffix = "SHUTDOWN_" + tomlKey.toUpperCase(Locale.ROOT);
-    var text = resolveString(null, env, suffix, fromFile, defaultValue);
-    return Duration.ofMillis(
-        DurationFormat.parseMillis(text)
-            .orElseThrow(() ->
-                new StartupException(
-                    "[shutdown] %s (KINTSUGI_%s) %s, not '%s'"
-                        .formatted(tomlKey, suffix, DurationFormat.HINT, text))));
-  }
-
-  private static boolean resolveSwitch(
-      @Nullable String flag, Map<String, String> env, String envSuffix, boolean fallback) {
-    var text = resolveString(flag, env, envSuffix, null, Boolean.toString(fallback));
-    return switch (text) {
-      case "on", "true" -> true;
-      case "off", "false" -> false;
-      default ->
-          throw new StartupException(
-              "--%s (KINTSUGI_%s) must be on or off, not '%s'"
-                  .formatted(
-                      envSuffix.toLowerCase(Locale.ROOT).replace('_', '-'), envSuffix, text));
-    };
-  }
-
-  static List<String> resolveList(
-      @Nullable String flag, Map<String, String> env, String envSuffix, List<String> fallback) {
-    var text = resolveString(flag, env, envSuffix, null, String.join(",", fallback));
-    return Arrays.stream(text.split(",", -1))
-        .map(String::strip)
-        .filter(item -> !item.isEmpty())
-        .toList();
   }
 
   /// Returns null if the text is not an IP address literal.

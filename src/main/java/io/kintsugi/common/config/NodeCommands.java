@@ -14,7 +14,7 @@ public final class NodeCommands {
 
   private NodeCommands() {}
 
-  /// Returns the description of each command, in the order of the help text.
+  /// Returns the description of each command.
   public static Map<String, String> descriptions() {
     var descriptions = new LinkedHashMap<String, String>();
     descriptions.put("dev", "Runs a development node with an embedded database.");

@@ -5,6 +5,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.Secret;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -21,6 +22,8 @@ import org.jspecify.annotations.Nullable;
 /// @param s3Port S3 port; 0 picks a free port
 /// @param grpcPort gRPC port, or null if none is configured; 0 picks a free port
 /// @param tls null if the listeners use plain HTTP
+/// @param shutdownDelay how long the node accepts requests after it has reported that it is
+///   stopping, so that load balancers can remove it
 /// @param cluster null for a single node
 /// @param s3Secret secret from the environment; overrides `s3SecretFile`. If both are null,
 ///   [#DEV_SECRET_KEY] applies in development mode
@@ -30,11 +33,7 @@ import org.jspecify.annotations.Nullable;
 /// @param unhealthyThresholds consecutive failures that mark an origin unhealthy, by origin kind;
 ///   missing kinds use the default
 /// @param gcGraceMillis how long the shards of deleted objects are retained
-/// @param gcOrphanGraceMillis how long orphans are retained, before quarantine and again in it
 /// @param maxLockRetentionMillis the longest Object Lock retention that can be set, or 0 for any
-/// @param compactBelowPercent packs with a smaller share of live data are compacted; 0 disables
-///   compaction
-/// @param cacheMode which objects are cached when read: off, remote or all
 /// @param cacheBytes maximum size of the content cache
 /// @param logFormat text or json
 /// @param logLevels log level by feature, or for `root`
@@ -48,7 +47,7 @@ public record NodeConfig(
     int s3Port,
     @Nullable Integer grpcPort,
     @Nullable TlsConfig tls,
-    ShutdownConfig shutdown,
+    Duration shutdownDelay,
     @Nullable ClusterConfig cluster,
     SuppliedSecrets secrets,
     String s3AccessKey,
@@ -64,10 +63,7 @@ public record NodeConfig(
     @Nullable Long checkTimeoutMillis,
     Map<String, Integer> unhealthyThresholds,
     long gcGraceMillis,
-    long gcOrphanGraceMillis,
     long maxLockRetentionMillis,
-    int compactBelowPercent,
-    String cacheMode,
     long cacheBytes,
     long metadataCacheBytes,
     String logFormat,
@@ -80,6 +76,8 @@ public record NodeConfig(
 
   /// Number of local origins created when no shard origin is configured.
   static final int DEV_ORIGIN_COUNT = 8;
+
+  static final int DEFAULT_CACHE_GB = 10;
 
   public NodeConfig {
     hosts = List.copyOf(hosts);
@@ -99,9 +97,8 @@ public record NodeConfig(
             "The gRPC port " + grpcPort + " must differ from the HTTP and S3 ports");
       }
     }
-    validateCache(cacheMode, cacheBytes);
-    if (metadataCacheBytes < 0) {
-      throw new StartupException("metadata_cache_mb must not be negative");
+    if (cacheBytes < 0 || metadataCacheBytes < 0) {
+      throw new StartupException("content_cache_gb and metadata_cache_mb must not be negative");
     }
     if (!logFormat.equals("text") && !logFormat.equals("json")) {
       throw new StartupException("Log format must be text or json, not " + logFormat);
@@ -125,7 +122,7 @@ public record NodeConfig(
         s3Port,
         grpcPort,
         tls == null || paths.tls == null ? tls : paths.tls,
-        next.shutdown,
+        next.shutdownDelay,
         cluster,
         new SuppliedSecrets(
             credentials.secrets.adminToken(), secrets.clusterKey(), secrets.clusterKeyFile()),
@@ -142,10 +139,7 @@ public record NodeConfig(
         next.checkTimeoutMillis,
         next.unhealthyThresholds,
         next.gcGraceMillis,
-        next.gcOrphanGraceMillis,
         next.maxLockRetentionMillis,
-        next.compactBelowPercent,
-        next.cacheMode,
         next.cacheBytes,
         next.metadataCacheBytes,
         next.logFormat,
@@ -214,15 +208,6 @@ public record NodeConfig(
 
   public List<OriginDefinition> shardOrigins() {
     return origins.stream().filter(origin -> !origin.holdsFiles()).toList();
-  }
-
-  private static void validateCache(String cacheMode, long cacheBytes) {
-    if (!List.of("off", "remote", "all").contains(cacheMode)) {
-      throw new StartupException("Cache mode must be off, remote or all, not " + cacheMode);
-    }
-    if (cacheBytes < 0) {
-      throw new StartupException("Cache size must not be negative: " + cacheBytes);
-    }
   }
 
   private static void validatePort(String name, int port) {

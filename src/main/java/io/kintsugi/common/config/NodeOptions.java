@@ -10,13 +10,13 @@ import io.kintsugi.core.Secret;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -32,7 +32,6 @@ public sealed class NodeOptions permits ServeOptions {
   private static final long BYTES_PER_GB = 1_000_000_000;
   private static final long BYTES_PER_MB = 1_000_000;
   private static final int MIN_S3_SECRET_LENGTH = 8;
-  private static final int DEFAULT_CACHE_GB = 10;
 
   private static final int DEFAULT_METADATA_CACHE_MB =
       (int) (MemoryBudgets.PROCESS.treeMetadataBytes() / BYTES_PER_MB);
@@ -83,18 +82,6 @@ public sealed class NodeOptions permits ServeOptions {
   private @Nullable String verticles;
 
   @Option(
-      names = "--cache",
-      description =
-          "Objects to cache on read for use during origin outages: off, remote (objects on"
-              + " non-local origins) or all (KINTSUGI_CACHE), default remote.")
-  private @Nullable String cache;
-
-  @Option(
-      names = "--cache-gb",
-      description = "Maximum cache size in GB (KINTSUGI_CACHE_GB), default 10.")
-  private @Nullable String cacheGb;
-
-  @Option(
       names = "--log-format",
       description = "Log format, text or json (KINTSUGI_LOG_FORMAT), default text.")
   private @Nullable String logFormat;
@@ -126,105 +113,74 @@ public sealed class NodeOptions permits ServeOptions {
   public NodeConfig resolve(Map<String, String> env) {
     var file = TomlConfig.load(config, env);
     var configFile = TomlConfig.locate(config, env);
-    var server = Optional.ofNullable(file.server());
-    var s3 = Optional.ofNullable(file.s3());
+    var settings = new SettingResolver(env);
     var dataDir =
-        Path.of(resolveString(data, env, "DATA", file.data(), "./data"))
-            .toAbsolutePath()
-            .normalize();
-    var hosts = listeners.resolveHosts(mode(), env, file);
+        Path.of(settings.text(data, "DATA", file.data(), "./data")).toAbsolutePath().normalize();
+    var hosts = listeners.resolveHosts(mode(), settings, file.server());
     var s3AccessKey =
         Optional.ofNullable(SuppliedSecrets.read(env, "KINTSUGI_S3_ACCESS_KEY"))
-            .or(() -> s3.map(TomlConfig.S3::accessKey));
-    var s3Secret = Optional.ofNullable(SuppliedSecrets.read(env, "KINTSUGI_S3_SECRET_KEY"));
-    var s3SecretFile = s3.map(TomlConfig.S3::secretFile).map(Path::of);
+            .orElse(file.s3().accessKey());
+    var s3Secret = SuppliedSecrets.read(env, "KINTSUGI_S3_SECRET_KEY");
+    var s3SecretFile = file.s3().secretFile() == null ? null : Path.of(file.s3().secretFile());
     if (mode() == NodeMode.SERVE) {
-      s3Secret = s3Secret.or(() -> s3SecretFile.map(path -> SecretFile.read(path).strip()));
-      requireProductionS3Key(s3AccessKey.orElse(null), s3Secret.orElse(null));
+      if (s3Secret == null && s3SecretFile != null) {
+        s3Secret = SecretFile.read(s3SecretFile).strip();
+      }
+      requireProductionS3Key(s3AccessKey, s3Secret);
     }
-    var nodeName = resolveString(node, env, "NODE", file.node(), "node-1");
+    var effectiveAccessKey = Objects.requireNonNullElse(s3AccessKey, NodeConfig.DEV_ACCESS_KEY);
+    var nodeName = settings.text(node, "NODE", file.node(), "node-1");
+    var postgresUri =
+        postgres != null
+            ? postgres
+            : SuppliedSecrets.read(env, "KINTSUGI_POSTGRES", file.postgres().uriFile());
     return new NodeConfig(
         mode(),
         nodeName,
         dataDir,
         hosts,
-        listeners.resolveTrustedProxies(env, file),
-        resolveInt(
-            "--http-port",
-            httpPort,
-            env,
-            "HTTP_PORT",
-            getOrNull(server, TomlConfig.Server::httpPort),
-            9000),
-        resolveInt(
-            "--s3-port",
-            s3Port,
-            env,
-            "S3_PORT",
-            getOrNull(server, TomlConfig.Server::s3Port),
-            9001),
-        resolveGrpcPort(env, getOrNull(server, TomlConfig.Server::grpcPort)),
-        listeners.resolveTls(mode(), env, file, hosts, dataDir),
-        ListenerOptions.resolveShutdown(mode(), env, file),
-        cluster.resolve(env, file, nodeName),
+        listeners.resolveTrustedProxies(settings, file.server()),
+        settings.integer(httpPort, "HTTP_PORT", file.server().httpPort(), 9000),
+        settings.integer(s3Port, "S3_PORT", file.server().s3Port(), 9001),
+        resolveGrpcPort(settings, file.server().grpcPort()),
+        listeners.resolveTls(mode(), settings, file.tls(), hosts, dataDir),
+        resolveShutdownDelay(settings, file.shutdown()),
+        cluster.resolve(settings, file.cluster(), nodeName),
         SuppliedSecrets.resolve(env),
-        s3AccessKey.orElse(NodeConfig.DEV_ACCESS_KEY),
-        s3Secret.map(Secret::new).orElse(null),
-        s3SecretFile.orElse(null),
-        S3ProtocolConfig.resolve(env, file.s3()),
+        effectiveAccessKey,
+        s3Secret == null ? null : new Secret(s3Secret),
+        s3SecretFile,
+        S3ProtocolConfig.resolve(settings, file.s3()),
         OidcConfigParser.resolve(env, file.oidc()),
-        resolvePostgresUri(env, file),
+        postgresUri,
         DeclaredSetup.resolve(
-            mode(),
-            env,
-            file,
-            s3AccessKey.orElse(mode() == NodeMode.DEV ? NodeConfig.DEV_ACCESS_KEY : null)),
-        resolveOrigins(env, file, dataDir),
+            mode(), env, file, mode() == NodeMode.DEV ? effectiveAccessKey : s3AccessKey),
+        resolveOrigins(settings, file, dataDir, postgresUri != null),
         OriginAccessLimits.resolve(env, file, Files.exists(configFile) ? configFile : null),
         OriginConfigParser.parsePool(file),
         OriginConfigParser.checkTimeoutMillis(file),
         OriginConfigParser.unhealthyThresholds(file),
-        resolveGcGraceMillis(env, file),
-        resolveGcOrphanGraceMillis(env, file),
-        resolveMaxLockRetentionMillis(env, file),
-        resolveCompactPercent(env, file),
-        resolveString(
-            cache,
-            env,
-            "CACHE",
-            getOrNull(Optional.ofNullable(file.cache()), TomlConfig.Cache::content),
-            "remote"),
+        resolveGcGraceMillis(settings, file.gc()),
+        resolveMaxLockRetentionMillis(settings, file.s3()),
         BYTES_PER_GB
-            * resolveInt(
-                "--cache-gb",
-                cacheGb,
-                env,
-                "CACHE_GB",
-                getOrNull(Optional.ofNullable(file.cache()), TomlConfig.Cache::contentCacheGb),
-                DEFAULT_CACHE_GB),
+            * settings.integer(
+                null, "CACHE_GB", file.cache().contentCacheGb(), NodeConfig.DEFAULT_CACHE_GB),
         BYTES_PER_MB
-            * resolveInt(
-                "[cache] metadata_cache_mb",
+            * settings.integer(
                 null,
-                env,
                 "METADATA_CACHE_MB",
-                getOrNull(Optional.ofNullable(file.cache()), TomlConfig.Cache::metadataCacheMb),
+                file.cache().metadataCacheMb(),
                 DEFAULT_METADATA_CACHE_MB),
-        resolveString(
-            logFormat,
-            env,
-            "LOG_FORMAT",
-            getOrNull(Optional.ofNullable(file.log()), TomlConfig.Log::format),
-            "text"),
-        resolveLogLevels(env, file),
-        Path.of(resolveString(verticles, env, "VERTICLES", null, "verticles.json")));
+        settings.text(logFormat, "LOG_FORMAT", file.log().format(), "text"),
+        resolveLogLevels(settings, file.log()),
+        Path.of(settings.text(verticles, "VERTICLES", null, "verticles.json")));
   }
 
-  private @Nullable Integer resolveGrpcPort(Map<String, String> env, @Nullable Integer fromFile) {
-    if (fromFile == null && resolveString(grpcPort, env, "GRPC_PORT", null, "").isEmpty()) {
+  private @Nullable Integer resolveGrpcPort(SettingResolver settings, @Nullable Integer fromFile) {
+    if (settings.text(grpcPort, "GRPC_PORT", fromFile, "").isEmpty()) {
       return null;
     }
-    return resolveInt("--grpc-port", grpcPort, env, "GRPC_PORT", fromFile, 0);
+    return settings.integer(grpcPort, "GRPC_PORT", fromFile, 0);
   }
 
   private static void requireProductionS3Key(@Nullable String accessKey, @Nullable String secret) {
@@ -244,40 +200,19 @@ public sealed class NodeOptions permits ServeOptions {
     }
   }
 
-  private static <T, R> @Nullable R getOrNull(Optional<T> table, Function<T, @Nullable R> field) {
-    return table.isEmpty() ? null : field.apply(table.get());
+  private Duration resolveShutdownDelay(SettingResolver settings, TomlConfig.Shutdown table) {
+    var text =
+        settings.text(null, "SHUTDOWN_DELAY", table.delay(), mode() == NodeMode.DEV ? "0s" : "2s");
+    return Duration.ofMillis(parseMillis("[shutdown] delay (KINTSUGI_SHUTDOWN_DELAY)", text, 0));
   }
 
-  private @Nullable String resolvePostgresUri(Map<String, String> env, TomlConfig file) {
-    if (postgres != null) {
-      return postgres;
-    }
-    var fromEnv = SuppliedSecrets.read(env, "KINTSUGI_POSTGRES");
-    if (fromEnv != null) {
-      return fromEnv;
-    }
-    var uriFile = getOrNull(Optional.ofNullable(file.postgres()), TomlConfig.Postgres::uriFile);
-    return uriFile == null ? null : SecretFile.read(Path.of(uriFile)).strip();
+  private static long resolveGcGraceMillis(SettingResolver settings, TomlConfig.Gc table) {
+    var text = settings.text(null, "GC_GRACE", table.grace(), "5m");
+    return parseMillis("[gc] grace (KINTSUGI_GC_GRACE)", text, 1);
   }
 
-  private static long resolveGcGraceMillis(Map<String, String> env, TomlConfig file) {
-    var fromFile = getOrNull(Optional.ofNullable(file.gc()), TomlConfig.Gc::grace);
-    var text = resolveString(null, env, "GC_GRACE", fromFile, "5m");
-    return parsePositiveMillis("[gc] grace (KINTSUGI_GC_GRACE)", text);
-  }
-
-  /// Orphans are never deleted sooner than data that is known to be garbage.
-  private static long resolveGcOrphanGraceMillis(Map<String, String> env, TomlConfig file) {
-    var fromFile = getOrNull(Optional.ofNullable(file.gc()), TomlConfig.Gc::orphanGrace);
-    var text = resolveString(null, env, "GC_ORPHAN_GRACE", fromFile, "24h");
-    return Math.max(
-        parsePositiveMillis("[gc] orphan_grace (KINTSUGI_GC_ORPHAN_GRACE)", text),
-        resolveGcGraceMillis(env, file));
-  }
-
-  private static long resolveMaxLockRetentionMillis(Map<String, String> env, TomlConfig file) {
-    var fromFile = getOrNull(Optional.ofNullable(file.s3()), TomlConfig.S3::maxLockRetention);
-    var text = resolveString(null, env, "S3_MAX_LOCK_RETENTION", fromFile, "unlimited");
+  private static long resolveMaxLockRetentionMillis(SettingResolver settings, TomlConfig.S3 table) {
+    var text = settings.text(null, "S3_MAX_LOCK_RETENTION", table.maxLockRetention(), "unlimited");
     if (!text.matches("unlimited|[1-9][0-9]{0,5}d")) {
       throw new StartupException(
           "[s3] max_lock_retention (KINTSUGI_S3_MAX_LOCK_RETENTION) must be a number of days,"
@@ -286,34 +221,18 @@ public sealed class NodeOptions permits ServeOptions {
     return DurationFormat.parseMillis(text).orElse(0);
   }
 
-  private static long parsePositiveMillis(String setting, String text) {
-    var millis = DurationFormat.parseMillis(text).orElse(0);
-    if (millis < 1) {
+  private static long parseMillis(String setting, String text, long minMillis) {
+    var millis = DurationFormat.parseMillis(text).orElse(-1);
+    if (millis < minMillis) {
       throw new StartupException(setting + " " + DurationFormat.HINT + ", not '" + text + "'");
     }
     return millis;
   }
 
-  private static int resolveCompactPercent(Map<String, String> env, TomlConfig file) {
-    var key = "[gc] compact_below_percent";
-    int percent =
-        resolveInt(
-            key,
-            null,
-            env,
-            "COMPACT_BELOW_PERCENT",
-            getOrNull(Optional.ofNullable(file.gc()), TomlConfig.Gc::compactBelowPercent),
-            50);
-    if (percent < 0 || percent > 90) {
-      throw new StartupException(key + " must be 0 (never) to 90, not " + percent);
-    }
-    return percent;
-  }
-
   private List<OriginDefinition> resolveOrigins(
-      Map<String, String> env, TomlConfig file, Path dataDir) {
+      SettingResolver settings, TomlConfig file, Path dataDir, boolean externalDatabase) {
     var tables = new ArrayList<>(Objects.requireNonNullElse(file.origins(), List.of()));
-    var disks = diskTables(env);
+    var disks = diskTables(settings.env());
     if (origins != null && !disks.isEmpty()) {
       throw new StartupException("--origins and disk directories are mutually exclusive");
     }
@@ -326,13 +245,13 @@ public sealed class NodeOptions permits ServeOptions {
       }
       return configured;
     }
-    if (mode() == NodeMode.SERVE && resolveString(origins, env, "ORIGINS", null, "").isEmpty()) {
+    if (mode() == NodeMode.SERVE && settings.text(origins, "ORIGINS", null, "").isEmpty()) {
       tables.addAll(ServeOptions.rememberedDiskTables(dataDir));
       return OriginConfigParser.parseOrigins(tables);
     }
-    int count = resolveInt("--origins", origins, env, "ORIGINS", null, NodeConfig.DEV_ORIGIN_COUNT);
+    int count = settings.integer(origins, "ORIGINS", null, NodeConfig.DEV_ORIGIN_COUNT);
     // A node that shares an external database may be a gateway for the disks of other nodes.
-    if (count == 0 && resolvePostgresUri(env, file) != null) {
+    if (count == 0 && externalDatabase) {
       return configured;
     }
     if (count < 1 || count > 24) {
@@ -348,21 +267,15 @@ public sealed class NodeOptions permits ServeOptions {
     return definitions;
   }
 
-  private Map<String, String> resolveLogLevels(Map<String, String> env, TomlConfig file) {
-    var levels = new HashMap<String, String>();
-    var fromFile = getOrNull(Optional.ofNullable(file.log()), TomlConfig.Log::levels);
-    if (fromFile != null) {
-      levels.putAll(fromFile);
-    }
-    for (var pair : resolveString(logLevels, env, "LOG_LEVELS", null, "").split(",", -1)) {
-      if (!pair.isBlank()) {
-        int separator = pair.indexOf('=');
-        if (separator < 1) {
-          throw new StartupException(
-              "--log-levels must be a list such as scan=debug,root=info, not " + pair);
-        }
-        levels.put(pair.substring(0, separator).strip(), pair.substring(separator + 1).strip());
+  private Map<String, String> resolveLogLevels(SettingResolver settings, TomlConfig.Log table) {
+    var levels = new HashMap<>(Objects.requireNonNullElse(table.levels(), Map.of()));
+    for (var pair : settings.list(logLevels, "LOG_LEVELS", null, "")) {
+      int separator = pair.indexOf('=');
+      if (separator < 1) {
+        throw new StartupException(
+            "--log-levels must be a list such as scan=debug,root=info, not " + pair);
       }
+      levels.put(pair.substring(0, separator).strip(), pair.substring(separator + 1).strip());
     }
     try {
       levels.forEach(LoggingConfigurator::requireValidLevel);
@@ -370,39 +283,5 @@ public sealed class NodeOptions permits ServeOptions {
       throw new StartupException("Invalid log levels: " + e.text(), e);
     }
     return levels;
-  }
-
-  static String resolveString(
-      @Nullable String flag,
-      Map<String, String> env,
-      String envSuffix,
-      @Nullable String fromFile,
-      String defaultValue) {
-    if (flag != null) {
-      return flag;
-    }
-    var value = env.get("KINTSUGI_" + envSuffix);
-    if (value != null && !value.isEmpty()) {
-      return value;
-    }
-    return fromFile != null ? fromFile : defaultValue;
-  }
-
-  private static int resolveInt(
-      String flagName,
-      @Nullable String flag,
-      Map<String, String> env,
-      String envSuffix,
-      @Nullable Integer fromFile,
-      int defaultValue) {
-    var text =
-        resolveString(
-            flag, env, envSuffix, fromFile == null ? null : fromFile.toString(), "" + defaultValue);
-    try {
-      return Integer.parseInt(text.strip());
-    } catch (NumberFormatException e) {
-      throw new StartupException(
-          flagName + " (KINTSUGI_" + envSuffix + ") must be an integer, not '" + text + "'", e);
-    }
   }
 }

@@ -2,7 +2,6 @@ package io.kintsugi.common.config;
 
 import static java.util.Objects.requireNonNullElse;
 
-import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.access.OidcSettings;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -16,70 +15,61 @@ import org.jspecify.annotations.Nullable;
 final class OidcConfigParser {
   record OidcTable(
       @Nullable String issuer,
-      @JsonProperty("client_id") @Nullable String clientId,
-      @JsonProperty("client_secret_file") @Nullable String clientSecretFile,
+      @Nullable String clientId,
+      @Nullable String clientSecretFile,
       @Nullable String name,
       @Nullable List<String> scopes,
       @Nullable List<String> audiences,
-      @JsonProperty("name_claim") @Nullable String nameClaim,
-      @JsonProperty("groups_claim") @Nullable String groupsClaim,
+      @Nullable String nameClaim,
+      @Nullable String groupsClaim,
       @Nullable Map<String, String> groups,
-      @JsonProperty("ca_file") @Nullable String caFile,
-      @JsonProperty("allow_plain_http") @Nullable Boolean allowPlainHttp) {
-    static final OidcTable EMPTY =
-        new OidcTable(null, null, null, null, null, null, null, null, null, null, null);
-  }
+      @Nullable String caFile,
+      @Nullable Boolean allowPlainHttp) {}
 
   private static final String DISCOVERY_PATH = "/.well-known/openid-configuration";
 
-  private final Map<String, String> env;
-
-  private OidcConfigParser(Map<String, String> env) {
-    this.env = env;
-  }
+  private OidcConfigParser() {}
 
   /// Returns null if no provider is configured.
-  static @Nullable OidcSettings resolve(Map<String, String> env, @Nullable OidcTable table) {
-    return new OidcConfigParser(env).resolve(requireNonNullElse(table, OidcTable.EMPTY));
-  }
-
-  private @Nullable OidcSettings resolve(OidcTable table) {
-    var issuer = text("ISSUER", table.issuer(), "").replace(DISCOVERY_PATH, "");
-    var clientId = text("CLIENT_ID", table.clientId(), "");
-    if (issuer.isEmpty() && clientId.isEmpty() && table.equals(OidcTable.EMPTY)) {
+  static @Nullable OidcSettings resolve(Map<String, String> env, OidcTable table) {
+    var settings = new SettingResolver(env, "KINTSUGI_OIDC_");
+    var issuer = settings.text(null, "ISSUER", table.issuer(), "").replace(DISCOVERY_PATH, "");
+    var clientId = settings.text(null, "CLIENT_ID", table.clientId(), "");
+    if (issuer.isEmpty()
+        && clientId.isEmpty()
+        && table.equals(TomlConfig.orEmpty(null, OidcTable.class))) {
       return null;
     }
     if (issuer.isEmpty() || clientId.isEmpty()) {
       throw new StartupException(
           "[oidc] needs issuer (KINTSUGI_OIDC_ISSUER) and client_id (KINTSUGI_OIDC_CLIENT_ID)");
     }
-    requireIssuer(issuer, Boolean.TRUE.equals(table.allowPlainHttp()));
+    requireIssuer(issuer, settings.isOn(null, "ALLOW_PLAIN_HTTP", table.allowPlainHttp(), false));
     var scopes = new LinkedHashSet<>(List.of("openid"));
-    scopes.addAll(list("SCOPES", table.scopes(), "profile,email"));
-    var caFile = text("CA_FILE", table.caFile(), "");
+    scopes.addAll(words(settings.list(null, "SCOPES", table.scopes(), "profile,email")));
+    var caFile = settings.text(null, "CA_FILE", table.caFile(), "");
     if (!caFile.isEmpty() && !SecretFile.read(Path.of(caFile)).contains("BEGIN CERTIFICATE")) {
       throw new StartupException("[oidc] ca_file holds no PEM certificate: " + caFile);
     }
     return new OidcSettings(
         issuer,
         clientId,
-        readSecret(table),
-        text("NAME", table.name(), "single sign-on"),
+        SuppliedSecrets.read(env, "KINTSUGI_OIDC_CLIENT_SECRET", table.clientSecretFile()),
+        settings.text(null, "NAME", table.name(), "single sign-on"),
         List.copyOf(scopes),
-        list("AUDIENCES", table.audiences(), ""),
-        text("NAME_CLAIM", table.nameClaim(), "sub"),
-        text("GROUPS_CLAIM", table.groupsClaim(), "groups"),
-        groups(table),
+        words(settings.list(null, "AUDIENCES", table.audiences(), "")),
+        settings.text(null, "NAME_CLAIM", table.nameClaim(), "sub"),
+        settings.text(null, "GROUPS_CLAIM", table.groupsClaim(), "groups"),
+        groups(settings.list(null, "GROUPS", null, ""), table),
         caFile.isEmpty() ? null : Path.of(caFile).toAbsolutePath().toString());
   }
 
-  private Map<String, String> groups(OidcTable table) {
-    var pairs = text("GROUPS", null, "");
+  private static Map<String, String> groups(List<String> pairs, OidcTable table) {
     if (pairs.isEmpty()) {
       return requireNonNullElse(table.groups(), Map.of());
     }
     var groups = new HashMap<String, String>();
-    for (var pair : pairs.split(",", -1)) {
+    for (var pair : pairs) {
       int equals = pair.lastIndexOf('=');
       if (equals < 1) {
         throw new StartupException(
@@ -90,13 +80,12 @@ final class OidcConfigParser {
     return groups;
   }
 
-  private void requireIssuer(String issuer, boolean plainInFile) {
+  private static void requireIssuer(String issuer, boolean allowsPlain) {
     if (!issuer.matches("https?://[\\w.:\\[\\]-]+(/[^?#{}\\s]*)?")) {
       throw new StartupException(
           "[oidc] issuer must be a URL without credentials or a query, such as"
               + " https://login.example.com/realms/main");
     }
-    boolean allowsPlain = text("ALLOW_PLAIN_HTTP", null, plainInFile ? "on" : "off").equals("on");
     if (!allowsPlain && !OidcSettings.isSecureUrl(issuer)) {
       throw new StartupException(
           "[oidc] issuer must use https, because whoever can alter its responses can sign in as"
@@ -105,18 +94,8 @@ final class OidcConfigParser {
     }
   }
 
-  private @Nullable String readSecret(OidcTable table) {
-    var secret = SuppliedSecrets.read(env, "KINTSUGI_OIDC_CLIENT_SECRET");
-    var file = table.clientSecretFile();
-    return secret != null || file == null ? secret : SecretFile.read(Path.of(file)).strip();
-  }
-
-  private String text(String variable, @Nullable String fromFile, String fallback) {
-    return NodeOptions.resolveString(null, env, "OIDC_" + variable, fromFile, fallback);
-  }
-
-  private List<String> list(String variable, @Nullable List<String> fromFile, String fallback) {
-    var joined = text(variable, fromFile == null ? null : String.join(",", fromFile), fallback);
-    return Stream.of(joined.split("[,\\s]+")).filter(value -> !value.isEmpty()).toList();
+  /// OAuth separates scopes by spaces, so those separate entries too.
+  private static List<String> words(List<String> entries) {
+    return entries.stream().flatMap(entry -> Stream.of(entry.split("\\s+"))).toList();
   }
 }

@@ -23,16 +23,15 @@ public record OriginAccessLimits(
   /// @param configFile null if there is none
   static OriginAccessLimits resolve(
       Map<String, String> env, TomlConfig file, @Nullable Path configFile) {
-    var table =
-        Objects.requireNonNullElse(file.originAccess(), new TomlConfig.OriginAccess(null, null));
+    var table = file.originAccess();
     var sourceFiles = new ArrayList<Path>();
     if (configFile != null) {
       sourceFiles.add(configFile);
     }
-    if (file.postgres() != null && file.postgres().uriFile() != null) {
+    if (file.postgres().uriFile() != null) {
       sourceFiles.add(Path.of(file.postgres().uriFile()));
     }
-    if (file.oidc() != null && file.oidc().clientSecretFile() != null) {
+    if (file.oidc().clientSecretFile() != null) {
       sourceFiles.add(Path.of(file.oidc().clientSecretFile()));
     }
     env.entrySet().stream()

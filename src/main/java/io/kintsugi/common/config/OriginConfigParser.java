@@ -1,6 +1,5 @@
 package io.kintsugi.common.config;
 
-import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.common.units.SizeFormat;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginDefinition;
@@ -137,27 +136,11 @@ final class OriginConfigParser {
   static PoolConfig parsePool(TomlConfig file) {
     var defaults = PoolConfig.DEFAULT;
     var pool = file.pool();
-    long interval = defaults.healthCheckIntervalMillis();
-    var health = file.health();
-    if (health != null && health.checkIntervalSecs() != null) {
-      interval =
-          requirePositive("[health] check_interval_secs", health.checkIntervalSecs())
-              * MILLIS_PER_SECOND;
-    }
-    if (pool == null) {
-      return new PoolConfig(
-          defaults.strategy(),
-          defaults.replicationFactor(),
-          interval,
-          defaults.autoFailover(),
-          defaults.minHealthyBackends());
-    }
-    if (pool.healthCheckInterval() != null) {
-      interval =
-          DurationFormat.parseMillis(pool.healthCheckInterval())
-              .orElseThrow(() ->
-                  new StartupException("[pool] health_check_interval " + DurationFormat.HINT));
-    }
+    var seconds = file.health().checkIntervalSecs();
+    long interval =
+        seconds == null
+            ? defaults.healthCheckIntervalMillis()
+            : requirePositive("[health] check_interval_secs", seconds) * MILLIS_PER_SECOND;
     return new PoolConfig(
         pool.strategy() == null
             ? defaults.strategy()
@@ -174,7 +157,7 @@ final class OriginConfigParser {
 
   static @Nullable Long checkTimeoutMillis(TomlConfig file) {
     var health = file.health();
-    return health == null || health.timeoutMs() == null
+    return health.timeoutMs() == null
         ? null
         : Long.valueOf(requirePositive("[health] timeout_ms", health.timeoutMs()));
   }
@@ -184,9 +167,7 @@ final class OriginConfigParser {
   static Map<String, Integer> unhealthyThresholds(TomlConfig file) {
     var thresholds = new TreeMap<String, Integer>();
     var health = file.health();
-    if (health == null) {
-      return thresholds;
-    }
+
     var globalThreshold = health.unhealthyThreshold();
     if (globalThreshold != null) {
       requirePositive("[health] unhealthy_threshold", globalThreshold);

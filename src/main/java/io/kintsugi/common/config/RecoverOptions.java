@@ -2,12 +2,11 @@ package io.kintsugi.common.config;
 
 import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /// Command-line options of `kintsugi recover`: those of `serve`, plus the key and those of a
@@ -29,28 +28,10 @@ public final class RecoverOptions extends ServeOptions {
               + " KINTSUGI_CLUSTER_KEY_FILE, KINTSUGI_CLUSTER_KEY or the key in the data directory.")
   private @Nullable Path keyFile;
 
-  @Option(names = "--dry-run", description = "Only shows what would be restored.")
-  private boolean dryRun;
-
-  @Option(
-      names = "--accept-gap",
-      description = "Continues although changes are missing or may be on missing disks.")
-  private boolean acceptGap;
-
-  @Option(
-      names = "--from-empty",
-      description = "Discards the changes that only the existing database has.")
-  private boolean fromEmpty;
-
-  @Option(
-      names = "--discard-journal",
-      paramLabel = "ORIGIN",
-      split = ",",
-      description = "Resolves a fork by deleting the journals on these origins.")
-  private List<String> discardJournals = new ArrayList<>();
+  @Mixin private RebuildOptions rebuild = new RebuildOptions();
 
   public StartRebuild rebuildRequest() {
-    return new StartRebuild(dryRun, acceptGap, fromEmpty, discardJournals);
+    return rebuild.toRequest();
   }
 
   /// Treats the content of `--key-file` like `KINTSUGI_CLUSTER_KEY`, which a node stores.

@@ -2,7 +2,6 @@ package io.kintsugi.common.config;
 
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -33,30 +32,23 @@ public record S3ProtocolConfig(
     corsOrigins = List.copyOf(corsOrigins);
   }
 
-  static S3ProtocolConfig resolve(Map<String, String> env, TomlConfig.@Nullable S3 table) {
-    var domain =
-        NodeOptions.resolveString(null, env, "S3_DOMAIN", table == null ? null : table.domain(), "")
-            .toLowerCase(Locale.ROOT);
+  static S3ProtocolConfig resolve(SettingResolver settings, TomlConfig.S3 table) {
+    var domain = settings.text(null, "S3_DOMAIN", table.domain(), "").toLowerCase(Locale.ROOT);
     if (!domain.isEmpty() && !DOMAIN.matcher(domain).matches()) {
       throw new StartupException(
           "[s3] domain (KINTSUGI_S3_DOMAIN) must be a host name without a scheme, wildcard or"
               + " port, such as s3.example.com, not '%s'".formatted(domain));
     }
-    boolean signatureV2 = table == null || !Boolean.FALSE.equals(table.signatureV2());
-    boolean behindTlsProxy = table != null && Boolean.TRUE.equals(table.behindTlsProxy());
     return new S3ProtocolConfig(
         domain.isEmpty() ? null : domain,
-        resolveSwitch(env, "S3_SIGNATURE_V2", signatureV2),
-        resolveSwitch(env, "S3_BEHIND_TLS_PROXY", behindTlsProxy),
-        resolveRegion(env, table == null ? null : table.region()),
-        resolveCorsOrigins(env, table == null ? null : table.corsOrigins()),
-        resolveSwitch(
-            env, "S3_PUBLIC_ACLS", table != null && Boolean.TRUE.equals(table.publicAcls())));
+        settings.isOn(null, "S3_SIGNATURE_V2", table.signatureV2(), true),
+        settings.isOn(null, "S3_BEHIND_TLS_PROXY", table.behindTlsProxy(), false),
+        parseRegion(settings.text(null, "S3_REGION", table.region(), "")),
+        requireWebOrigins(settings.list(null, "S3_CORS_ORIGINS", table.corsOrigins(), "")),
+        settings.isOn(null, "S3_PUBLIC_ACLS", table.publicAcls(), false));
   }
 
-  private static @Nullable String resolveRegion(
-      Map<String, String> env, @Nullable String fromFile) {
-    var region = NodeOptions.resolveString(null, env, "S3_REGION", fromFile, "");
+  private static @Nullable String parseRegion(String region) {
     if (!region.matches("[\\w.-]{0,64}")) {
       throw new StartupException(
           "[s3] region (KINTSUGI_S3_REGION) must be a name such as eu-central-1, not '%s'"
@@ -65,11 +57,7 @@ public record S3ProtocolConfig(
     return region.isEmpty() ? null : region;
   }
 
-  private static List<String> resolveCorsOrigins(
-      Map<String, String> env, @Nullable List<String> fromFile) {
-    var origins =
-        ListenerOptions.resolveList(
-            null, env, "S3_CORS_ORIGINS", fromFile == null ? List.of() : fromFile);
+  private static List<String> requireWebOrigins(List<String> origins) {
     for (var origin : origins) {
       if (!WEB_ORIGIN.matcher(origin).matches()) {
         throw new StartupException(
@@ -78,13 +66,5 @@ public record S3ProtocolConfig(
       }
     }
     return origins;
-  }
-
-  private static boolean resolveSwitch(Map<String, String> env, String name, boolean fallback) {
-    var value = NodeOptions.resolveString(null, env, name, null, fallback ? "on" : "off");
-    if (!value.equals("on") && !value.equals("off")) {
-      throw new StartupException("KINTSUGI_" + name + " must be on or off, not '" + value + "'");
-    }
-    return value.equals("on");
   }
 }

@@ -1,7 +1,6 @@
 package io.kintsugi.common.config;
 
 import java.io.IOException;
-import java.math.BigInteger;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
 import java.net.SocketException;
@@ -12,9 +11,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
-import java.security.KeyPairGenerator;
-import java.security.SecureRandom;
-import java.security.spec.ECGenParameterSpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Date;
@@ -50,7 +46,6 @@ final class SelfSignedCertificates {
   private static final Duration VALIDITY = Duration.ofDays(825);
 
   private static final Duration CLOCK_SKEW_ALLOWANCE = Duration.ofDays(1);
-  private static final int SERIAL_BITS = 127;
 
   private SelfSignedCertificates() {}
 
@@ -147,10 +142,8 @@ final class SelfSignedCertificates {
   /// The certificate is deleted first and written last, so a crash never leaves it with the wrong
   /// key.
   private static void generate(TlsConfig config, Instant now)
-      throws IOException, GeneralSecurityException, OperatorCreationException {
-    var generator = KeyPairGenerator.getInstance("EC");
-    generator.initialize(new ECGenParameterSpec("secp256r1"));
-    var keys = generator.generateKeyPair();
+      throws IOException, OperatorCreationException {
+    var keys = CertificateAuthority.generateKeys();
     var certificate = sign(keys, config, now);
     var file = config.certificateFile();
     Files.createDirectories(file.getParent());
@@ -166,7 +159,7 @@ final class SelfSignedCertificates {
     var names = localNames();
     config.names().forEach(name -> names.add(toGeneralName(name)));
     var validFrom = now.minus(CLOCK_SKEW_ALLOWANCE);
-    var serial = new BigInteger(SERIAL_BITS, new SecureRandom()).add(BigInteger.ONE);
+    var serial = CertificateAuthority.newSerial();
     // A unique subject lets a client trust the certificates of several nodes at once.
     var subject = new X500Name("O=Kintsugi, CN=Self-signed " + serial.toString(16));
     return new JcaX509v3CertificateBuilder(

@@ -36,7 +36,7 @@ public sealed class ServeOptions extends NodeOptions permits RecoverOptions {
 
   /// Returns the disks that are given outside the configuration file, as they were written.
   public List<String> diskArguments(Map<String, String> env) {
-    return disks.isEmpty() ? ListenerOptions.resolveList(null, env, "DISKS", List.of()) : disks;
+    return disks.isEmpty() ? new SettingResolver(env).list(null, "DISKS", null, "") : disks;
   }
 
   /// Stores the disks of a recovery, for starts that are given no shard origin.

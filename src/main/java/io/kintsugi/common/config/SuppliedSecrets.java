@@ -39,6 +39,12 @@ public record SuppliedSecrets(
     return ClusterKey.parse(hex);
   }
 
+  /// Like [#read(Map, String)], but falls back to a file that the configuration names.
+  static @Nullable String read(Map<String, String> env, String variable, @Nullable String file) {
+    var secret = read(env, variable);
+    return secret != null || file == null ? secret : SecretFile.read(Path.of(file)).strip();
+  }
+
   /// Returns the variable's value, or the content of the file named by `<variable>_FILE`, without
   /// surrounding white space. Returns null if neither variable is set.
   static @Nullable String read(Map<String, String> env, String variable) {

@@ -6,10 +6,12 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonMappingException;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies;
 import com.fasterxml.jackson.databind.exc.InvalidFormatException;
 import com.fasterxml.jackson.databind.exc.MismatchedInputException;
 import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
 import com.fasterxml.jackson.dataformat.toml.TomlMapper;
+import io.kintsugi.common.config.OidcConfigParser.OidcTable;
 import io.kintsugi.contract.origin.OriginKind;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -23,75 +25,82 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// Parsed contents of `kintsugi.toml`. All keys are optional; unknown keys are rejected.
+/// Parsed contents of `kintsugi.toml`. All keys are optional; unknown keys are rejected. A table
+/// that the file omits is empty.
 record TomlConfig(
     @Nullable String node,
     @Nullable String data,
-    @Nullable Server server,
-    @Nullable Tls tls,
-    @Nullable Shutdown shutdown,
-    @Nullable Cluster cluster,
-    @Nullable S3 s3,
-    OidcConfigParser.@Nullable OidcTable oidc,
-    @Nullable Postgres postgres,
+    Server server,
+    Tls tls,
+    Shutdown shutdown,
+    Cluster cluster,
+    S3 s3,
+    OidcTable oidc,
+    Postgres postgres,
     @Nullable List<BucketTable> buckets,
     @Nullable List<UserTable> users,
-    @Nullable Log log,
-    @Nullable Gc gc,
-    @Nullable Pool pool,
-    @Nullable Health health,
-    @Nullable Cache cache,
-    @JsonProperty("mount_point") @Nullable String mountPoint,
-    @JsonProperty("cache_dir") @Nullable String cacheDir,
-    @JsonProperty("origin_access") @Nullable OriginAccess originAccess,
+    Log log,
+    Gc gc,
+    Pool pool,
+    Health health,
+    Cache cache,
+    @Nullable String mountPoint,
+    @Nullable String cacheDir,
+    OriginAccess originAccess,
     @Nullable List<OriginTable> origins) {
-  static final TomlConfig EMPTY =
-      new TomlConfig(
-          null, null, null, null, null, null, null, null, null, null, null, null, null, null, null,
-          null, null, null, null, null);
+  TomlConfig {
+    server = orEmpty(server, Server.class);
+    tls = orEmpty(tls, Tls.class);
+    shutdown = orEmpty(shutdown, Shutdown.class);
+    cluster = orEmpty(cluster, Cluster.class);
+    s3 = orEmpty(s3, S3.class);
+    oidc = orEmpty(oidc, OidcTable.class);
+    postgres = orEmpty(postgres, Postgres.class);
+    log = orEmpty(log, Log.class);
+    gc = orEmpty(gc, Gc.class);
+    pool = orEmpty(pool, Pool.class);
+    health = orEmpty(health, Health.class);
+    cache = orEmpty(cache, Cache.class);
+    originAccess = orEmpty(originAccess, OriginAccess.class);
+  }
 
   record Server(
       @Nullable List<String> hosts,
-      @JsonProperty("http_port") @Nullable Integer httpPort,
-      @JsonProperty("s3_port") @Nullable Integer s3Port,
-      @JsonProperty("grpc_port") @Nullable Integer grpcPort,
-      @JsonProperty("trusted_proxies") @Nullable List<String> trustedProxies) {}
+      @Nullable Integer httpPort,
+      @Nullable Integer s3Port,
+      @Nullable Integer grpcPort,
+      @Nullable List<String> trustedProxies) {}
 
   record Tls(
       @Nullable Boolean enabled,
-      @JsonProperty("cert_file") @Nullable String certFile,
-      @JsonProperty("key_file") @Nullable String keyFile,
+      @Nullable String certFile,
+      @Nullable String keyFile,
       @Nullable List<String> names,
-      @JsonProperty("allow_plain_http") @Nullable Boolean allowPlainHttp) {
-    static final Tls EMPTY = new Tls(null, null, null, null, null);
-  }
+      @Nullable Boolean allowPlainHttp) {}
 
-  record Shutdown(
-      @Nullable String delay, @JsonProperty("drain_timeout") @Nullable String drainTimeout) {}
+  record Shutdown(@Nullable String delay) {}
 
   record Cluster(
       @Nullable String address,
-      @JsonProperty("bus_port") @Nullable Integer busPort,
+      @Nullable Integer busPort,
       @Nullable List<String> peers,
       @Nullable String certs,
-      @JsonProperty("peer_timeout") @Nullable String peerTimeout,
+      @Nullable String peerTimeout,
       @Nullable String zone,
-      @JsonProperty("monitor_file") @Nullable String monitorFile) {
-    static final Cluster EMPTY = new Cluster(null, null, null, null, null, null, null);
-  }
+      @Nullable String monitorFile) {}
 
   record S3(
-      @JsonProperty("access_key") @Nullable String accessKey,
-      @JsonProperty("secret_file") @Nullable String secretFile,
+      @Nullable String accessKey,
+      @Nullable String secretFile,
       @Nullable String domain,
       @Nullable String region,
-      @JsonProperty("cors_origins") @Nullable List<String> corsOrigins,
-      @JsonProperty("signature_v2") @Nullable Boolean signatureV2,
-      @JsonProperty("behind_tls_proxy") @Nullable Boolean behindTlsProxy,
-      @JsonProperty("public_acls") @Nullable Boolean publicAcls,
-      @JsonProperty("max_lock_retention") @Nullable String maxLockRetention) {}
+      @Nullable List<String> corsOrigins,
+      @Nullable Boolean signatureV2,
+      @Nullable Boolean behindTlsProxy,
+      @Nullable Boolean publicAcls,
+      @Nullable String maxLockRetention) {}
 
-  record Postgres(@JsonProperty("uri_file") @Nullable String uriFile) {}
+  record Postgres(@Nullable String uriFile) {}
 
   record BucketTable(@Nullable String name, @Nullable Boolean versioning) {}
 
@@ -99,9 +108,9 @@ record TomlConfig(
       @Nullable String name, @Nullable List<String> policies, @Nullable List<KeyTable> keys) {}
 
   record KeyTable(
-      @JsonProperty("access_key") @Nullable String accessKey,
-      @JsonProperty("secret_key") @Nullable String secretKey,
-      @JsonProperty("secret_file") @Nullable String secretFile,
+      @Nullable String accessKey,
+      @Nullable String secretKey,
+      @Nullable String secretFile,
       @Nullable Map<String, String> grants) {
     @Override
     public String toString() {
@@ -111,37 +120,28 @@ record TomlConfig(
 
   record Log(@Nullable String format, @Nullable Map<String, String> levels) {}
 
-  record Gc(
-      @Nullable String grace,
-      @JsonProperty("orphan_grace") @Nullable String orphanGrace,
-      @JsonProperty("compact_below_percent") @Nullable Integer compactBelowPercent) {}
+  record Gc(@Nullable String grace) {}
 
   /// Placement and failover settings for all origins.
   record Pool(
       @Nullable String strategy,
-      @JsonProperty("replication_factor") @Nullable Integer replicationFactor,
-      @JsonProperty("health_check_interval") @Nullable String healthCheckInterval,
-      @JsonProperty("auto_failover") @Nullable Boolean autoFailover,
-      @JsonProperty("min_healthy_backends") @Nullable Integer minHealthyBackends) {}
+      @Nullable Integer replicationFactor,
+      @Nullable Boolean autoFailover,
+      @Nullable Integer minHealthyBackends) {}
 
   record Health(
-      @JsonProperty("check_interval_secs") @Nullable Integer checkIntervalSecs,
-      @JsonProperty("timeout_ms") @Nullable Integer timeoutMs,
-      @JsonProperty("unhealthy_threshold") @Nullable Integer unhealthyThreshold,
-      @JsonProperty("per_origin_thresholds") @Nullable Map<String, Integer> perOriginThresholds) {}
+      @Nullable Integer checkIntervalSecs,
+      @Nullable Integer timeoutMs,
+      @Nullable Integer unhealthyThreshold,
+      @Nullable Map<String, Integer> perOriginThresholds) {}
 
   /// The `[cache]` table.
   ///
-  /// @param content off, remote or all
-  /// @param metadataCacheMb size of the cache that serves tree metadata during an outage
-  record Cache(
-      @Nullable String content,
-      @JsonProperty("metadata_cache_mb") @Nullable Integer metadataCacheMb,
-      @JsonProperty("content_cache_gb") @Nullable Integer contentCacheGb) {}
 
-  record OriginAccess(
-      @JsonProperty("allowed_roots") @Nullable List<String> allowedRoots,
-      @JsonProperty("credential_dirs") @Nullable List<String> credentialDirs) {}
+  /// @param metadataCacheMb size of the cache that serves tree metadata during an outage
+  record Cache(@Nullable Integer metadataCacheMb, @Nullable Integer contentCacheGb) {}
+
+  record OriginAccess(@Nullable List<String> allowedRoots, @Nullable List<String> credentialDirs) {}
 
   /// One `[[origins]]` entry. Keys without a field are driver settings.
   static final class OriginTable {
@@ -155,35 +155,27 @@ record TomlConfig(
     @JsonProperty @Nullable String domain;
     @JsonProperty @Nullable Boolean enabled;
 
-    @JsonProperty("read_enabled")
-    @Nullable Boolean readEnabled;
+    @JsonProperty @Nullable Boolean readEnabled;
 
-    @JsonProperty("write_enabled")
-    @Nullable Boolean writeEnabled;
+    @JsonProperty @Nullable Boolean writeEnabled;
 
-    @JsonProperty("reserve_bytes")
-    @Nullable String reserveBytes;
+    @JsonProperty @Nullable String reserveBytes;
 
     @JsonProperty @Nullable String capacity;
 
-    @JsonProperty("cost_per_gb")
-    @Nullable Double costPerGb;
+    @JsonProperty @Nullable Double costPerGb;
 
-    @JsonProperty("size_threshold")
-    @Nullable String sizeThreshold;
+    @JsonProperty @Nullable String sizeThreshold;
 
     @JsonProperty @Nullable Double weight;
 
     @JsonProperty @Nullable Boolean remote;
 
-    @JsonProperty("bandwidth_limit")
-    @Nullable String bandwidthLimit;
+    @JsonProperty @Nullable String bandwidthLimit;
 
-    @JsonProperty("monthly_requests")
-    @Nullable Long monthlyRequests;
+    @JsonProperty @Nullable Long monthlyRequests;
 
-    @JsonProperty("monthly_download")
-    @Nullable String monthlyDownload;
+    @JsonProperty @Nullable String monthlyDownload;
 
     /// `shards`, or `files` for an origin that holds plain files of a tree.
     @JsonProperty @Nullable String role;
@@ -212,13 +204,22 @@ record TomlConfig(
   private static final Path DEFAULT_FILE = Path.of("kintsugi.toml");
 
   private static final TomlMapper MAPPER =
-      TomlMapper.builder().enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES).build();
+      TomlMapper.builder()
+          .propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
+          .enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+          .build();
 
   /// Loads the file given by the flag, else by KINTSUGI_CONFIG, else `./kintsugi.toml` if it
   /// exists. After `sudo -u`, the working directory is often closed, which counts as no file.
   static TomlConfig load(@Nullable String flag, Map<String, String> env) {
     var file = locate(flag, env);
-    return file.equals(DEFAULT_FILE) && !Files.exists(file) ? EMPTY : read(file);
+    return file.equals(DEFAULT_FILE) && !Files.exists(file)
+        ? orEmpty(null, TomlConfig.class)
+        : read(file);
+  }
+
+  static <T extends Record> T orEmpty(@Nullable T table, Class<T> type) {
+    return table != null ? table : MAPPER.convertValue(Map.of(), type);
   }
 
   static Path locate(@Nullable String flag, Map<String, String> env) {

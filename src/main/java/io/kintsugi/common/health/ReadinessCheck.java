@@ -82,7 +82,8 @@ public final class ReadinessCheck {
             return unreadyAfterGrace("unavailable", "fewer than half of the nodes are reachable");
           }
           if (hasProblem(node.result(), "access")) {
-            return unready("starting", "the declared set-up is not applied; run 'kintsugi health'");
+            return unready(
+                "starting", "the declared set-up is not applied; run 'kintsugi system health'");
           }
           if (!isAnyOnline(shards) && !isAnyOnline(files)) {
             return unreadyAfterGrace("unavailable", "no origin is usable");
@@ -103,7 +104,7 @@ public final class ReadinessCheck {
   private static String describeFence(String code) {
     return code.equals(FenceCode.UNFOUNDED.label())
         ? "the catalog is unfounded; for a new store, run 'kintsugi cluster found'"
-        : "the catalog is fenced (" + code + "); run 'kintsugi catalog' for details";
+        : "the catalog is fenced (" + code + "); run 'kintsugi system catalog' for details";
   }
 
   private static boolean isAnyOnline(Future<Origins> list) {

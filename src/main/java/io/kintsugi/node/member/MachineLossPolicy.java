@@ -65,7 +65,10 @@ final class MachineLossPolicy {
       judgeCertificates(seen);
     }
     if (seen == null || seen.buckets() == null || seen.durability() == null) {
-      add(UNKNOWN, "The catalog has not reported where the shards are.", "Run `kintsugi catalog`.");
+      add(
+          UNKNOWN,
+          "The catalog has not reported where the shards are.",
+          "Run `kintsugi system catalog`.");
     } else {
       judgeShards(seen.durability(), seen.origins());
       judgeWrites(seen.buckets(), seen.origins());

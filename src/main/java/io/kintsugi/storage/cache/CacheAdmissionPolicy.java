@@ -24,7 +24,7 @@ final class CacheAdmissionPolicy {
       boolean alreadyCached,
       boolean busy,
       long freeBytes) {
-    if (config.mode() == Mode.OFF || config.limitBytes() == 0) {
+    if (config.limitBytes() == 0) {
       return AdmissionDecision.DISABLED;
     }
     if (config.mode() == Mode.REMOTE && !remote) {

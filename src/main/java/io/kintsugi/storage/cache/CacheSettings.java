@@ -5,11 +5,11 @@ import java.nio.file.Path;
 
 /// The settings of the offline cache.
 ///
-/// @param limitBytes the maximum total size of the cache files
+/// @param limitBytes the maximum total size of the cache files; 0 turns the cache off
 public record CacheSettings(Path directory, Mode mode, long limitBytes) {
   /// Selects which objects are cached.
   public enum Mode implements LabeledEnum {
-    OFF,
+
     /// Only objects with shards on remote origins.
     REMOTE,
     ALL

@@ -3,16 +3,10 @@ package io.kintsugi.tool.cli;
 import io.kintsugi.tool.cli.command.CompletionCommand;
 import io.kintsugi.tool.cli.command.HelpCommand;
 import io.kintsugi.tool.cli.command.ProfilesCommand;
-import io.kintsugi.tool.cli.command.access.AccessPoliciesCommand;
-import io.kintsugi.tool.cli.command.access.AuditCommand;
-import io.kintsugi.tool.cli.command.access.GroupsCommand;
 import io.kintsugi.tool.cli.command.access.KeysCommand;
-import io.kintsugi.tool.cli.command.access.PasswordsCommand;
 import io.kintsugi.tool.cli.command.access.TokensCommand;
 import io.kintsugi.tool.cli.command.access.UsersCommand;
 import io.kintsugi.tool.cli.command.bucket.BucketsCommand;
-import io.kintsugi.tool.cli.command.bucket.CacheCommand;
-import io.kintsugi.tool.cli.command.bucket.ExplainCommand;
 import io.kintsugi.tool.cli.command.bucket.ImportCommand;
 import io.kintsugi.tool.cli.command.bucket.TreesCommand;
 import io.kintsugi.tool.cli.command.maintenance.GcCommand;
@@ -22,32 +16,21 @@ import io.kintsugi.tool.cli.command.maintenance.RetentionCommand;
 import io.kintsugi.tool.cli.command.maintenance.ScanCommand;
 import io.kintsugi.tool.cli.command.maintenance.SystemCommand;
 import io.kintsugi.tool.cli.command.monitoring.AlertsCommand;
-import io.kintsugi.tool.cli.command.monitoring.ChannelsCommand;
 import io.kintsugi.tool.cli.command.monitoring.MetricsCommand;
-import io.kintsugi.tool.cli.command.monitoring.NotificationsCommand;
-import io.kintsugi.tool.cli.command.monitoring.RulesCommand;
-import io.kintsugi.tool.cli.command.monitoring.SilencesCommand;
-import io.kintsugi.tool.cli.command.monitoring.WorkersCommand;
 import io.kintsugi.tool.cli.command.pool.ClusterCommand;
-import io.kintsugi.tool.cli.command.pool.LoggingCommand;
 import io.kintsugi.tool.cli.command.pool.NodesCommand;
 import io.kintsugi.tool.cli.command.pool.OriginsCommand;
 import io.kintsugi.tool.cli.command.pool.PoolCommand;
 import io.kintsugi.tool.cli.command.recovery.BackupCommand;
-import io.kintsugi.tool.cli.command.recovery.CatalogCommand;
 import io.kintsugi.tool.cli.command.recovery.ClusterKeyCommand;
 import io.kintsugi.tool.cli.command.recovery.ExtractCommand;
 import io.kintsugi.tool.cli.command.recovery.RebuildCatalogCommand;
-import io.kintsugi.tool.cli.command.recovery.RestoreCommand;
 import io.kintsugi.tool.cli.command.status.DurabilityCommand;
-import io.kintsugi.tool.cli.command.status.HealthCommand;
-import io.kintsugi.tool.cli.command.status.PlanCommand;
 import io.kintsugi.tool.cli.command.status.StatusCommand;
 import io.kintsugi.tool.cli.command.status.TasksCommand;
 import io.kintsugi.tool.cli.demo.DemoCommand;
 import io.kintsugi.tool.cli.mount.MountCommand;
 import io.kintsugi.tool.cli.mount.UnmountCommand;
-import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
 
@@ -56,20 +39,48 @@ import picocli.CommandLine.Command;
 /// Picocli inspects every registered command by reflection, which takes longer than most commands
 /// run. An invocation therefore registers only the commands that its arguments name.
 final class CommandRegistry {
-  /// In the order of the help text.
+  /// The text of `kintsugi --help`. It fits one screen, and names each command once.
+  static final String OVERVIEW =
+      """
+      Usage: kintsugi [--url URL] [--token-file FILE] [--json] COMMAND
+
+      Everyday commands:
+        serve       Runs a node on your disks.
+        dev         Runs a node for trying things out, without TLS or tokens.
+        demo        Damages a temporary store and shows it healing.
+        status      Shows capacity, objects, durability and health.
+        origins     Adds, replaces and drains disks and remote storage.
+        buckets     Creates and configures buckets.
+        keys        Creates and revokes S3 keys.
+        scan        Checks the stored data, so that damage is repaired.
+        tasks       Shows, pauses and cancels background work.
+        alerts      Shows what needs attention, and sets who is told.
+
+      More commands, by task:
+        Data:       import, trees, mount, unmount, retention
+        Health:     durability, heal, policy, metrics, system
+        Growth:     pool, gc, cluster, nodes
+        Access:     users, tokens
+        Recovery:   cluster-key, backup, recover, rebuild-catalog, extract
+        Setup:      config, profiles, completion, help
+
+      For processes that you deploy by hand:
+        certs       Issues the certificates of cluster nodes.
+        control     Runs a standalone analytics control process.
+        worker      Runs a standalone analytics worker.
+
+      Run 'kintsugi help COMMAND' for its subcommands and options.
+      Exit codes: 0 success, 1 failed, 2 invalid usage, 3 data is lost.
+      """;
+
+  /// The commands of the client. The launcher passes the others to the server's entry point.
   static final List<Class<?>> COMMANDS =
       List.of(
           StatusCommand.class,
-          HealthCommand.class,
           DurabilityCommand.class,
           MetricsCommand.class,
-          WorkersCommand.class,
           AlertsCommand.class,
-          RulesCommand.class,
-          SilencesCommand.class,
-          ChannelsCommand.class,
           BucketsCommand.class,
-          NotificationsCommand.class,
           TreesCommand.class,
           MountCommand.class,
           UnmountCommand.class,
@@ -77,31 +88,21 @@ final class CommandRegistry {
           NodesCommand.class,
           OriginsCommand.class,
           PoolCommand.class,
-          PlanCommand.class,
           ScanCommand.class,
           HealCommand.class,
           PolicyCommand.class,
           RetentionCommand.class,
           TasksCommand.class,
-          ExplainCommand.class,
           GcCommand.class,
-          CacheCommand.class,
           UsersCommand.class,
-          GroupsCommand.class,
-          AccessPoliciesCommand.class,
           KeysCommand.class,
           TokensCommand.class,
-          PasswordsCommand.class,
-          AuditCommand.class,
           SystemCommand.class,
-          LoggingCommand.class,
-          CatalogCommand.class,
           RebuildCatalogCommand.class,
           ClusterKeyCommand.class,
           ExtractCommand.class,
           ImportCommand.class,
           BackupCommand.class,
-          RestoreCommand.class,
           ProfilesCommand.class,
           CompletionCommand.class,
           DemoCommand.class,
@@ -109,26 +110,13 @@ final class CommandRegistry {
 
   private CommandRegistry() {}
 
-  /// Returns the commands whose name is among `args`. Returns all commands if there is none, for
-  /// spelling suggestions, or if the help or the completion script may be printed.
+  /// Returns the commands whose name is among `args`. Returns all commands for the completion
+  /// script, and for spelling suggestions if none is named.
   static List<Class<?>> commandsFor(List<String> args) {
-    var named = new ArrayList<Class<?>>();
-    for (var command : COMMANDS) {
-      if (args.contains(nameOf(command))) {
-        named.add(command);
-      }
-    }
-    var beforeCommand =
-        args.stream().takeWhile(arg -> named.stream().noneMatch(c -> nameOf(c).equals(arg)));
-    int topic = args.indexOf("help") + 1;
-    boolean overview =
-        beforeCommand.anyMatch(arg -> arg.equals("--help") || arg.equals("-h"))
-            || named.contains(CompletionCommand.class)
-            || (topic > 0 && (topic == args.size() || args.get(topic).startsWith("-")));
-    return named.isEmpty() || overview ? COMMANDS : named;
-  }
-
-  private static String nameOf(Class<?> command) {
-    return command.getAnnotation(Command.class).name();
+    var named =
+        COMMANDS.stream()
+            .filter(command -> args.contains(command.getAnnotation(Command.class).name()))
+            .toList();
+    return named.isEmpty() || named.contains(CompletionCommand.class) ? COMMANDS : named;
   }
 }

@@ -1,6 +1,5 @@
 package io.kintsugi.tool.cli;
 
-import io.kintsugi.common.config.NodeCommands;
 import io.kintsugi.core.BuildVersion;
 import io.kintsugi.tool.cli.command.CommandContext;
 import java.io.FileDescriptor;
@@ -11,31 +10,21 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Help;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Model.UsageMessageSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /// Entry point of the `kintsugi` command: parses the arguments and runs the subcommand.
 @Command(
     name = "kintsugi",
-    sortOptions = false,
     mixinStandardHelpOptions = true,
-    version = "kintsugi " + BuildVersion.TEXT,
-    synopsisSubcommandLabel = "COMMAND",
-    description = "Manages a Kintsugi self-healing object storage node.",
-    exitCodeListHeading = "%nExit codes:%n",
-    exitCodeList = {"0:success", "1:failed", "2:invalid usage", "3:data is lost"},
-    footer = "%nRun 'kintsugi help COMMAND [SUBCOMMAND]' for the options of a command.")
+    version = "kintsugi " + BuildVersion.TEXT)
 public final class KintsugiCli extends CommandContext implements Callable<Integer> {
   /// Help may be colored, and contains nothing from a server.
   private final PrintStream helpOut;
-
-  @CommandLine.Spec private @Nullable CommandSpec spec;
 
   private KintsugiCli(PrintStream out, PrintStream err, Map<String, String> environment) {
     super(out, err, environment);
@@ -78,14 +67,24 @@ public final class KintsugiCli extends CommandContext implements Callable<Intege
     commandLine.setExecutionExceptionHandler((failure, _, _) -> report(failure));
     commandLine.setParameterExceptionHandler((failure, _) -> reportUsageError(failure));
     commandLine
-        .getHelpSectionMap()
-        .put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, KintsugiCli::listNodeCommands);
+        .getCommandSpec()
+        .usageMessage()
+        .sectionKeys(List.of("overview"))
+        .sectionMap(Map.of("overview", _ -> CommandRegistry.OVERVIEW));
+    addHelpOptions(commandLine);
     return commandLine;
   }
 
-  private static String listNodeCommands(Help help) {
-    return "%nServer commands:%n%s%nClient commands:%n"
-        .formatted(help.createTextTable(NodeCommands.descriptions()));
+  private static void addHelpOptions(CommandLine command) {
+    var spec = command.getCommandSpec();
+    if (!spec.mixinStandardHelpOptions()) {
+      spec.addOption(
+          OptionSpec.builder("-h", "--help")
+              .usageHelp(true)
+              .description("Shows this help.")
+              .build());
+    }
+    command.getSubcommands().values().forEach(KintsugiCli::addHelpOptions);
   }
 
   /// Points to the help instead of printing it, which would scroll the error out of view.
@@ -105,9 +104,7 @@ public final class KintsugiCli extends CommandContext implements Callable<Intege
 
   @Override
   public Integer call() {
-    if (spec != null) {
-      spec.commandLine().usage(helpOut);
-    }
+    helpOut.print(CommandRegistry.OVERVIEW);
     return EXIT_OK;
   }
 }

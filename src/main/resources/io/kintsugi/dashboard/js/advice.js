@@ -8,6 +8,7 @@ const bucketSettings = (name) => url`#/buckets?bucket=${name}&settings=general`;
 /** Pairs of a command and a function from its match to the name and address of its control. */
 const CONTROLS = [
   [/^buckets (?:set|show) ([^\s'`]+)/, ([, name]) => [`the settings of ${name}`, bucketSettings(name)]],
+  [/^buckets notifications/, () => ['Integrations', '#/integrations']],
   [/^(buckets|trees)/, () => ['Buckets', '#/buckets']],
   [/^origins replace/, () => ['Replace']],
   [/^origins mark-lost/, () => ['Mark as lost']],
@@ -15,15 +16,14 @@ const CONTROLS = [
   [/^POST \/admin\/system/, () => ['the button under Tasks', '#/tasks']],
   [/^gc run --confirm-orphans/, () => ['Confirm orphans']],
   [/^(origins drain|tasks|scan|heal |gc)/, () => ['Tasks', '#/tasks']],
-  [/^plan/, () => ['the capacity plan', '#/origins?tab=plan']],
+  [/^pool plan/, () => ['the capacity plan', '#/origins?tab=plan']],
   [/^pool|^PATCH \/api\/v1\/pool/, () => ['the pool settings', '#/origins?tab=pool']],
   [/^(origins|nodes)/, () => ['Nodes and origins', '#/origins']],
   [/^policy/, () => ['Scan and heal', '#/policies']],
-  [/^(catalog|rebuild-catalog|cluster-key)/, () => ['System', '#/system']],
+  [/^(system catalog|rebuild-catalog|cluster-key)/, () => ['System', '#/system']],
   [/^(keys|tokens)/, () => ['Access keys', '#/keys']],
-  [/^channels/, () => ['Channels', '#/alerts?tab=channels']],
-  [/^notifications/, () => ['Integrations', '#/integrations']],
-  [/^(status|health|durability)/, () => ['Overview', '#/']],
+  [/^alerts channels/, () => ['Channels', '#/alerts?tab=channels']],
+  [/^(status|system health|durability)/, () => ['Overview', '#/']],
 ];
 
 /** A command that is quoted, that ends the text after a colon, or that is a REST call; with the verb before it. */

@@ -162,8 +162,6 @@ class NodeOptionsTest {
     assertThat(config.s3SecretFile()).isNull();
     assertThat(config.postgresUri()).isNull();
     assertThat(config.gcGraceMillis()).isEqualTo(300_000);
-    assertThat(config.gcOrphanGraceMillis()).isEqualTo(86_400_000);
-    assertThat(config.compactBelowPercent()).isEqualTo(50);
     assertThat(config.metadataCacheBytes())
         .isEqualTo(MemoryBudgets.PROCESS.treeMetadataBytes() / 1_000_000 * 1_000_000);
     assertThat(config.logFormat()).isEqualTo("text");
@@ -180,24 +178,13 @@ class NodeOptionsTest {
   }
 
   @Test
-  void orphanGraceIsAtLeastTheGrace() throws IOException {
-    assertThat(resolve(env("[gc]\norphan_grace = \"1h\"\n")).gcOrphanGraceMillis())
-        .isEqualTo(3_600_000);
-    assertThat(resolve(env("[gc]\ngrace = \"2d\"\n")).gcOrphanGraceMillis()).isEqualTo(172_800_000);
-  }
-
-  @Test
-  void parsesGcGraceAndCompactionThreshold() throws IOException {
-    var toml = "[gc]\ngrace = \"2h30m\"\ncompact_below_percent = 0\n";
+  void parsesGcGrace() throws IOException {
+    var toml = "[gc]\ngrace = \"2h30m\"\n";
     assertThat(resolve(env(toml)).gcGraceMillis()).isEqualTo(9_000_000);
-    assertThat(resolve(env(toml)).compactBelowPercent()).isZero();
-    var env = env(toml, "KINTSUGI_GC_GRACE", "90s", "KINTSUGI_COMPACT_BELOW_PERCENT", "70");
+    var env = env(toml, "KINTSUGI_GC_GRACE", "90s");
     assertThat(resolve(env).gcGraceMillis()).isEqualTo(90_000);
-    assertThat(resolve(env).compactBelowPercent()).isEqualTo(70);
-    assertRejected(env("[cache]\ncontent = \"some\"\n"), List.of(), "off, remote or all", "some");
     assertRejected(env("[gc]\ngrace = \"a day\"\n"), List.of(), "grace", "a day");
     assertRejected(env("[gc]\ngrace = \"0s\"\n"), List.of(), "grace");
-    assertRejected(env("[gc]\ncompact_below_percent = 91\n"), List.of(), "0 (never) to 90");
   }
 
   @Test

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.config.OidcConfigParser.OidcTable;
 import io.kintsugi.contract.access.OidcSettings;
 import java.util.HashMap;
 import java.util.List;
@@ -12,17 +13,19 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class OidcConfigParserTest {
+  private static final OidcTable NO_TABLE = TomlConfig.orEmpty(null, OidcTable.class);
+
   private static @Nullable OidcSettings resolve(String issuer, String... more) {
     var env = new HashMap<>(Map.of("KINTSUGI_OIDC_ISSUER", issuer, "KINTSUGI_OIDC_CLIENT_ID", "c"));
     for (int i = 0; i < more.length; i += 2) {
       env.put("KINTSUGI_OIDC_" + more[i], more[i + 1]);
     }
-    return OidcConfigParser.resolve(env, null);
+    return OidcConfigParser.resolve(env, NO_TABLE);
   }
 
   @Test
   void needsBothTheIssuerAndTheClientOrNeither() {
-    assertThat(OidcConfigParser.resolve(Map.of(), null)).isNull();
+    assertThat(OidcConfigParser.resolve(Map.of(), NO_TABLE)).isNull();
     assertThatThrownBy(() -> resolve("")).hasMessageContaining("needs issuer");
   }
 

@@ -46,7 +46,7 @@ class ServeOptionsTest {
     assertThat(config.hasS3Key()).isFalse();
     assertThat(config.usesDevCredentials()).isFalse();
     assertThat(config.origins()).isEmpty();
-    assertThat(config.shutdown().drainTimeout()).isEqualTo(Duration.ofSeconds(30));
+    assertThat(config.shutdownDelay()).isEqualTo(Duration.ofSeconds(2));
   }
 
   @Test

@@ -52,9 +52,7 @@ class TomlConfigTest {
         scan = "debug"
         [gc]
         grace = "36h"
-        compact_below_percent = 40
         [cache]
-        content = "all"
         content_cache_gb = 3
         [[origins]]
         id = "d1"
@@ -76,8 +74,8 @@ class TomlConfigTest {
         .isEqualTo(new TomlConfig.S3("a", "/run/secret", null, null, null, null, null, null, null));
     assertThat(file.postgres()).isEqualTo(new TomlConfig.Postgres("/run/uri"));
     assertThat(file.log()).isEqualTo(new TomlConfig.Log("json", Map.of("scan", "debug")));
-    assertThat(file.gc()).isEqualTo(new TomlConfig.Gc("36h", null, 40));
-    assertThat(file.cache()).isEqualTo(new TomlConfig.Cache("all", null, 3));
+    assertThat(file.gc()).isEqualTo(new TomlConfig.Gc("36h"));
+    assertThat(file.cache()).isEqualTo(new TomlConfig.Cache(null, 3));
     var origins = OriginConfigParser.parseOrigins(Objects.requireNonNull(file.origins()));
     assertThat(origins)
         .containsExactly(
@@ -130,7 +128,6 @@ class TomlConfigTest {
             [pool]
             strategy = "CostAware"
             replication_factor = 2
-            health_check_interval = "10s"
             auto_failover = false
             min_healthy_backends = 3
             [health]
@@ -155,7 +152,7 @@ class TomlConfigTest {
             weight = 2.5
             """);
     assertThat(OriginConfigParser.parsePool(file))
-        .isEqualTo(new PoolConfig(PlacementStrategy.COST_AWARE, 2, 10_000, false, 3));
+        .isEqualTo(new PoolConfig(PlacementStrategy.COST_AWARE, 2, 20_000, false, 3));
     assertThat(OriginConfigParser.checkTimeoutMillis(file)).isEqualTo(1500);
     assertThat(OriginConfigParser.unhealthyThresholds(file))
         .isEqualTo(Map.of("local", 2, "nfs", 3, "smb", 3, "sftp", 5, "s3", 3));
@@ -210,12 +207,12 @@ class TomlConfigTest {
     var general = read("[health]\nunhealthy_threshold = 4\n");
     assertThat(OriginConfigParser.unhealthyThresholds(general)).containsEntry("s3", 4);
     assertThat(OriginConfigParser.unhealthyThresholds(general)).doesNotContainKey("local");
-    assertThat(OriginConfigParser.unhealthyThresholds(TomlConfig.EMPTY)).isEmpty();
+    assertThat(OriginConfigParser.unhealthyThresholds(read(""))).isEmpty();
   }
 
   @Test
   void parsesEmptyFile() throws IOException {
-    assertThat(read("# nothing\n")).isEqualTo(TomlConfig.EMPTY);
+    assertThat(read("# nothing\n").gc()).isEqualTo(new TomlConfig.Gc(null));
   }
 
   @Test

@@ -17,9 +17,6 @@ class CacheAdmissionPolicyTest {
 
   @Test
   void admitsNothingWhenDisabled() {
-    assertThat(
-            CacheAdmissionPolicy.decide(config(Mode.OFF, 1 << 20), 1, true, false, false, PLENTY))
-        .isEqualTo(AdmissionDecision.DISABLED);
     assertThat(CacheAdmissionPolicy.decide(config(Mode.ALL, 0), 0, true, false, false, PLENTY))
         .isEqualTo(AdmissionDecision.DISABLED);
   }

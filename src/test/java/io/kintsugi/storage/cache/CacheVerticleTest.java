@@ -388,9 +388,5 @@ class CacheVerticleTest {
     store(1, content(1, 100));
     assertThat(checkAdmission(1, 100)).isEqualTo(AdmissionDecision.ALREADY_CACHED);
     assertThat(checkAdmission(2, LIMIT_BYTES)).isEqualTo(AdmissionDecision.TOO_LARGE);
-    vertx.undeploy(deployment).await();
-    start("off");
-    assertThat(checkAdmission(3, 100)).isEqualTo(AdmissionDecision.DISABLED);
-    assertThat(read(1, 0, 100)).as("existing entries are still served").hasSize(100);
   }
 }

@@ -33,7 +33,7 @@ class AllCommandsTest {
   /// Invocations that placeholders for the required arguments do not reach.
   private static final List<String> VARIANTS =
       List.of(
-          "logging --set scan=debug",
+          "system logging --set scan=debug",
           "policy scan --set a=1",
           "policy heal --set a=1",
           "retention show --bucket b",
@@ -44,7 +44,12 @@ class AllCommandsTest {
           "origins rebalance x",
           "origins drain x --status",
           "trees verify x --status",
-          "trees verify x --cancel");
+          "tasks pause scan-1",
+          "tasks resume scan-1",
+          "tasks cancel scan-1",
+          "tasks cancel heal-1",
+          "tasks cancel drain/x",
+          "tasks cancel tree-verification/x");
 
   /// Operations that serve data, probes, browsers or scrapers instead of administrators, the bucket
   /// settings that any S3 client can change, and the heal backlog, which `tasks` obtains as part of
@@ -65,7 +70,7 @@ class AllCommandsTest {
               + "|/admin/heal/backlog");
 
   private static final String RESPONSE =
-      "{\"data\": {\"status\": \"healthy\", \"content\": \"x\"}}";
+      "{\"data\": {\"status\": \"healthy\", \"content\": \"x\", \"verification\": {}}}";
 
   @TempDir private static Path directory;
   private static final Map<String, CliResult> results = new LinkedHashMap<>();
@@ -83,7 +88,7 @@ class AllCommandsTest {
           }
         });
     invocations.add("import start x --access-key a --secret-key-file " + directory.resolve("file"));
-    invocations.add("backup --force " + directory.resolve("file"));
+    invocations.add("backup create --force " + directory.resolve("file"));
     try (var node = RecordingServer.http(200, RESPONSE)) {
       var environment = Map.of("KINTSUGI_URL", node.url(), "XDG_CONFIG_HOME", directory.toString());
       var input = System.in;
@@ -139,10 +144,10 @@ class AllCommandsTest {
 
   @Test
   void everyCommandPrintsOneJsonDocument() {
-    assertThat(results)
+    assertThat(results.entrySet())
         .hasSizeGreaterThan(60)
-        .allSatisfy((invocation, result) ->
-            assertThat(result.json().isContainerNode()).as("%s: %s", invocation, result).isTrue());
+        .filteredOn(entry -> !entry.getValue().json().isContainerNode())
+        .isEmpty();
   }
 
   @Test

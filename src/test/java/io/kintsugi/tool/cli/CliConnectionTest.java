@@ -40,13 +40,13 @@ class CliConnectionTest {
   void tokenComesFromOptionThenVariableThenVariableFileThenProfile() throws Exception {
     try (var node = RecordingServer.http(200, "{}")) {
       run("profiles", "add", "home", "--url", node.url(), "--token-file", tokenFile("saved"));
-      run("cache");
+      run("system", "cache");
       environment.put("KINTSUGI_TOKEN_FILE", tokenFile("file"));
-      run("cache");
+      run("system", "cache");
       environment.put("KINTSUGI_TOKEN", "variable");
-      run("cache");
-      run("cache", "--token-file", tokenFile("option"));
-      run("--profile", "home", "cache");
+      run("system", "cache");
+      run("system", "cache", "--token-file", tokenFile("option"));
+      run("--profile", "home", "system", "cache");
       assertThat(node.requests)
           .extracting(RecordingServer.Request::authorization)
           .containsExactly(
@@ -58,7 +58,7 @@ class CliConnectionTest {
   void savedTokenIsNotSentToAnotherUrl() throws Exception {
     run("profiles", "add", "home", "--url", "https://nas:9000", "--token-file", tokenFile("saved"));
     try (var other = RecordingServer.http(401, "{\"code\":\"AUTH_ERROR\",\"message\":\"no\"}")) {
-      assertThat(run("cache", "--url", other.url()).err()).contains("No token was sent");
+      assertThat(run("system", "cache", "--url", other.url()).err()).contains("No token was sent");
       assertThat(other.requests.getFirst().authorization()).isNull();
     }
   }
@@ -82,23 +82,23 @@ class CliConnectionTest {
     try (var node = RecordingServer.http(200, "{}")) {
       run("profiles", "add", "a", "--url", "http://127.0.0.1:1");
       run("profiles", "add", "b", "--url", node.url());
-      assertThat(run("cache").code()).isEqualTo(1);
+      assertThat(run("system", "cache").code()).isEqualTo(1);
       run("profiles", "use", "b");
-      assertThat(run("cache").code()).isZero();
+      assertThat(run("system", "cache").code()).isZero();
       assertThat(run("profiles", "remove", "b").out()).doesNotContain(node.url());
-      assertThat(run("cache", "--profile", "b").err()).contains("no profile named b");
+      assertThat(run("system", "cache", "--profile", "b").err()).contains("no profile named b");
     }
   }
 
   @Test
   void misplacedSecretsAreNotEchoed() throws Exception {
-    assertThat(run("cache", "--token-file", "hunter2").err())
+    assertThat(run("system", "cache", "--token-file", "hunter2").err())
         .contains("token file")
         .doesNotContain("hunter2");
-    assertThat(run("cache", "--token-file", tokenFile("hunter2\nx")).err())
+    assertThat(run("system", "cache", "--token-file", tokenFile("hunter2\nx")).err())
         .contains("single word")
         .doesNotContain("hunter2");
-    assertThat(run("cache", "--url", "http://a:hunter2@nas").err())
+    assertThat(run("system", "cache", "--url", "http://a:hunter2@nas").err())
         .contains("credentials")
         .doesNotContain("hunter2");
   }
@@ -129,17 +129,17 @@ class CliConnectionTest {
                 Base64.getMimeEncoder().encodeToString(keys.getCertificate("node").getEncoded()));
     var caFile = Files.writeString(directory.resolve("ca.pem"), pem).toString();
     try (var node = RecordingServer.https(context)) {
-      assertThat(run("cache", "--url", node.url()).err())
+      assertThat(run("system", "cache", "--url", node.url()).err())
           .contains("cannot establish TLS", "--ca-file");
       var otherName = node.url().replace("127.0.0.1", "localhost");
-      assertThat(run("cache", "--url", otherName, "--ca-file", caFile).err())
+      assertThat(run("system", "cache", "--url", otherName, "--ca-file", caFile).err())
           .contains("cannot establish TLS");
-      assertThat(run("cache", "--url", node.url(), "--ca-file", tokenFile("x")).err())
+      assertThat(run("system", "cache", "--url", node.url(), "--ca-file", tokenFile("x")).err())
           .contains("cannot read CA certificates");
       assertThat(node.requests).isEmpty();
 
       run("profiles", "add", "tls", "--url", node.url(), "--ca-file", caFile);
-      assertThat(run("cache").code()).isZero();
+      assertThat(run("system", "cache").code()).isZero();
       new CliS3Client(URI.create(node.url()), "a", "b", Path.of(caFile)).requireReadable("photos");
     }
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.sun.net.httpserver.HttpServer;
+import io.kintsugi.common.config.NodeCommands;
 import io.kintsugi.core.BuildVersion;
 import io.kintsugi.tool.cli.command.maintenance.PolicyCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
@@ -42,9 +43,49 @@ class KintsugiCliTest {
   void printsHelpWithoutArguments() {
     var result = run();
     assertThat(result.code()).isZero();
-    assertThat(result.out())
-        .contains("dev", "status", "scan", "heal", "policy", "buckets", "origins", "durability")
-        .contains("mount", "unmount", "logging", "demo", "data is lost");
+    assertThat(result.out()).isEqualTo(run("--help").out()).contains("data is lost");
+  }
+
+  @Test
+  void helpFitsOneScreen() {
+    assertThat(run("--help").out().lines())
+        .hasSizeLessThanOrEqualTo(30)
+        .allMatch(line -> line.length() <= 80);
+  }
+
+  @Test
+  void helpNamesEachCommandInExactlyOneGroup() {
+    var listed = new ArrayList<String>();
+    for (var line : run("--help").out().lines().filter(line -> line.startsWith(" ")).toList()) {
+      // A line is either "command  description" or "Group:  command, command".
+      var words = List.of(line.strip().split(",? +", -1));
+      listed.addAll(
+          words.getFirst().endsWith(":") ? words.subList(1, words.size()) : words.subList(0, 1));
+    }
+
+    assertThat(listed).containsExactlyInAnyOrderElementsOf(topLevelCommands());
+  }
+
+  private static List<String> topLevelCommands() {
+    var names = new ArrayList<>(KintsugiCli.allCommands().getSubcommands().keySet());
+    NodeCommands.descriptions().keySet().forEach(name -> names.add(name.split(" ", -1)[0]));
+    return names;
+  }
+
+  @Test
+  void guidesAndAlertsNameOnlyExistingCommands() throws Exception {
+    var mention = Pattern.compile("(?m)(?:`|^ *(?:\\$ )?)(?:sudo |bin/)?kintsugi ([a-z][a-z-]*)");
+    var commands = topLevelCommands();
+    for (var directory : List.of("README.md", "docs", "src/main/resources/io/kintsugi")) {
+      try (var files = Files.walk(Path.of(directory))) {
+        for (var file :
+            files.filter(path -> path.toString().matches(".*\\.(md|toml|js)")).toList()) {
+          assertThat(mention.matcher(Files.readString(file)).results().map(match -> match.group(1)))
+              .as("%s", file)
+              .isSubsetOf(commands);
+        }
+      }
+    }
   }
 
   @Test
@@ -100,9 +141,7 @@ class KintsugiCliTest {
     assertThat(run("--url", "nonsense", "status").code()).isEqualTo(2);
     assertThat(run("buckets", "set", "b", "--layout", "six").code()).isEqualTo(2);
     assertThat(run("trees", "add", "b", "nas:a:first").code()).isEqualTo(2);
-    assertThat(run("origins", "drain", "a", "--pause", "--cancel").code()).isEqualTo(2);
     assertThat(run("demo", "/no/such/directory").code()).isEqualTo(2);
-    assertThat(run("mount", "b", "/tmp", "--read-only", "--writes").code()).isEqualTo(2);
     assertThat(run("mount", "b", "/tmp", "--refresh", "soon").code()).isEqualTo(2);
     assertThat(run("unmount", "/no/such/directory").code()).isEqualTo(2);
   }
@@ -182,7 +221,7 @@ class KintsugiCliTest {
   void unhealthyNodeIsReportedAndFails() throws Exception {
     var report =
         "{\"status\":\"unhealthy\",\"components\":{\"database\":{\"status\":\"unhealthy\"}}}";
-    var result = runWithResponse(503, report, "health");
+    var result = runWithResponse(503, report, "system", "health");
     assertThat(result.code()).isEqualTo(1);
     assertThat(result.out()).containsPattern("database +unhealthy");
   }
@@ -238,7 +277,7 @@ class KintsugiCliTest {
     var heal = "{\"heal_request_id\":\"heal-1\",\"status\":\"Unrecoverable\"}";
     assertThat(runWithData(heal, "heal", "status", "heal-1", "--watch").code()).isEqualTo(3);
     assertThat(runWithData(heal, "heal", "status", "heal-1").code()).isZero();
-    assertThat(runWithData(heal, "heal", "cancel", "heal-1").out())
+    assertThat(runWithData(heal, "tasks", "cancel", "heal-1").out())
         .startsWith("heal-1 Unrecoverable");
   }
 
@@ -453,7 +492,7 @@ class KintsugiCliTest {
     var overview = run("--help").out();
     assertThat(run("help").out()).isEqualTo(overview);
     for (var name : launcher.group(1).split(" \\| ", -1)) {
-      assertThat(overview).containsPattern("(?m)^ +" + name + " ");
+      assertThat(overview).contains(" " + name);
       assertThat(run("help", name).out())
           .startsWith("Usage: kintsugi " + name)
           .doesNotContain("--json");
@@ -464,6 +503,8 @@ class KintsugiCliTest {
   void helpDescribesCommandsAndSubcommands() {
     assertThat(run("help", "scan").out()).isEqualTo(run("scan", "--help").out());
     assertThat(run("help", "scan", "start").out()).contains("Usage: kintsugi scan start", "--mode");
+    assertThat(run("alerts", "rules", "add", "--help").out())
+        .contains("Usage: kintsugi alerts rules add", "--metric", "--json");
     assertThat(run("help", "config", "check").out()).contains("kintsugi config check", "--tls");
     assertThat(run("help", "scan", "nonsense").code()).isEqualTo(2);
   }
@@ -478,7 +519,7 @@ class KintsugiCliTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"heal request", "explain", "trees file"})
+  @ValueSource(strings = {"heal request", "buckets explain", "trees file"})
   void objectIsNamedWithOneArgument(String command) throws Exception {
     try (var node = RecordingServer.http(200, "{}")) {
       var environment = Map.of("KINTSUGI_URL", node.url());
@@ -539,8 +580,8 @@ class KintsugiCliTest {
       strings = {
         "buckets",
         "trees",
-        "silences",
-        "channels",
+        "alerts silences",
+        "alerts channels",
         "scan list",
         "heal list",
         "origins outages",
@@ -561,7 +602,7 @@ class KintsugiCliTest {
         {"content": "x", "tables": [{"table": "access.app_user", "rows": 2}, {"table": "access.bootstrap", "rows": 1},
           {"table": "analytics.history_0", "rows": 3}, {"table": "analytics.history_1", "rows": 4}]}
         """;
-    assertThat(runWithData(backup, "backup", directory.resolve("file").toString()).out())
+    assertThat(runWithData(backup, "backup", "create", directory.resolve("file").toString()).out())
         .containsPattern("Users +2\\nHourly metric values +7\\nSamples of user metrics +0\\nSaved");
   }
 
@@ -577,7 +618,7 @@ class KintsugiCliTest {
 
   @Test
   void missingFileIsReportedWithoutExceptionName() {
-    assertThat(run("restore", "/no/such").err())
+    assertThat(run("backup", "restore", "/no/such").err())
         .isEqualToIgnoringNewLines("kintsugi: cannot read /no/such: no such file or directory");
   }
 

@@ -83,7 +83,7 @@ public final class CatalogFence {
           "For a new store, run 'kintsugi cluster found'. For an existing one, start its nodes and"
               + " mount its disks.";
       case OTHER_CLUSTER -> "Restore this cluster's database, or remove the wrong one.";
-      case DAMAGED, FORKED, UNPROVEN -> "Run 'kintsugi catalog' for the remedy.";
+      case DAMAGED, FORKED, UNPROVEN -> "Run 'kintsugi system catalog' for the remedy.";
       default ->
           "Run 'kintsugi rebuild-catalog' to restore it from the origins; add --dry-run for a"
               + " preview.";

@@ -190,7 +190,7 @@ public final class Database {
     return Future.failedFuture(
         KintsugiException.of(
             FailureCode.UNAVAILABLE,
-            "The database is damaged. Run 'kintsugi catalog' for the remedy.",
+            "The database is damaged. Run 'kintsugi system catalog' for the remedy.",
             FailureReason.CATALOG));
   }
 

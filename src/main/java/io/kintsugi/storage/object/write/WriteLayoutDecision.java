@@ -54,7 +54,7 @@ public sealed interface WriteLayoutDecision {
     return full == null
         ? ""
         : (". No room on %s; space on other origins cannot make up for that. Delete data, or see"
-                + " 'kintsugi plan' for what another disk would give.")
+                + " 'kintsugi pool plan' for what another disk would give.")
             .formatted(String.join(", ", full));
   }
 

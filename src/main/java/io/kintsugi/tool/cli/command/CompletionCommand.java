@@ -11,7 +11,6 @@ import picocli.CommandLine.Model.CommandSpec;
 /// `kintsugi completion`: prints a shell completion script generated from the command model.
 @Command(
     name = "completion",
-    mixinStandardHelpOptions = true,
     description = {
       "Prints a completion script for bash and zsh.",
       "Load it with: source <(kintsugi completion)"

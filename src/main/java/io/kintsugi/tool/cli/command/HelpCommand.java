@@ -12,10 +12,7 @@ import picocli.CommandLine.Parameters;
 
 /// `kintsugi help`: prints the usage of a command. Picocli's own help command follows only one
 /// level of subcommands and does not know the [NodeCommands].
-@Command(
-    name = "help",
-    mixinStandardHelpOptions = true,
-    description = "Describes a command and its options.")
+@Command(name = "help", description = "Describes a command and its options.")
 public final class HelpCommand extends Subcommand implements Callable<Integer> {
   @Parameters(paramLabel = "COMMAND", description = "Such as 'scan' or 'scan start'.")
   private List<String> words = new ArrayList<>();

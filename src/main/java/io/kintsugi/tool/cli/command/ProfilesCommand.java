@@ -10,17 +10,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi profiles`: saves the URL, token and CA of a node under a name.
-@Command(
-    name = "profiles",
-    mixinStandardHelpOptions = true,
-    description = "Manages saved URLs, tokens and CA certificates.")
+@Command(name = "profiles", description = "Manages saved URLs, tokens and CA certificates.")
 public final class ProfilesCommand extends Subcommand implements Callable<Integer> {
   @Override
   public Integer call() {
     return list();
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists profiles (the default).")
+  @Command(description = "Lists profiles (the default).")
   int list() {
     var store = store();
     var data = AdminApiClient.object();
@@ -40,7 +37,6 @@ public final class ProfilesCommand extends Subcommand implements Callable<Intege
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Saves --url, --token-file and --ca-file, or their environment variables, as a profile."
               + " Replaces a profile of the same name.")
@@ -59,15 +55,13 @@ public final class ProfilesCommand extends Subcommand implements Callable<Intege
     return list();
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Makes a profile the default.")
+  @Command(description = "Makes a profile the default.")
   int use(@Parameters(paramLabel = "NAME") String name) {
     store().setDefault(name);
     return list();
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Removes a profile without revoking its token.")
+  @Command(description = "Removes a profile without revoking its token.")
   int remove(@Parameters(paramLabel = "NAME") String name) {
     store().remove(name);
     return list();

@@ -36,6 +36,24 @@ public abstract class Subcommand {
     return root().err();
   }
 
+  protected final void println(String line) {
+    out().println(line);
+  }
+
+  /// Returns the stream for progress, which must not mix with a JSON result.
+  protected final PrintStream progressOut() {
+    return root().json() ? err() : out();
+  }
+
+  protected static int exitCodeFor(boolean success) {
+    return success ? CommandContext.EXIT_OK : CommandContext.EXIT_FAILED;
+  }
+
+  /// Runs `textPrinter`, or prints `data` if `--json` is set.
+  protected final int printResult(JsonNode data, Runnable textPrinter) {
+    return root().print(data, textPrinter);
+  }
+
   /// Prints the fields of a response, or the response itself if `--json` is set.
   ///
   /// @param omitted the fields to leave out of the text, such as duplicates
@@ -55,6 +73,6 @@ public abstract class Subcommand {
 
   /// Like [#printTable(JsonNode, TextTable)], but prints `emptyMessage` if the table has no rows.
   protected final int printTable(JsonNode data, TextTable table, String emptyMessage) {
-    return table.isEmpty() ? printMessage(data, emptyMessage) : printTable(data, table);
+    return printResult(data, () -> table.print(out(), "", emptyMessage));
   }
 }

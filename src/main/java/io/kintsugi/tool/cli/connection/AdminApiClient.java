@@ -29,7 +29,6 @@ public final class AdminApiClient {
   private static final int SUCCESS_BELOW = 300;
   private static final int UNAUTHORIZED = 401;
   private static final int SERVICE_UNAVAILABLE = 503;
-  private static final int UNAVAILABLE = 503;
 
   private final NodeConnection connection;
   private final URI base;
@@ -90,7 +89,7 @@ public final class AdminApiClient {
   public JsonNode getHealth(String path) {
     var response = exchange(request("GET", path, null, null));
     boolean isReport =
-        response.statusCode() == UNAVAILABLE && readTree(response.body()).has("status");
+        response.statusCode() == SERVICE_UNAVAILABLE && readTree(response.body()).has("status");
     return data(isReport ? response.body() : successfulBody("GET " + path, response));
   }
 

@@ -9,7 +9,6 @@ import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import java.io.PrintStream;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -23,8 +22,7 @@ import java.util.stream.IntStream;
 /// The steps of the cluster demo: upload a directory, kill a node, read and write without it, and
 /// restart it. Throws [CliException] if any step has an unexpected result.
 final class ClusterDemoScenario {
-  private static final String ACCESS_KEY = "kintsugi";
-  private static final String SECRET_KEY = "kintsugi-secret";
+
   private static final Duration TIMEOUT = Duration.ofMinutes(10);
   private static final int MAX_ERRORS_SHOWN = 5;
 
@@ -80,15 +78,12 @@ final class ClusterDemoScenario {
     readBack("read without " + name);
 
     printHeading("Restart " + name);
-    timed(
-        "restart until fully redundant",
-        0,
-        () -> {
-          cluster.startNode(victim);
-          connect(victim);
-          awaitOnlineDisks();
-          awaitFullRedundancy();
-        });
+    long startNanos = System.nanoTime();
+    cluster.startNode(victim);
+    connect(victim);
+    awaitOnlineDisks();
+    awaitFullRedundancy();
+    report.addPhase("restart until fully redundant", 0, startNanos);
     readBack("read after the restart");
 
     report.addResult("objects", Integer.toString(storedSha256.size()));
@@ -100,11 +95,7 @@ final class ClusterDemoScenario {
 
   private void connect(int index) {
     var node = cluster.node(index);
-    running.put(
-        index,
-        new NodeClients(
-            new AdminApiClient(node.httpUrl()),
-            new CliS3Client(node.s3(), ACCESS_KEY, SECRET_KEY, null)));
+    running.put(index, new NodeClients(new AdminApiClient(node.httpUrl()), node.connectS3()));
     out.printf(
         "  %s  %s  S3 %s  (process %d)%n",
         DemoCluster.nameOf(index), node.httpUrl(), node.s3(), node.pid());
@@ -114,38 +105,36 @@ final class ClusterDemoScenario {
     return List.copyOf(running.values());
   }
 
-  /// Spreads the work over the running nodes.
+  /// Spreads the work over the running nodes, and records the time as a phase.
   private <T> List<T> onAllNodes(
-      List<DemoSourceFile> files, BiFunction<CliS3Client, DemoSourceFile, T> work) {
+      String phase, List<DemoSourceFile> files, BiFunction<CliS3Client, DemoSourceFile, T> work) {
     var clients = clients();
     var next = new AtomicInteger();
-    return ParallelRunner.map(
-        files, file -> work.apply(clients.get(next.getAndIncrement() % clients.size()).s3(), file));
+    long startNanos = System.nanoTime();
+    var results =
+        ParallelRunner.map(
+            files,
+            file -> work.apply(clients.get(next.getAndIncrement() % clients.size()).s3(), file));
+    report.addPhase(phase, totalBytes(files), startNanos);
+    return results;
   }
 
   private void store(String phase, List<DemoSourceFile> files) {
-    timed(
-        phase,
-        totalBytes(files),
-        () ->
-            onAllNodes(
-                files,
-                (s3, file) -> {
-                  var sha256 = file.sha256();
-                  s3.put(file.bucket(), file.key(), file.path(), sha256);
-                  storedSha256.put(file, sha256);
-                  return file;
-                }));
+    onAllNodes(phase, files, this::put);
     out.printf("  stored %d objects%n", files.size());
+  }
+
+  private DemoSourceFile put(CliS3Client s3, DemoSourceFile file) {
+    var sha256 = file.sha256();
+    s3.put(file.bucket(), file.key(), file.path(), sha256);
+    storedSha256.put(file, sha256);
+    return file;
   }
 
   private void readBack(String phase) {
     var files = List.copyOf(storedSha256.keySet());
-    var errors = new ArrayList<String>();
-    timed(
-        phase,
-        totalBytes(files),
-        () -> onAllNodes(files, this::compare).forEach(error -> error.ifPresent(errors::add)));
+    var errors =
+        onAllNodes(phase, files, this::compare).stream().flatMap(Optional::stream).toList();
     if (!errors.isEmpty()) {
       throw new CliException(
           "FAILED",
@@ -217,12 +206,6 @@ final class ClusterDemoScenario {
       }
       TaskPoller.pause();
     }
-  }
-
-  private void timed(String phase, long bytes, Runnable work) {
-    long startNanos = System.nanoTime();
-    work.run();
-    report.addPhase(phase, bytes, Duration.ofNanos(System.nanoTime() - startNanos));
   }
 
   private static long totalBytes(List<DemoSourceFile> files) {

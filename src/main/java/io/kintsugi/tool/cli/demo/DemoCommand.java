@@ -22,7 +22,6 @@ import picocli.CommandLine.Parameters;
 /// `kintsugi demo`: starts a temporary node, runs the [DemoScenario] and cleans up.
 @Command(
     name = "demo",
-    mixinStandardHelpOptions = true,
     description = "Stores a directory, damages the storage and shows it healing.")
 public final class DemoCommand extends Subcommand implements Callable<Integer> {
   /// Erasure coding uses 8/6 of an object's size, replication 3 times, and heals rewrite some data.
@@ -102,14 +101,10 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
     try {
       int code =
           new DemoScenario(
-                  root().json() ? err() : out(),
-                  node,
-                  directory,
-                  files,
-                  Duration.ofSeconds(ui ? pauseSeconds : 0))
+                  progressOut(), node, directory, files, Duration.ofSeconds(ui ? pauseSeconds : 0))
               .run(sourceDirectory, effectiveSeed, beyondParity ? UNRECOVERABLE_OBJECTS : 0);
       var result = AdminApiClient.object().put("seed", effectiveSeed).put("objects", files.size());
-      root().print(result.put("data_lost", code == CommandContext.EXIT_DATA_LOSS), () -> {});
+      printResult(result.put("data_lost", code == CommandContext.EXIT_DATA_LOSS), () -> {});
       if (ui) {
         keepRunning(node);
       }
@@ -124,7 +119,7 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
 
   /// Returns only if the node exits. Ctrl-C stops it through a shutdown hook.
   private void keepRunning(DemoNode node) {
-    (root().json() ? err() : out())
+    progressOut()
         .printf("%nThe dashboard stays available at %s. Press Ctrl-C to stop.%n", node.httpUrl());
     node.awaitExit();
   }
@@ -138,7 +133,7 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
     }
     var directory = createDataDirectory();
     requireSpace(directory, files.stream().mapToLong(DemoSourceFile::bytes).sum());
-    var progress = root().json() ? err() : out();
+    var progress = progressOut();
     int victim = Math.floorMod(seed == null ? System.nanoTime() : seed, count);
     // The logs are in the data directory, so all of it is kept after a failure.
     try (var cluster =
@@ -163,7 +158,7 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
       }
     }
     var result = AdminApiClient.object().put("nodes", count).put("objects", files.size());
-    return root().print(result.put("killed", DemoCluster.nameOf(victim)), () -> {});
+    return printResult(result.put("killed", DemoCluster.nameOf(victim)), () -> {});
   }
 
   private Path createDataDirectory() {

@@ -1,5 +1,7 @@
 package io.kintsugi.tool.cli.demo;
 
+import io.kintsugi.common.config.NodeConfig;
+import io.kintsugi.tool.cli.connection.CliS3Client;
 import io.kintsugi.tool.cli.support.CliException;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -173,6 +175,10 @@ final class DemoNode implements AutoCloseable {
 
   URI s3() {
     return URI.create(ready.join().group(2));
+  }
+
+  CliS3Client connectS3() {
+    return new CliS3Client(s3(), "kintsugi", NodeConfig.DEV_SECRET_KEY, null);
   }
 
   /// Ends the process with SIGKILL.

@@ -16,8 +16,9 @@ final class DemoReport {
   private final List<Phase> phases = new ArrayList<>();
   private final Map<String, String> results = new LinkedHashMap<>();
 
-  void addPhase(String name, long bytes, Duration time) {
-    phases.add(new Phase(name, bytes, time));
+  /// Records a phase that ends now.
+  void addPhase(String name, long bytes, long startNanos) {
+    phases.add(new Phase(name, bytes, Duration.ofNanos(System.nanoTime() - startNanos)));
   }
 
   void addResult(String name, String value) {

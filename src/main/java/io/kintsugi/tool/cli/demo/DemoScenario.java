@@ -22,12 +22,12 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 
 /// The steps of the demo: upload a directory, damage shards on disk, scan, heal, scan again and
 /// read everything back. Throws [CliException] if any step has an unexpected result.
 final class DemoScenario {
-  private static final String ACCESS_KEY = "kintsugi";
-  private static final String SECRET_KEY = "kintsugi-secret";
+
   private static final Duration TIMEOUT = Duration.ofMinutes(15);
   private static final int MAX_NAMES_SHOWN = 20;
 
@@ -49,7 +49,7 @@ final class DemoScenario {
     this.node = node;
     this.files = files;
     api = new AdminApiClient(node.httpUrl());
-    s3 = new CliS3Client(node.s3(), ACCESS_KEY, SECRET_KEY, null);
+    s3 = node.connectS3();
     injector = new DamageInjector(data);
     bytes = files.stream().mapToLong(DemoSourceFile::bytes).sum();
   }
@@ -101,25 +101,35 @@ final class DemoScenario {
     for (int i = 0; i < files.size(); i++) {
       sha256ByName.put(files.get(i).name(), digests.get(i));
     }
-    var bar = new ProgressBar(out, "store");
-    var done = new AtomicLong();
     // Upload the largest files first to avoid a long tail.
     var ordered = new ArrayList<>(files);
     ordered.sort((a, b) -> Long.compare(b.bytes(), a.bytes()));
-    timed(
-        "store over S3",
-        bytes,
-        () ->
-            ParallelRunner.map(
-                ordered,
-                file -> {
-                  s3.put(file.bucket(), file.key(), file.path(), expectedSha256(file));
-                  long doneBytes = done.addAndGet(file.bytes());
-                  bar.show((double) doneBytes / Math.max(bytes, 1), UnitFormat.bytes(doneBytes));
-                  return file;
-                }));
-    bar.end();
+    transfer("store over S3", "store", ordered, this::put);
     DurabilityCommand.print(out, api.get("/api/v1/durability"), "  ");
+  }
+
+  private DemoSourceFile put(DemoSourceFile file) {
+    s3.put(file.bucket(), file.key(), file.path(), expectedSha256(file));
+    return file;
+  }
+
+  /// Works on the files in parallel, with a progress bar, and records the time as a phase.
+  private <T> List<T> transfer(
+      String phase, String label, List<DemoSourceFile> ordered, Function<DemoSourceFile, T> work) {
+    var bar = new ProgressBar(out, label);
+    var done = new AtomicLong();
+    Function<DemoSourceFile, T> step =
+        file -> {
+          var result = work.apply(file);
+          long doneBytes = done.addAndGet(file.bytes());
+          bar.show((double) doneBytes / Math.max(bytes, 1), UnitFormat.bytes(doneBytes));
+          return result;
+        };
+    long startNanos = System.nanoTime();
+    var results = ParallelRunner.map(ordered, step);
+    report.addPhase(phase, bytes, startNanos);
+    bar.end();
+    return results;
   }
 
   private String expectedSha256(DemoSourceFile file) {
@@ -261,7 +271,7 @@ final class DemoScenario {
     if (!end.path("complete").asBoolean()) {
       throw failure(id + " is incomplete: " + end.path("warning").asText());
     }
-    report.addPhase(phase, bytes, Duration.ofNanos(System.nanoTime() - startNanos));
+    report.addPhase(phase, bytes, startNanos);
     return DemoScanResult.fetch(api, id);
   }
 
@@ -283,8 +293,7 @@ final class DemoScenario {
     bar.show(1, progress.detail());
     bar.end();
     report.addResult("healed", progress.detail());
-    var time = Duration.ofNanos(System.nanoTime() - startNanos);
-    report.addPhase("heal (bytes rebuilt)", injector.storedBytes() - storedBytes, time);
+    report.addPhase("heal (bytes rebuilt)", injector.storedBytes() - storedBytes, startNanos);
     var durability = api.get("/api/v1/durability");
     DurabilityCommand.print(out, durability, "  ");
   }
@@ -308,23 +317,12 @@ final class DemoScenario {
 
   private void readBack(SortedSet<String> lost) {
     printHeading("Read everything back and compare SHA-256 with the source");
-    var bar = new ProgressBar(out, "read ");
-    var done = new AtomicLong();
     var results =
-        timed(
+        transfer(
             "read back and compare",
-            bytes,
-            () ->
-                ParallelRunner.map(
-                    files,
-                    file -> {
-                      var result = compare(file, lost.contains(file.name()));
-                      long doneBytes = done.addAndGet(file.bytes());
-                      bar.show(
-                          (double) doneBytes / Math.max(bytes, 1), UnitFormat.bytes(doneBytes));
-                      return result;
-                    }));
-    bar.end();
+            "read ",
+            files,
+            file -> compare(file, lost.contains(file.name())));
     var errors = results.stream().filter(error -> !error.isEmpty()).toList();
     if (!errors.isEmpty()) {
       throw failure(
@@ -355,13 +353,6 @@ final class DemoScenario {
   private void printHeading(String text) {
     out.println();
     out.println(text);
-  }
-
-  private <T> T timed(String phase, long bytes, java.util.function.Supplier<T> work) {
-    long startNanos = System.nanoTime();
-    var result = work.get();
-    report.addPhase(phase, bytes, Duration.ofNanos(System.nanoTime() - startNanos));
-    return result;
   }
 
   private void requireNodeAlive() {

@@ -1,7 +1,5 @@
 package io.kintsugi.tool.cli.demo;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import io.kintsugi.tool.cli.command.bucket.BucketsCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 
 /// Tracks the demo's heal phase by counting fully redundant objects in the durability report.
@@ -28,7 +26,7 @@ final class HealProgressPoller {
     for (var bucket : api.get("/api/v1/durability").path("buckets")) {
       for (var spare : bucket.path("objects_by_spare").properties()) {
         total += spare.getValue().asLong();
-        if (Integer.parseInt(spare.getKey()) >= parity(bucket)) {
+        if (Integer.parseInt(spare.getKey()) >= bucket.at("/layout/m").asInt()) {
           fullyRedundant += spare.getValue().asLong();
         }
       }
@@ -38,11 +36,6 @@ final class HealProgressPoller {
             && api.get("/status/health").at("/subsystems/heal/status").asText().equals("Idle");
     idlePolls = idle ? idlePolls + 1 : 0;
     return idlePolls >= REQUIRED_IDLE_POLLS;
-  }
-
-  private static int parity(JsonNode bucket) {
-    var layout = BucketsCommand.formatLayout(bucket.path("layout"));
-    return Integer.parseInt(layout.substring(layout.indexOf('+') + 1));
   }
 
   double fraction() {

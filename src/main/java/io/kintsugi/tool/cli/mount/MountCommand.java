@@ -28,7 +28,6 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "mount",
     sortOptions = false,
-    mixinStandardHelpOptions = true,
     description = {
       "Mounts a bucket or tree until Ctrl-C.",
       "Credentials come from KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY, then kintsugi.toml,"
@@ -50,9 +49,6 @@ public final class MountCommand extends Subcommand implements Callable<Integer> 
       paramLabel = "DIR",
       description = "An empty directory; default: mount_point in kintsugi.toml.")
   private @Nullable Path directory;
-
-  @Option(names = "--read-only", description = "Mounts read-only (the default).")
-  private boolean readOnly;
 
   @Option(names = "--writes", description = "Allows writing and deleting files.")
   private boolean writes;
@@ -102,9 +98,6 @@ public final class MountCommand extends Subcommand implements Callable<Integer> 
 
   @Override
   public Integer call() {
-    if (readOnly && writes) {
-      throw new CliException("USAGE", "--read-only and --writes are mutually exclusive");
-    }
     if (!refresh.matches("[1-9]\\d{0,6}(ms|s|m|h)")) {
       throw new CliException(
           "USAGE", "invalid --refresh '" + refresh + "'; expected a duration such as 10s or 5m");

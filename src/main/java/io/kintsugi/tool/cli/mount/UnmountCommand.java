@@ -10,10 +10,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi unmount`: unmounts a bucket, even if the `mount` process has died.
-@Command(
-    name = "unmount",
-    mixinStandardHelpOptions = true,
-    description = "Unmounts a mounted bucket.")
+@Command(name = "unmount", description = "Unmounts a mounted bucket.")
 public final class UnmountCommand extends Subcommand implements Callable<Integer> {
   @Parameters(paramLabel = "DIR")
   private Path directory = Path.of("");

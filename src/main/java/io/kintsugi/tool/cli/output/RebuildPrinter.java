@@ -93,7 +93,9 @@ public final class RebuildPrinter {
         rebuild.path("snapshot_seq").asLong() == 0
             ? ""
             : " (snapshot of " + rebuild.path("snapshot_seq").asText() + ")",
-        joinOrigins(rebuild.path("sources")));
+        rebuild.path("sources").isEmpty()
+            ? "no origin"
+            : ValueFormat.join(rebuild.path("sources")));
     printList(out, "MISSING changes, not found on any reachable origin", rebuild.path("gaps"));
     printList(out, "rejected", rebuild.path("refused"));
     printList(
@@ -112,12 +114,6 @@ public final class RebuildPrinter {
           'kintsugi tokens list'.\
           """);
     }
-  }
-
-  private static String joinOrigins(JsonNode list) {
-    var text = new StringBuilder();
-    list.forEach(origin -> text.append(text.isEmpty() ? "" : ", ").append(origin.asText()));
-    return text.isEmpty() ? "no origin" : text.toString();
   }
 
   private static void printList(PrintStream out, String title, JsonNode entries) {

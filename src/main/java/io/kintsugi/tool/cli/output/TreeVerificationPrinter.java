@@ -48,13 +48,13 @@ public final class TreeVerificationPrinter {
       out.println("next verification: " + status.path("next").asText());
     }
     if (!status.path("corrupt").isEmpty()) {
-      var table = new TextTable("CORRUPT", "STATUS", "REASON");
-      for (var file : status.path("corrupt")) {
-        table.row(
-            file.path("origin").asText() + ":" + file.path("path").asText(),
-            file.path("status").asText(),
-            file.path("reason").asText("-"));
-      }
+      var table =
+          TextTable.of(status.path("corrupt"))
+              .column(
+                  "CORRUPT",
+                  file -> file.path("origin").asText() + ":" + file.path("path").asText())
+              .column("STATUS", "status")
+              .column("REASON", "reason");
       table.print(out, "");
     }
     var pass = status.path("mirroring");

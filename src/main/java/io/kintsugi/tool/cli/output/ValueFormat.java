@@ -46,6 +46,11 @@ public final class ValueFormat {
     return text.isEmpty() ? "-" : text;
   }
 
+  /// Joins the texts of an array with commas.
+  public static String join(JsonNode texts) {
+    return texts.valueStream().map(JsonNode::asText).collect(Collectors.joining(", "));
+  }
+
   static boolean isLayout(JsonNode value) {
     return value.size() == 2 && value.path("k").isInt() && value.path("m").isInt();
   }

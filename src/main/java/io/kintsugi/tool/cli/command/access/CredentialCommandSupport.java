@@ -3,9 +3,7 @@ package io.kintsugi.tool.cli.command.access;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
-import io.kintsugi.tool.cli.support.CliException;
-import java.io.IOException;
-import java.nio.file.Files;
+import io.kintsugi.tool.cli.support.InputFiles;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -59,19 +57,10 @@ final class CredentialCommandSupport {
 
     ObjectNode toJson() {
       var body = grants == null ? AdminApiClient.object() : grantsBody(grants);
-      if (policyFile != null) {
-        body.put("policy", readText(policyFile));
-      }
-      if (user != null) {
-        body.put("user", user);
-      }
-      if (description != null) {
-        body.put("description", description);
-      }
-      if (expiresIn != null) {
-        body.put("expires_in", expiresIn);
-      }
-      return body;
+      return body.put("policy", policyFile == null ? null : InputFiles.readText(policyFile))
+          .put("user", user)
+          .put("description", description)
+          .put("expires_in", expiresIn);
     }
   }
 
@@ -107,14 +96,6 @@ final class CredentialCommandSupport {
       names.forEach(array::add);
     }
     return body;
-  }
-
-  static String readText(Path file) {
-    try {
-      return Files.readString(file);
-    } catch (IOException e) {
-      throw CliException.fileError("USAGE", "read", file, e);
-    }
   }
 
   static String formatGrants(JsonNode credential) {

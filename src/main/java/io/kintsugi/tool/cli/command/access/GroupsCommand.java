@@ -2,36 +2,35 @@ package io.kintsugi.tool.cli.command.access;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.command.access.CredentialCommandSupport.PermissionOption;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TextTable;
 import java.util.List;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi groups`: manages sets of users who share access policies and permissions.
-@Command(name = "groups", mixinStandardHelpOptions = true, description = "Manages groups of users.")
-public final class GroupsCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/groups";
+/// `kintsugi users groups`: manages sets of users who share access policies and permissions.
+@Command(name = "groups", description = "Manages groups of users.")
+public final class GroupsCommand extends CollectionCommand {
+  public GroupsCommand() {
+    super("/api/v1/groups");
+  }
 
   @Override
-  public Integer call() {
-    return list();
-  }
-
-  @Command(mixinStandardHelpOptions = true, description = "Lists groups (the default).")
-  int list() {
-    var data = api().get(PATH);
+  @Command(description = "Lists groups (the default).")
+  protected int list() {
+    var data = api().get(path());
     return printTable(
-        data, table(data.path("groups")), "No groups. Create one with 'kintsugi groups add NAME'.");
+        data,
+        table(data.path("groups")),
+        "No groups. Create one with 'kintsugi users groups add NAME'.");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Creates a group.")
+  @Command(description = "Creates a group.")
   int add(
       @Parameters(paramLabel = "NAME") String name,
       @Option(
@@ -50,13 +49,11 @@ public final class GroupsCommand extends Subcommand implements Callable<Integer>
     var body = permissions.addTo(AdminApiClient.object().put("name", name));
     CredentialCommandSupport.putNames(body, "members", members);
     CredentialCommandSupport.putNames(body, "policies", policies);
-    var data = api().post(PATH, body);
+    var data = api().post(path(), body);
     return printTable(data, table(List.of(data)));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Changes the members of a group, or replaces its permissions.")
+  @Command(description = "Changes the members of a group, or replaces its permissions.")
   int set(
       @Parameters(paramLabel = "NAME") String name,
       @Option(
@@ -81,39 +78,32 @@ public final class GroupsCommand extends Subcommand implements Callable<Integer>
     return change(name, CredentialCommandSupport.putNames(body, "remove_members", removed));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Removes a group, but not its members.")
+  @Command(description = "Removes a group, but not its members.")
   int remove(@Parameters(paramLabel = "NAME") String name) {
-    return printMessage(
-        api().delete(PATH + "/" + AdminApiClient.escape(name)), "Removed group " + name);
+    return printMessage(api().delete(path(name)), "Removed group " + name);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Suspends what a group allows. Its Deny statements still apply.")
+  @Command(description = "Suspends what a group allows. Its Deny statements still apply.")
   int disable(@Parameters(paramLabel = "NAME") String name) {
     return change(name, CredentialCommandSupport.disabledBody(true));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Reverses disable.")
+  @Command(description = "Reverses disable.")
   int enable(@Parameters(paramLabel = "NAME") String name) {
     return change(name, CredentialCommandSupport.disabledBody(false));
   }
 
   private int change(String name, ObjectNode body) {
-    var data = api().patch(PATH + "/" + AdminApiClient.escape(name), body);
+    var data = api().patch(path(name), body);
     return printTable(data, table(List.of(data)));
   }
 
   private static TextTable table(Iterable<JsonNode> groups) {
-    var table = new TextTable("GROUP", "MEMBERS", "POLICIES", "PERMISSIONS", "STATE");
-    for (var group : groups) {
-      table.row(
-          group.path("name").asText(),
-          CredentialCommandSupport.formatNames(group, "members"),
-          CredentialCommandSupport.formatNames(group, "policies"),
-          CredentialCommandSupport.formatPermissions(group),
-          CredentialCommandSupport.formatState(group));
-    }
-    return table;
+    return TextTable.of(groups)
+        .column("GROUP", "name")
+        .column("MEMBERS", group -> CredentialCommandSupport.formatNames(group, "members"))
+        .column("POLICIES", group -> CredentialCommandSupport.formatNames(group, "policies"))
+        .column("PERMISSIONS", CredentialCommandSupport::formatPermissions)
+        .column("STATE", CredentialCommandSupport::formatState);
   }
 }

@@ -2,15 +2,14 @@ package io.kintsugi.tool.cli.command.access;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.command.access.CredentialCommandSupport.NewCredentialOptions;
-import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.support.InputFiles;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -18,27 +17,27 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi keys`: lists, creates and revokes S3 keys.
-@Command(name = "keys", mixinStandardHelpOptions = true, description = "Manages S3 keys.")
-public final class KeysCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/keys";
+@Command(name = "keys", description = "Manages S3 keys.")
+public final class KeysCommand extends CollectionCommand {
+  public KeysCommand() {
+    super("/api/v1/keys");
+  }
 
   @Override
-  public Integer call() {
+  protected int list() {
     return list(null);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists S3 keys (the default).")
+  @Command(description = "Lists S3 keys (the default).")
   int list(
       @Option(names = "--user", paramLabel = "NAME", description = "Only this user's keys.")
           @Nullable String user) {
-    var data = api().get(PATH + new QueryString().add("user", user));
+    var data = api().get(path() + new QueryString().add("user", user));
     return printTable(
         data, table(data.path("keys")), "No S3 keys. Create one with 'kintsugi keys add'.");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Creates an S3 key and prints it once, as environment variables.")
+  @Command(description = "Creates an S3 key and prints it once, as environment variables.")
   int add(
       @Mixin NewCredentialOptions options,
       @Option(names = "--access-key", paramLabel = "ID", description = "Default: generated.")
@@ -48,31 +47,25 @@ public final class KeysCommand extends Subcommand implements Callable<Integer> {
               paramLabel = "FILE",
               description = "Holds the secret key. Default: generated.")
           @Nullable Path secretKeyFile) {
-    var body = options.toJson();
-    if (accessKey != null) {
-      body.put("access_key", accessKey);
-    }
-    if (secretKeyFile != null) {
-      body.put("secret_key", CredentialCommandSupport.readText(secretKeyFile).strip());
-    }
-    var data = api().post(PATH, body);
-    return root()
-        .print(
-            data,
-            () -> {
-              table(List.of(data)).print(err(), "");
-              if (data.path("grants").isEmpty()) {
-                err()
-                    .println(
-                        "The key has no grants yet; only policies allow it anything. See 'keys set'.");
-              }
-              err().println("Store the secret key now; it cannot be shown again.");
-              out().println("AWS_ACCESS_KEY_ID=" + data.path("access_key").asText());
-              out().println("AWS_SECRET_ACCESS_KEY=" + data.path("secret_key").asText());
-            });
+    var body = options.toJson().put("access_key", accessKey);
+    body.put("secret_key", secretKeyFile == null ? null : InputFiles.readSecret(secretKeyFile));
+    var data = api().post(path(), body);
+    return printResult(
+        data,
+        () -> {
+          table(List.of(data)).print(err(), "");
+          if (data.path("grants").isEmpty()) {
+            err()
+                .println(
+                    "The key has no grants yet; only policies allow it anything. See 'keys set'.");
+          }
+          err().println("Store the secret key now; it cannot be shown again.");
+          println("AWS_ACCESS_KEY_ID=" + data.path("access_key").asText());
+          println("AWS_SECRET_ACCESS_KEY=" + data.path("secret_key").asText());
+        });
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Replaces the grants of an S3 key.")
+  @Command(description = "Replaces the grants of an S3 key.")
   int set(
       @Parameters(paramLabel = "ACCESS_KEY") String id,
       @Option(
@@ -85,49 +78,40 @@ public final class KeysCommand extends Subcommand implements Callable<Integer> {
     return printTable(data, table(List.of(data)));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Revokes an S3 key or a temporary key.")
+  @Command(description = "Revokes an S3 key or a temporary key.")
   int remove(@Parameters(paramLabel = "ACCESS_KEY") String id) {
     return printMessage(api().delete(path(id)), "Removed key " + id);
   }
 
   @Command(
       name = "revoke-temporary",
-      mixinStandardHelpOptions = true,
       description = "Revokes the temporary keys that an S3 key has obtained.")
   int revokeTemporary(@Parameters(paramLabel = "ACCESS_KEY") String id) {
     return printMessage(
         api().delete(path(id) + "/temporary-keys"), "Revoked the temporary keys of " + id);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Refuses an S3 key.")
+  @Command(description = "Refuses an S3 key.")
   int disable(@Parameters(paramLabel = "ACCESS_KEY") String name) {
     return change(name, CredentialCommandSupport.disabledBody(true));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Reverses disable.")
+  @Command(description = "Reverses disable.")
   int enable(@Parameters(paramLabel = "ACCESS_KEY") String name) {
     return change(name, CredentialCommandSupport.disabledBody(false));
   }
 
   private int change(String name, ObjectNode body) {
-    var data = api().patch(PATH + "/" + AdminApiClient.escape(name), body);
+    var data = api().patch(path(name), body);
     return printTable(data, table(List.of(data)));
   }
 
-  private static String path(String id) {
-    return PATH + "/" + AdminApiClient.escape(id);
-  }
-
   private static TextTable table(Iterable<JsonNode> keys) {
-    var table = new TextTable("ACCESS KEY", "USER", "GRANTS", "EXPIRES", "DESCRIPTION");
-    for (var key : keys) {
-      table.row(
-          key.path("access_key").asText(),
-          key.path("user").asText(),
-          CredentialCommandSupport.formatGrants(key),
-          CredentialCommandSupport.formatExpiry(key),
-          key.path("description").asText());
-    }
-    return table;
+    return TextTable.of(keys)
+        .column("ACCESS KEY", "access_key")
+        .column("USER", "user")
+        .column("GRANTS", CredentialCommandSupport::formatGrants)
+        .column("EXPIRES", CredentialCommandSupport::formatExpiry)
+        .column("DESCRIPTION", "description");
   }
 }

@@ -15,10 +15,9 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi passwords`: manages the passwords with which users sign in to the dashboard.
+/// `kintsugi users passwords`: manages the passwords with which users sign in to the dashboard.
 @Command(
     name = "passwords",
-    mixinStandardHelpOptions = true,
     description = {
       "Manages the dashboard passwords of users.",
       "A password is asked for on the terminal, or else read as a line of standard input."
@@ -26,22 +25,18 @@ import picocli.CommandLine.Parameters;
 public final class PasswordsCommand extends Subcommand {
   private @Nullable BufferedReader input;
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows whether a user has a password.")
+  @Command(description = "Shows whether a user has a password.")
   int show(@Parameters(paramLabel = "USER") String user) {
     return printFields(api().get(pathOf(user)));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Sets a user's password, and ends the sessions of the previous one.")
+  @Command(description = "Sets a user's password, and ends the sessions of the previous one.")
   int set(@Parameters(paramLabel = "USER") String user) throws IOException {
     var body = AdminApiClient.object().put("password", readNew());
     return printMessage(api().put(pathOf(user), body, null), "Set the password of " + user);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Changes your own password, given the current one. Needs no token.")
+  @Command(description = "Changes your own password, given the current one. Needs no token.")
   int change(@Parameters(paramLabel = "USER") String user) throws IOException {
     var body =
         AdminApiClient.object()
@@ -52,9 +47,7 @@ public final class PasswordsCommand extends Subcommand {
         api().put("/api/v1/login/password", body, null), "Changed the password of " + user);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Removes a user's password and ends its sessions.")
+  @Command(description = "Removes a user's password and ends its sessions.")
   int remove(@Parameters(paramLabel = "USER") String user) {
     return printMessage(api().delete(pathOf(user)), "Removed the password of " + user);
   }

@@ -2,14 +2,13 @@ package io.kintsugi.tool.cli.command.access;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.command.access.CredentialCommandSupport.PermissionOption;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.QuotaFormat;
 import io.kintsugi.tool.cli.output.TextTable;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -17,46 +16,40 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi users`: lists, creates and removes the owners of tokens and S3 keys.
-@Command(name = "users", mixinStandardHelpOptions = true, description = "Manages users.")
-public final class UsersCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/users";
-
-  @Override
-  public Integer call() {
-    return list();
+@Command(
+    name = "users",
+    subcommands = {GroupsCommand.class, AccessPoliciesCommand.class, PasswordsCommand.class},
+    description = "Manages users and their groups, policies and passwords.")
+public final class UsersCommand extends CollectionCommand {
+  public UsersCommand() {
+    super("/api/v1/users");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists users (the default).")
-  int list() {
-    var data = api().get(PATH);
+  @Override
+  @Command(description = "Lists users (the default).")
+  protected int list() {
+    var data = api().get(path());
     var users = new ArrayList<JsonNode>();
     data.path("users").forEach(users::add);
     data.path("external_users").forEach(users::add);
     return printUsers(data, users);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Creates a user, whose tokens can have at most the given permissions.")
+  @Command(description = "Creates a user, whose tokens can have at most the given permissions.")
   int add(
       @Parameters(paramLabel = "NAME") String name,
       @Mixin PermissionOption permissions,
       @Mixin QuotaOptions quota) {
-    var data = api().post(PATH, permissions.addTo(quota.toJson().put("name", name)));
+    var data = api().post(path(), permissions.addTo(quota.toJson().put("name", name)));
     return printUsers(data, List.of(data));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Removes a user and revokes the user's tokens and S3 keys.")
+  @Command(description = "Removes a user and revokes the user's tokens and S3 keys.")
   int remove(@Parameters(paramLabel = "NAME") String name) {
-    return printMessage(
-        api().delete(PATH + "/" + AdminApiClient.escape(name)), "Removed user " + name);
+    return printMessage(api().delete(path(name)), "Removed user " + name);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Replaces a user's own permissions, or changes the user's quota.")
+  @Command(description = "Replaces a user's own permissions, or changes the user's quota.")
   int set(
       @Parameters(paramLabel = "NAME") String name,
       @Mixin PermissionOption permissions,
@@ -68,48 +61,48 @@ public final class UsersCommand extends Subcommand implements Callable<Integer> 
     return change(name, permissions.addTo(body));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Refuses all tokens and keys of a user.")
+  @Command(description = "Refuses all tokens and keys of a user.")
   int disable(@Parameters(paramLabel = "NAME") String name) {
     return change(name, CredentialCommandSupport.disabledBody(true));
   }
 
   @Command(
       name = "revoke-temporary",
-      mixinStandardHelpOptions = true,
       description = "Revokes the temporary keys of a user, or of an identity such as oidc:ann.")
   int revokeTemporary(@Parameters(paramLabel = "NAME") String name) {
-    var path = PATH + "/" + AdminApiClient.escape(name) + "/temporary-keys";
+    var path = path(name) + "/temporary-keys";
     return printMessage(api().delete(path), "Revoked the temporary keys of " + name);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Reverses disable.")
+  @Command(description = "Reverses disable.")
   int enable(@Parameters(paramLabel = "NAME") String name) {
     return change(name, CredentialCommandSupport.disabledBody(false));
   }
 
   private int change(String name, ObjectNode body) {
-    var data = api().patch(PATH + "/" + AdminApiClient.escape(name), body);
+    var data = api().patch(path(name), body);
     return printUsers(data, List.of(data));
   }
 
   private int printUsers(JsonNode data, Iterable<JsonNode> users) {
     var table =
-        new TextTable(
-            "USER", "PERMISSIONS", "GROUPS", "POLICIES", "STATE", "BUCKETS", "SIZE", "CREATED");
-    for (var user : users) {
-      table.row(
-          user.path("name").asText(),
-          CredentialCommandSupport.formatPermissions(user),
-          CredentialCommandSupport.formatNames(user, "groups"),
-          CredentialCommandSupport.formatNames(user, "policies"),
-          CredentialCommandSupport.formatState(user),
-          user.has("usage")
-              ? QuotaFormat.formatUsage(
-                  user.at("/usage/buckets").asLong(), user.at("/quota/max_buckets"), Long::toString)
-              : "-",
-          user.has("usage") ? QuotaFormat.formatSize(user) : "-",
-          user.path("created_at").asText("-"));
-    }
+        TextTable.of(users)
+            .column("USER", "name")
+            .column("PERMISSIONS", CredentialCommandSupport::formatPermissions)
+            .column("GROUPS", user -> CredentialCommandSupport.formatNames(user, "groups"))
+            .column("POLICIES", user -> CredentialCommandSupport.formatNames(user, "policies"))
+            .column("STATE", CredentialCommandSupport::formatState)
+            .column(
+                "BUCKETS",
+                user ->
+                    user.has("usage")
+                        ? QuotaFormat.formatUsage(
+                            user.at("/usage/buckets").asLong(),
+                            user.at("/quota/max_buckets"),
+                            Long::toString)
+                        : "-")
+            .column("SIZE", user -> user.has("usage") ? QuotaFormat.formatSize(user) : "-")
+            .column("CREATED", "created_at");
     return printTable(data, table);
   }
 

@@ -1,13 +1,14 @@
 package io.kintsugi.tool.cli.command.bucket;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.CollectionCommand;
+import io.kintsugi.tool.cli.command.monitoring.NotificationsCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.QuotaFormat;
 import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import java.util.List;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -15,31 +16,32 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi buckets`: lists, creates, configures and removes buckets.
-@Command(name = "buckets", mixinStandardHelpOptions = true, description = "Manages buckets.")
-public final class BucketsCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/buckets";
-
-  @Override
-  public Integer call() {
-    return list();
+@Command(
+    name = "buckets",
+    subcommands = {ExplainCommand.class, NotificationsCommand.class},
+    description = "Manages buckets.")
+public final class BucketsCommand extends CollectionCommand {
+  public BucketsCommand() {
+    super("/api/v1/buckets");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists buckets (the default).")
-  int list() {
-    var data = api().get(PATH);
+  @Override
+  @Command(description = "Lists buckets (the default).")
+  protected int list() {
+    var data = api().get(path());
     return printBuckets(data, data.path("buckets"));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows a bucket's usage and settings.")
+  @Command(description = "Shows a bucket's usage and settings.")
   int show(@Parameters(paramLabel = "BUCKET") String name) {
-    return printFields(api().get(bucketPath(name)));
+    return printFields(api().get(path(name)));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Creates a bucket.")
+  @Command(description = "Creates a bucket.")
   int add(@Parameters(paramLabel = "BUCKET") String name, @Mixin BucketSettings settings) {
     var body = settings.toJson();
     try {
-      api().get(bucketPath(name));
+      api().get(path(name));
     } catch (CliException e) {
       if (e.code().equals("NOT_FOUND")) {
         return put(name, body);
@@ -50,12 +52,12 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
         "CONFLICT", "bucket " + name + " already exists; change it with 'buckets set'");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Changes a bucket's settings.")
+  @Command(description = "Changes a bucket's settings.")
   int set(@Parameters(paramLabel = "BUCKET") String name, @Mixin BucketSettings settings) {
     var body = settings.toJson();
     // A mistyped name must not create a bucket.
     try {
-      api().get(bucketPath(name));
+      api().get(path(name));
     } catch (CliException e) {
       throw e.code().equals("NOT_FOUND") && body.has("quota")
           ? new CliException(e.code(), e.getMessage() + ". Only buckets have quotas, trees do not.")
@@ -64,13 +66,13 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
     return put(name, body);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Removes an empty bucket.")
+  @Command(description = "Removes an empty bucket.")
   int remove(@Parameters(paramLabel = "BUCKET") String name) {
-    return printMessage(api().delete(bucketPath(name)), "Removed bucket " + name);
+    return printMessage(api().delete(path(name)), "Removed bucket " + name);
   }
 
   private int put(String name, JsonNode body) {
-    var data = api().put(bucketPath(name), body, null);
+    var data = api().put(path(name), body, null);
     int exitCode = printBuckets(data, List.of(data));
     var effect = data.at("/remote_writes/effect");
     if (effect.isTextual()) {
@@ -79,26 +81,21 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
     return exitCode;
   }
 
-  private static String bucketPath(String name) {
-    return PATH + "/" + AdminApiClient.escape(name);
-  }
-
   private int printBuckets(JsonNode data, Iterable<JsonNode> buckets) {
     var table =
-        new TextTable(
-            "BUCKET", "OBJECTS", "SIZE", "LAYOUT", "CLASS", "STRATEGY", "VERSIONING", "WARNING");
-    for (var bucket : buckets) {
-      table.row(
-          bucket.path("name").asText(),
-          formatObjects(bucket),
-          QuotaFormat.formatSize(bucket),
-          formatLayout(bucket.path("layout"))
-              + (bucket.path("layout_mode").asText().equals("auto") ? " (auto)" : ""),
-          bucket.path("class").asText("-"),
-          bucket.path("strategy").asText("-"),
-          bucket.hasNonNull("versioning") ? bucket.path("versioning").asText() : "-",
-          bucket.hasNonNull("warning") ? bucket.path("warning").asText() : "-");
-    }
+        TextTable.of(buckets)
+            .column("BUCKET", "name")
+            .column("OBJECTS", BucketsCommand::formatObjects)
+            .column("SIZE", QuotaFormat::formatSize)
+            .column(
+                "LAYOUT",
+                bucket ->
+                    ValueFormat.format("layout", bucket.path("layout"))
+                        + (bucket.path("layout_mode").asText().equals("auto") ? " (auto)" : ""))
+            .column("CLASS", "class")
+            .column("STRATEGY", "strategy")
+            .column("VERSIONING", "versioning")
+            .column("WARNING", "warning");
     return printTable(data, table, "No buckets. Create one with 'buckets add'.");
   }
 
@@ -186,18 +183,8 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
             .put("k", Integer.parseInt(parts[0]))
             .put("m", Integer.parseInt(parts[1]));
       }
-      if (bucketClass != null) {
-        body.put("class", bucketClass);
-      }
-      if (strategy != null) {
-        body.put("strategy", strategy);
-      }
-      if (versioning != null) {
-        body.put("versioning", versioning);
-      }
-      if (onShortage != null) {
-        body.put("on_shortage", onShortage);
-      }
+      body.put("class", bucketClass).put("strategy", strategy);
+      body.put("versioning", versioning).put("on_shortage", onShortage);
       if (remoteWrites != null) {
         body.withObjectProperty("remote_writes").put("mode", remoteWrites);
       }
@@ -208,12 +195,5 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
       QuotaFormat.putCount(body, "max_objects", quotaObjects);
       return body;
     }
-  }
-
-  /// Formats a layout as `k+m`.
-  public static String formatLayout(JsonNode layout) {
-    return layout.isObject()
-        ? layout.path("k").asText() + "+" + layout.path("m").asText()
-        : layout.asText("-");
   }
 }

@@ -13,10 +13,9 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/// `kintsugi explain`: shows the location, state and history of an object's shards.
+/// `kintsugi buckets explain`: shows the location, state and history of an object's shards.
 @Command(
     name = "explain",
-    mixinStandardHelpOptions = true,
     description = {
       "Checks an object's shards and shows their location and history.",
       "For a file in a tree, use 'trees file'."
@@ -28,18 +27,17 @@ public final class ExplainCommand extends Subcommand implements Callable<Integer
   public Integer call() {
     var object = argument.name();
     var data = fetchAllSegments(object.bucket(), object.key());
-    return root()
-        .print(
-            data,
-            () -> {
-              out()
-                  .printf(
-                      "%s: %s, modified %s%n",
-                      object,
-                      UnitFormat.bytes(data.path("size").asLong()),
-                      data.path("modified").asText());
-              data.path("segments").forEach(this::printSegment);
-            });
+    return printResult(
+        data,
+        () -> {
+          out()
+              .printf(
+                  "%s: %s, modified %s%n",
+                  object,
+                  UnitFormat.bytes(data.path("size").asLong()),
+                  data.path("modified").asText());
+          data.path("segments").forEach(this::printSegment);
+        });
   }
 
   private JsonNode fetchAllSegments(String bucket, String key) {
@@ -69,21 +67,19 @@ public final class ExplainCommand extends Subcommand implements Callable<Integer
             UnitFormat.bytes(segment.path("size").asLong()),
             k,
             segment.at("/layout/m").asInt());
-    var shards = new TextTable("SHARD", "ROLE", "ORIGIN", "STATE NOW", "LAST VERIFIED", "DETAIL");
-    for (var shard : segment.path("shards")) {
-      shards.row(
-          shard.path("index").asText(),
-          shard.path("index").asInt() < k ? "data" : "parity",
-          shard.path("origin").asText(),
-          shard.path("status").asText(),
-          shard.path("last_verified").asText("never"),
-          shard.path("detail").asText(""));
-    }
+    var shards =
+        TextTable.of(segment.path("shards"))
+            .column("SHARD", "index")
+            .column("ROLE", shard -> shard.path("index").asInt() < k ? "data" : "parity")
+            .column("ORIGIN", "origin")
+            .column("STATE NOW", "status")
+            .column("LAST VERIFIED", shard -> shard.path("last_verified").asText("never"))
+            .column("DETAIL", shard -> shard.path("detail").asText(""));
     shards.print(out(), "  ");
     if (segment.path("repairs").isEmpty()) {
-      out().println("  No repairs on record.");
+      println("  No repairs on record.");
     } else {
-      out().println("  Repairs:");
+      println("  Repairs:");
       TextTable.ofObjects(segment.path("repairs")).print(out(), "  ");
     }
   }

@@ -27,8 +27,6 @@ import picocli.CommandLine.Parameters;
 /// `kintsugi import`: imports buckets from another S3 server.
 @Command(
     name = "import",
-    mixinStandardHelpOptions = true,
-    synopsisSubcommandLabel = "COMMAND",
     subcommands = {ImportIamCommand.class, ImportHiddenCommand.class},
     description = "Imports buckets from another S3 server, and the users of MinIO.")
 public final class ImportCommand extends Subcommand {
@@ -103,7 +101,7 @@ public final class ImportCommand extends Subcommand {
     boolean enabled;
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Starts an import with its first pass.")
+  @Command(description = "Starts an import with its first pass.")
   int start(
       @Parameters(paramLabel = "ENDPOINT", description = "The source, such as http://minio:9000.")
           String endpoint,
@@ -147,27 +145,22 @@ public final class ImportCommand extends Subcommand {
     return await(api().post(IMPORTS, body), follow.enabled, detach.enabled);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists the imports.")
+  @Command(description = "Lists the imports.")
   int list() {
     var data = api().get(IMPORTS);
-    var table = new TextTable("ID", "SOURCE", "STATE", "PASS", "VERSIONS", "SIZE", "ERRORS");
-    for (var task : data.path("imports")) {
-      var pass = task.path("pass");
-      table.row(
-          task.path("id").asText(),
-          task.path("endpoint").asText(),
-          task.path("state").asText(),
-          pass.path("kind").asText(),
-          pass.path("versions").asText(),
-          UnitFormat.bytes(pass.path("bytes").asLong()),
-          pass.path("errors").asText());
-    }
+    var table =
+        TextTable.of(data.path("imports"))
+            .column("ID", "id")
+            .column("SOURCE", "endpoint")
+            .column("STATE", "state")
+            .column("PASS", "pass/kind")
+            .column("VERSIONS", "pass/versions")
+            .column("SIZE", task -> UnitFormat.bytes(task.at("/pass/bytes").asLong()))
+            .column("ERRORS", "pass/errors");
     return printTable(data, table, "No imports.");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Shows an import's progress and what it could not take over.")
+  @Command(description = "Shows an import's progress and what it could not take over.")
   int status(
       @Parameters(paramLabel = "ID") String id,
       @Option(names = "--wait", description = "Shows the progress until the import stops running.")
@@ -176,9 +169,7 @@ public final class ImportCommand extends Subcommand {
     return await(task, false, !wait);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Catches up with the changes and deletions at the source.")
+  @Command(description = "Catches up with the changes and deletions at the source.")
   int sync(
       @Parameters(paramLabel = "ID") String id,
       @Mixin FollowOption follow,
@@ -190,7 +181,6 @@ public final class ImportCommand extends Subcommand {
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Follows changed tags and locks, reads all copies back and lists each difference.")
   int verify(@Parameters(paramLabel = "ID") String id, @Mixin DetachOption detach) {
@@ -198,7 +188,6 @@ public final class ImportCommand extends Subcommand {
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description = "Catches up, verifies and ends an import. Lifecycle rules apply from then on.")
   int finish(
       @Parameters(paramLabel = "ID") String id,
@@ -215,25 +204,7 @@ public final class ImportCommand extends Subcommand {
         force || detach.enabled);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Pauses an import.")
-  int pause(@Parameters(paramLabel = "ID") String id) {
-    return print(control(id, "pause"));
-  }
-
-  @Command(mixinStandardHelpOptions = true, description = "Resumes a paused or failed import.")
-  int resume(@Parameters(paramLabel = "ID") String id) {
-    return print(control(id, "resume"));
-  }
-
   @Command(
-      mixinStandardHelpOptions = true,
-      description = "Cancels an import. What it has copied remains.")
-  int cancel(@Parameters(paramLabel = "ID") String id) {
-    return print(control(id, "cancel"));
-  }
-
-  @Command(
-      mixinStandardHelpOptions = true,
       description = "Changes the limit, the interval or, with --access-key, the source's keys.")
   int set(
       @Parameters(paramLabel = "ID") String id, @Mixin SourceKeys keys, @Mixin PaceOptions pace) {
@@ -244,9 +215,7 @@ public final class ImportCommand extends Subcommand {
     return print(api().patch(path(id), body));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Forgets an import that has ended. Its buckets remain.")
+  @Command(description = "Forgets an import that has ended. Its buckets remain.")
   int remove(@Parameters(paramLabel = "ID") String id) {
     return printMessage(api().delete(path(id)), id + " removed");
   }
@@ -284,7 +253,7 @@ public final class ImportCommand extends Subcommand {
     bar.end();
     print(task);
     boolean ended = Set.of("idle", "finished").contains(task.path("state").asText());
-    return ended && task.path("pass").path("errors").asLong() == 0 ? 0 : 1;
+    return exitCodeFor(ended && task.path("pass").path("errors").asLong() == 0);
   }
 
   private static boolean isFollowing(JsonNode task) {
@@ -350,42 +319,39 @@ public final class ImportCommand extends Subcommand {
   }
 
   private int print(JsonNode task) {
-    return root()
-        .print(
-            task,
-            () -> {
-              var id = task.path("id").asText();
-              var state = task.path("state").asText();
-              out().printf("%s from %s: %s%n", id, task.path("endpoint").asText(), state);
-              if (task.hasNonNull("reason")) {
-                out().println(task.path("reason").asText());
-              }
-              if (task.hasNonNull("pass")) {
-                printPass(task.path("pass"));
-                printSpace(task.at("/pass/space"));
-              }
-              if (task.hasNonNull("progress")) {
-                out()
-                    .printf(
-                        "%d %% done: %s%n",
-                        (int) (100 * task.at("/progress/fraction").asDouble()),
-                        describeProgress(task));
-              } else if (task.hasNonNull("lag_seconds")) {
-                out().println("Lag: " + formatSeconds(task.path("lag_seconds")));
-              }
-              var advice =
-                  switch (state) {
-                    case "running" ->
-                        "It continues on the server. See `kintsugi import status %s`.";
-                    case "idle" -> "Lifecycle rules wait for `kintsugi import finish %s`.";
-                    case "failed" -> "Remove the cause, then run `kintsugi import resume %s`.";
-                    case "cancelled" -> "Lifecycle rules wait for `kintsugi import remove %s`.";
-                    default -> null;
-                  };
-              if (advice != null) {
-                out().println(advice.replace("%s", id));
-              }
-            });
+    return printResult(
+        task,
+        () -> {
+          var id = task.path("id").asText();
+          var state = task.path("state").asText();
+          out().printf("%s from %s: %s%n", id, task.path("endpoint").asText(), state);
+          if (task.hasNonNull("reason")) {
+            println(task.path("reason").asText());
+          }
+          if (task.hasNonNull("pass")) {
+            printPass(task.path("pass"));
+            printSpace(task.at("/pass/space"));
+          }
+          if (task.hasNonNull("progress")) {
+            out()
+                .printf(
+                    "%d %% done: %s%n",
+                    (int) (100 * task.at("/progress/fraction").asDouble()), describeProgress(task));
+          } else if (task.hasNonNull("lag_seconds")) {
+            println("Lag: " + formatSeconds(task.path("lag_seconds")));
+          }
+          var advice =
+              switch (state) {
+                case "running" -> "It continues on the server. See `kintsugi import status %s`.";
+                case "idle" -> "Lifecycle rules wait for `kintsugi import finish %s`.";
+                case "failed" -> "Remove the cause, then run `kintsugi tasks resume %s`.";
+                case "cancelled" -> "Lifecycle rules wait for `kintsugi import remove %s`.";
+                default -> null;
+              };
+          if (advice != null) {
+            println(advice.replace("%s", id));
+          }
+        });
   }
 
   private void printPass(JsonNode pass) {
@@ -416,7 +382,7 @@ public final class ImportCommand extends Subcommand {
       table.print(out(), "");
     }
     if (errors + notes > pass.path("issues").size()) {
-      out().println("The node's log lists the others as \"Import issue\".");
+      println("The node's log lists the others as \"Import issue\".");
     }
   }
 

@@ -26,7 +26,6 @@ import picocli.CommandLine.ParentCommand;
 /// `kintsugi import hidden`: copies the objects that MinIO serves but does not list.
 @Command(
     name = "hidden",
-    mixinStandardHelpOptions = true,
     description = {
       "Copies the objects that MinIO serves but does not list, such as a/b beside a.",
       "Their names come from MinIO's drives or from a list, and their data through S3."

@@ -5,8 +5,7 @@ import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.support.CliException;
-import java.io.IOException;
-import java.nio.file.Files;
+import io.kintsugi.tool.cli.support.InputFiles;
 import java.nio.file.Path;
 import java.util.StringJoiner;
 import java.util.concurrent.Callable;
@@ -18,7 +17,6 @@ import picocli.CommandLine.Parameters;
 /// `kintsugi import iam`: imports the users, groups, keys and policies of MinIO.
 @Command(
     name = "iam",
-    mixinStandardHelpOptions = true,
     description = {
       "Imports the archive of 'mc admin cluster iam export'.",
       "Nothing that exists is changed. Exits with 1 if something was skipped."
@@ -45,20 +43,16 @@ public final class ImportIamCommand extends Subcommand implements Callable<Integ
         rootUser == null ? root().environment().get("KINTSUGI_SOURCE_ACCESS_KEY") : rootUser;
     var query = new QueryString().add("dry_run", dryRun).add("root_user", rootName);
     var data = api().postBytes("/api/v1/iam/import" + query, readArchive());
-    root().print(data, () -> print(data));
-    return data.at("/outcomes/skipped").asInt() == 0 ? 0 : 1;
+    printResult(data, () -> print(data));
+    return exitCodeFor(data.at("/outcomes/skipped").asInt() == 0);
   }
 
   private byte[] readArchive() {
-    try (var input = Files.newInputStream(file)) {
-      var archive = input.readNBytes(MAX_ARCHIVE_BYTES + 1);
-      if (archive.length > MAX_ARCHIVE_BYTES) {
-        throw new CliException("USAGE", "Cannot import " + file + ": it is larger than 4 MiB");
-      }
-      return archive;
-    } catch (IOException e) {
-      throw CliException.fileError("USAGE", "read", file, e);
+    var archive = InputFiles.readBytes(file, MAX_ARCHIVE_BYTES + 1);
+    if (archive.length > MAX_ARCHIVE_BYTES) {
+      throw new CliException("USAGE", "Cannot import " + file + ": it is larger than 4 MiB");
     }
+    return archive;
   }
 
   private void print(JsonNode data) {
@@ -74,13 +68,12 @@ public final class ImportIamCommand extends Subcommand implements Callable<Integ
     }
     table.print(out(), "");
     var counts = data.path("outcomes");
-    out()
-        .println(
-            "%s %s, unchanged %s, skipped %s."
-                .formatted(
-                    dryRun ? "Nothing was changed. Would create" : "Created",
-                    counts.path("created"),
-                    counts.path("unchanged"),
-                    counts.path("skipped")));
+    println(
+        "%s %s, unchanged %s, skipped %s."
+            .formatted(
+                dryRun ? "Nothing was changed. Would create" : "Created",
+                counts.path("created"),
+                counts.path("unchanged"),
+                counts.path("skipped")));
   }
 }

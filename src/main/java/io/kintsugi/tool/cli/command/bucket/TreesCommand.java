@@ -1,9 +1,9 @@
 package io.kintsugi.tool.cli.command.bucket;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.command.CommandContext;
 import io.kintsugi.tool.cli.command.ObjectArgument;
-import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.ProgressBar;
@@ -15,7 +15,6 @@ import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import java.util.List;
 import java.util.StringJoiner;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -23,21 +22,16 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi trees`: manages, lists and verifies trees.
-@Command(
-    name = "trees",
-    mixinStandardHelpOptions = true,
-    description = "Manages trees: buckets that merge existing directories.")
-public final class TreesCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/trees";
-
-  @Override
-  public Integer call() {
-    return list();
+@Command(name = "trees", description = "Manages trees: buckets that merge existing directories.")
+public final class TreesCommand extends CollectionCommand {
+  public TreesCommand() {
+    super("/api/v1/trees");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists trees (the default).")
-  int list() {
-    var data = api().get(PATH);
+  @Override
+  @Command(description = "Lists trees (the default).")
+  protected int list() {
+    var data = api().get(path());
     var table = new TextTable("BUCKET", "CONFLICTS", "WRITES", "SOURCES (ORIGIN:PATH:PRIORITY)");
     for (var tree : data.path("trees")) {
       var sources = new StringJoiner(" ");
@@ -61,7 +55,6 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description = {
         "Creates or replaces a tree: 'add photos nas:pictures:10 disk:photos:20'.",
         "Its files stay plain files and are never encrypted."
@@ -129,91 +122,73 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
     }
     body.put("conflicts", conflicts);
     body.put("replication_factor", copies);
-    api().put(PATH + "/" + AdminApiClient.escape(name), body, null);
+    api().put(path(name), body, null);
     return list();
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows a tree's settings.")
+  @Command(description = "Shows a tree's settings.")
   int show(@Parameters(paramLabel = "BUCKET") String name) {
-    return printFields(api().get(PATH + "/" + AdminApiClient.escape(name)));
+    return printFields(api().get(path(name)));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows one file and its replicas.")
+  @Command(description = "Shows one file and its replicas.")
   int file(@Mixin ObjectArgument argument) {
     var file = argument.name();
     var query = new QueryString().add("key", file.key());
-    return printFields(
-        api().get(PATH + "/" + AdminApiClient.escape(file.bucket()) + "/file" + query));
+    return printFields(api().get(path(file.bucket()) + "/file" + query));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Lists one page of files and their replicas.")
+  @Command(description = "Lists one page of files and their replicas.")
   int files(
       @Parameters(index = "0", paramLabel = "BUCKET[/PREFIX]") String location,
       @Option(names = "--after", description = "Starts after this key.") @Nullable String after) {
     var start = ObjectArgument.ObjectName.parse(location);
-    var path = PATH + "/" + AdminApiClient.escape(start.bucket()) + "/files";
+    var path = path(start.bucket()) + "/files";
     var query = new QueryString().add("prefix", start.key()).add("after", after);
     var data = api().get(path + query);
-    return root()
-        .print(
-            data,
-            () -> {
-              var table = new TextTable("KEY", "SIZE", "REPLICAS");
-              for (var file : data.path("files")) {
-                var copies = new StringJoiner(" ");
-                for (var copy : file.path("copies")) {
-                  copies.add(copy.path("origin").asText() + "=" + copy.path("relation").asText());
-                }
-                table.row(
-                    file.path("key").asText(),
-                    ValueFormat.format("size", file.path("size")),
-                    copies.toString());
-              }
-              if (table.isEmpty()) {
-                out().println("No files.");
-              } else {
-                table.print(out(), "");
-              }
-              for (var skipped : data.path("skipped")) {
-                out()
-                    .println(
-                        "skipped (special file, unfollowed link or unusable name): "
-                            + skipped.asText());
-              }
-              for (var unreachable : data.path("unreachable_origins")) {
-                out()
-                    .println(
-                        "incomplete: %s: %s"
-                            .formatted(
-                                unreachable.path("origin").asText(),
-                                unreachable.path("reason").asText()));
-              }
-              if (data.hasNonNull("as_of")) {
-                out().println("cached listing as of " + data.path("as_of").asText());
-              }
-              if (data.hasNonNull("next")) {
-                out().println("more: --after '" + data.path("next").asText() + "'");
-              }
-            });
+    return printResult(
+        data,
+        () -> {
+          var table = new TextTable("KEY", "SIZE", "REPLICAS");
+          for (var file : data.path("files")) {
+            var copies = new StringJoiner(" ");
+            for (var copy : file.path("copies")) {
+              copies.add(copy.path("origin").asText() + "=" + copy.path("relation").asText());
+            }
+            table.row(
+                file.path("key").asText(),
+                ValueFormat.format("size", file.path("size")),
+                copies.toString());
+          }
+          table.print(out(), "", "No files.");
+          for (var skipped : data.path("skipped")) {
+            println(
+                "skipped (special file, unfollowed link or unusable name): " + skipped.asText());
+          }
+          for (var unreachable : data.path("unreachable_origins")) {
+            println(
+                "incomplete: %s: %s"
+                    .formatted(
+                        unreachable.path("origin").asText(), unreachable.path("reason").asText()));
+          }
+          if (data.hasNonNull("as_of")) {
+            println("cached listing as of " + data.path("as_of").asText());
+          }
+          if (data.hasNonNull("next")) {
+            println("more: --after '" + data.path("next").asText() + "'");
+          }
+        });
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Verifies all files now, healing and mirroring as configured.")
+  @Command(description = "Verifies all files now, healing and mirroring as configured.")
   int verify(
       @Parameters(paramLabel = "BUCKET") String name,
       @Option(names = "--status", description = "Only shows progress.") boolean status,
-      @Option(names = "--watch", description = "Waits until verification ends.") boolean watch,
-      @Option(names = "--cancel", description = "Stops the running verification.") boolean cancel) {
-    var path = PATH + "/" + AdminApiClient.escape(name) + "/verify";
-    if (cancel) {
-      return printMessage(api().delete(path), "Cancelled the verification of " + name);
-    }
+      @Option(names = "--watch", description = "Waits until verification ends.") boolean watch) {
+    var path = path(name) + "/verify";
     var data = status ? api().get(path) : api().post(path, AdminApiClient.object());
     if (watch) {
-      var bar = new ProgressBar(root().json() ? err() : out(), name);
+      var bar = new ProgressBar(progressOut(), name);
       while (data.path("verification").path("status").asText().equals("running")) {
         bar.show(0, TreeVerificationPrinter.summary(data.path("verification")));
         TaskPoller.pause();
@@ -222,7 +197,7 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
       bar.end();
     }
     var result = data;
-    root().print(result, () -> TreeVerificationPrinter.print(out(), result));
+    printResult(result, () -> TreeVerificationPrinter.print(out(), result));
     return watch ? verificationExitCode(result) : CommandContext.EXIT_OK;
   }
 
@@ -234,56 +209,42 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
       return CommandContext.EXIT_DATA_LOSS;
     }
     boolean intact = corrupt.isEmpty() && status.at("/verification/corrupt").asLong() == 0;
-    return intact && TreeVerificationPrinter.isComplete(status)
-        ? CommandContext.EXIT_OK
-        : CommandContext.EXIT_FAILED;
+    return exitCodeFor(intact && TreeVerificationPrinter.isComplete(status));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Shows what is known about the safety of each tree's files.")
+  @Command(description = "Shows what is known about the safety of each tree's files.")
   int durability() {
     var data = api().get("/api/v1/durability/trees");
     var table =
-        new TextTable(
-            "BUCKET", "SOURCES DOWN", "FILES", "FEWEST COPIES", "CORRUPT", "SKIPPED", "VERIFIED");
-    for (var tree : data.path("trees")) {
-      table.row(
-          tree.path("name").asText(),
-          tree.path("unreachable_origins").size() + " of " + tree.path("origins").size(),
-          tree.at("/replicas/files").asText("-"),
-          tree.at("/replicas/fewest_copies").asText("-"),
-          tree.path("corrupt").asText(),
-          tree.path("unreadable").asText(),
-          tree.path("verified_at").asText("never"));
-    }
+        TextTable.of(data.path("trees"))
+            .column("BUCKET", "name")
+            .column(
+                "SOURCES DOWN",
+                tree ->
+                    tree.path("unreachable_origins").size() + " of " + tree.path("origins").size())
+            .column("FILES", "replicas/files")
+            .column("FEWEST COPIES", "replicas/fewest_copies")
+            .column("CORRUPT", "corrupt")
+            .column("SKIPPED", "unreadable")
+            .column("VERIFIED", tree -> tree.path("verified_at").asText("never"));
     return printTable(data, table, "No trees.");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Lists writes and deletes that have not reached every origin.")
+  @Command(description = "Lists writes and deletes that have not reached every origin.")
   int pending(@Parameters(paramLabel = "BUCKET") String name) {
-    var data = api().get(PATH + "/" + AdminApiClient.escape(name) + "/pending");
-    var table = new TextTable("KEY", "CHANGE", "CREATED", "ORIGINS");
-    for (var change : data.path("pending")) {
-      var origins = new StringJoiner(" ");
-      change.path("origins").forEach(origin -> origins.add(origin.asText()));
-      table.row(
-          change.path("key").asText(),
-          change.path("change").asText(),
-          change.path("created_at").asText(),
-          origins.toString());
-    }
+    var data = api().get(path(name) + "/pending");
+    var table =
+        TextTable.of(data.path("pending"))
+            .column("KEY", "key")
+            .column("CHANGE", "change")
+            .column("CREATED", "created_at")
+            .column("ORIGINS", change -> ValueFormat.join(change.path("origins")));
     return printTable(data, table, "Every change has reached all origins.");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Removes a tree without deleting its files.")
+  @Command(description = "Removes a tree without deleting its files.")
   int remove(@Parameters(paramLabel = "BUCKET") String name) {
     return printMessage(
-        api().delete(PATH + "/" + AdminApiClient.escape(name)),
-        "Removed tree " + name + ". Its files were kept.");
+        api().delete(path(name)), "Removed tree " + name + ". Its files were kept.");
   }
 }

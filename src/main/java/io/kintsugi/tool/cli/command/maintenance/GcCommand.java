@@ -12,10 +12,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /// `kintsugi gc`: inspects and triggers garbage collection.
-@Command(
-    name = "gc",
-    mixinStandardHelpOptions = true,
-    description = "Shows and runs garbage collection.")
+@Command(name = "gc", description = "Shows and runs garbage collection.")
 public final class GcCommand extends Subcommand implements Callable<Integer> {
 
   @Override
@@ -23,14 +20,12 @@ public final class GcCommand extends Subcommand implements Callable<Integer> {
     return status();
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows pending garbage (the default).")
+  @Command(description = "Shows pending garbage (the default).")
   int status() {
     return show(api().get("/api/v1/gc"));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Starts a pass now, including pack compaction.")
+  @Command(description = "Starts a pass now, including pack compaction.")
   int run(
       @Option(
               names = "--confirm-orphans",
@@ -52,46 +47,32 @@ public final class GcCommand extends Subcommand implements Callable<Integer> {
   }
 
   private int show(JsonNode data) {
-    return root()
-        .print(
-            data,
-            () -> {
-              out()
-                  .printf(
-                      "%s, last pass %s, %s awaiting removal, grace period %s%n",
-                      data.path("running").asBoolean() ? "running" : "idle",
-                      data.hasNonNull("last_pass") ? data.path("last_pass").asText() : "never",
-                      UnitFormat.count(data.path("dead_segments").asLong(), "deleted segment"),
-                      DurationFormat.format(data.path("grace_ms").asLong()));
-              table(data.path("origins")).print(out(), "");
-              out()
-                  .println(
-                      "Orphans are left by crashes. `kintsugi scan start --mode Quick` finds them, and"
-                          + " `kintsugi gc run --release-orphans` frees them.");
-            });
+    return printResult(
+        data,
+        () -> {
+          out()
+              .printf(
+                  "%s, last pass %s, %s awaiting removal, grace period %s%n",
+                  data.path("running").asBoolean() ? "running" : "idle",
+                  data.hasNonNull("last_pass") ? data.path("last_pass").asText() : "never",
+                  UnitFormat.count(data.path("dead_segments").asLong(), "deleted segment"),
+                  DurationFormat.format(data.path("grace_ms").asLong()));
+          table(data.path("origins")).print(out(), "");
+          println(
+              "Orphans are left by crashes. `kintsugi scan start --mode Quick` finds them, and"
+                  + " `kintsugi gc run --release-orphans` frees them.");
+        });
   }
 
   private static TextTable table(Iterable<JsonNode> origins) {
-    var table =
-        new TextTable(
-            "ORIGIN",
-            "TO DELETE",
-            "SPARSE PACKS",
-            "ORPHANS",
-            "QUARANTINE",
-            "RECLAIMED",
-            "LAST PASS");
-    for (var origin : origins) {
-      table.row(
-          origin.path("id").asText(),
-          amount(origin, "pending_files", "pending_bytes"),
-          amount(origin, "sparse_packs", "reclaimable_bytes"),
-          origin.path("unreferenced").asText(),
-          amount(origin, "quarantined", "quarantined_bytes"),
-          amount(origin, "collected_files", "collected_bytes"),
-          state(origin));
-    }
-    return table;
+    return TextTable.of(origins)
+        .column("ORIGIN", "id")
+        .column("TO DELETE", origin -> amount(origin, "pending_files", "pending_bytes"))
+        .column("SPARSE PACKS", origin -> amount(origin, "sparse_packs", "reclaimable_bytes"))
+        .column("ORPHANS", "unreferenced")
+        .column("QUARANTINE", origin -> amount(origin, "quarantined", "quarantined_bytes"))
+        .column("RECLAIMED", origin -> amount(origin, "collected_files", "collected_bytes"))
+        .column("LAST PASS", GcCommand::state);
   }
 
   private static String state(JsonNode origin) {

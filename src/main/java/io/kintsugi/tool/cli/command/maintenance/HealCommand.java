@@ -16,12 +16,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi heal`: submits, inspects and cancels heal requests.
+/// `kintsugi heal`: submits and inspects heal requests.
 @Command(
     name = "heal",
-    mixinStandardHelpOptions = true,
-    synopsisSubcommandLabel = "COMMAND",
-    description = "Submits, shows and cancels heal requests.")
+    description = "Submits and shows heal requests. 'kintsugi tasks' cancels them.")
 public final class HealCommand extends Subcommand {
 
   private TaskCommandSupport tasks() {
@@ -36,7 +34,7 @@ public final class HealCommand extends Subcommand {
     };
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Verifies and heals one object.")
+  @Command(description = "Verifies and heals one object.")
   int request(
       @Mixin ObjectArgument argument,
       @Option(names = "--version-id", description = "Default: the current version.")
@@ -70,14 +68,14 @@ public final class HealCommand extends Subcommand {
                         data.path("queue_position").asText("-")));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows a request and its result.")
+  @Command(description = "Shows a request and its result.")
   int status(
       @Parameters(paramLabel = "HEAL") String id,
       @Option(names = "--watch", description = "Waits until the heal ends.") boolean watch) {
     return tasks().status(id, watch);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists requested and automatic heals.")
+  @Command(description = "Lists requested and automatic heals.")
   int list(
       @Option(names = "--status", description = "Filters by status.") @Nullable String status) {
     var data = api().get("/admin/heal" + new QueryString().add("status", status));
@@ -102,14 +100,9 @@ public final class HealCommand extends Subcommand {
     return printTable(data, table, "No heals.");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Counts the heal tasks by state.")
+  @Command(description = "Counts the heal tasks by state.")
   int queue() {
     return printFields(api().get("/admin/heal/queue"));
-  }
-
-  @Command(mixinStandardHelpOptions = true, description = "Cancels a request.")
-  int cancel(@Parameters(paramLabel = "HEAL") String id) {
-    return tasks().control(id, "cancel");
   }
 
   private static void print(PrintStream out, JsonNode heal) {

@@ -11,13 +11,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /// `kintsugi policy`: shows and changes the scan and heal policies.
-@Command(
-    name = "policy",
-    mixinStandardHelpOptions = true,
-    synopsisSubcommandLabel = "COMMAND",
-    description = "Shows and changes policies.")
+@Command(name = "policy", description = "Shows and changes policies.")
 public final class PolicyCommand extends Subcommand {
-  @Command(mixinStandardHelpOptions = true, description = "Shows or changes the scan policy.")
+  @Command(description = "Shows or changes the scan policy.")
   int scan(
       @Option(
               names = "--set",
@@ -27,7 +23,7 @@ public final class PolicyCommand extends Subcommand {
     return showOrUpdate("scan", changes);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows or changes the heal policy.")
+  @Command(description = "Shows or changes the heal policy.")
   int heal(
       @Option(
               names = "--set",

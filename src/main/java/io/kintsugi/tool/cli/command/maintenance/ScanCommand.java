@@ -2,7 +2,6 @@ package io.kintsugi.tool.cli.command.maintenance;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kintsugi.tool.cli.command.CommandContext;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.connection.QueryString;
@@ -17,12 +16,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi scan`: starts, inspects, pauses, resumes and cancels scans.
+/// `kintsugi scan`: starts and inspects scans.
 @Command(
     name = "scan",
-    mixinStandardHelpOptions = true,
-    synopsisSubcommandLabel = "COMMAND",
-    description = "Starts, shows and controls scans.")
+    description = "Starts and shows scans. 'kintsugi tasks' pauses and cancels them.")
 public final class ScanCommand extends Subcommand {
 
   private TaskCommandSupport tasks() {
@@ -31,10 +28,10 @@ public final class ScanCommand extends Subcommand {
 
   /// A scan that could not check every shard counts as failed.
   static int exitCode(JsonNode scan) {
-    return scan.path("complete").asBoolean() ? CommandContext.EXIT_OK : CommandContext.EXIT_FAILED;
+    return exitCodeFor(scan.path("complete").asBoolean());
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Starts a scan.")
+  @Command(description = "Starts a scan.")
   int start(
       @Option(
               names = "--strategy",
@@ -145,45 +142,31 @@ public final class ScanCommand extends Subcommand {
     return strategy.has("targets") ? "Targeted" : "Full";
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows a scan's progress and issues.")
+  @Command(description = "Shows a scan's progress and issues.")
   int status(
       @Parameters(paramLabel = "SCAN") String id,
       @Option(names = "--watch", description = "Waits until the scan ends.") boolean watch) {
     return tasks().status(id, watch);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists scans, newest first.")
+  @Command(description = "Lists scans, newest first.")
   int list(
       @Option(names = "--status", description = "Filters by status.") @Nullable String status) {
     var data = api().get("/admin/scan" + new QueryString().add("status", status));
-    var table = new TextTable("SCAN", "STATUS", "STRATEGY", "MODE", "DONE", "OBJECTS", "ISSUES");
-    for (var scan : data.path("scans")) {
-      var progress = scan.path("progress");
-      table.row(
-          scan.path("scan_id").asText(),
-          scan.path("status").asText() + (scan.hasNonNull("warning") ? ", incomplete" : ""),
-          scan.path("strategy").asText("-"),
-          scan.path("mode").asText("-"),
-          percent(progress),
-          progress.path("objects_scanned").asText("-"),
-          progress.path("issues_detected").asText("-"));
-    }
+    var table =
+        TextTable.of(data.path("scans"))
+            .column("SCAN", "scan_id")
+            .column(
+                "STATUS",
+                scan ->
+                    scan.path("status").asText()
+                        + (scan.hasNonNull("warning") ? ", incomplete" : ""))
+            .column("STRATEGY", "strategy")
+            .column("MODE", "mode")
+            .column("DONE", scan -> percent(scan.path("progress")))
+            .column("OBJECTS", "progress/objects_scanned")
+            .column("ISSUES", "progress/issues_detected");
     return printTable(data, table, "No scans. Start one with 'kintsugi scan start'.");
-  }
-
-  @Command(mixinStandardHelpOptions = true, description = "Pauses a scan.")
-  int pause(@Parameters(paramLabel = "SCAN") String id) {
-    return tasks().control(id, "pause");
-  }
-
-  @Command(mixinStandardHelpOptions = true, description = "Resumes a paused scan.")
-  int resume(@Parameters(paramLabel = "SCAN") String id) {
-    return tasks().control(id, "resume");
-  }
-
-  @Command(mixinStandardHelpOptions = true, description = "Cancels a scan.")
-  int cancel(@Parameters(paramLabel = "SCAN") String id) {
-    return tasks().control(id, "cancel");
   }
 
   private static String percent(JsonNode progress) {
@@ -212,14 +195,14 @@ public final class ScanCommand extends Subcommand {
     if (scan.path("issues").isEmpty()) {
       return;
     }
-    var table = new TextTable("SEVERITY", "ISSUE", "OBJECT", "DESCRIPTION");
-    for (var issue : scan.path("issues")) {
-      table.row(
-          issue.path("severity").asText(),
-          issue.path("issue_type").asText(),
-          issue.path("bucket").asText() + "/" + issue.path("object").asText(),
-          issue.path("description").asText());
-    }
+    var table =
+        TextTable.of(scan.path("issues"))
+            .column("SEVERITY", "severity")
+            .column("ISSUE", "issue_type")
+            .column(
+                "OBJECT",
+                issue -> issue.path("bucket").asText() + "/" + issue.path("object").asText())
+            .column("DESCRIPTION", "description");
     table.print(out, "  ");
   }
 
@@ -228,36 +211,33 @@ public final class ScanCommand extends Subcommand {
       return;
     }
     var table =
-        new TextTable(
-            "ORIGIN",
-            "STATUS",
-            "MARKER",
-            "WRITABLE",
-            "FREE",
-            "INODES",
-            "PROBE",
-            "I/O ERRORS",
-            "SMART",
-            "REASON");
-    for (var device : scan.path("devices")) {
-      table.row(
-          device.path("origin").asText(),
-          device.path("status").asText(),
-          device.path("marker").asText("-"),
-          device.hasNonNull("writable")
-              ? (device.path("writable").asBoolean() ? "yes" : "no")
-              : "-",
-          device.hasNonNull("free_bytes")
-              ? UnitFormat.bytes(device.path("free_bytes").asLong())
-              : "-",
-          device.path("free_inodes").asText("-"),
-          device.hasNonNull("probe_latency_ms")
-              ? String.format(Locale.ROOT, "%.1f ms", device.path("probe_latency_ms").asDouble())
-              : "-",
-          device.path("io_errors").asText("-"),
-          device.path("smart").asText(),
-          device.path("reason").asText(""));
-    }
+        TextTable.of(scan.path("devices"))
+            .column("ORIGIN", "origin")
+            .column("STATUS", "status")
+            .column("MARKER", "marker")
+            .column(
+                "WRITABLE",
+                device ->
+                    device.hasNonNull("writable")
+                        ? (device.path("writable").asBoolean() ? "yes" : "no")
+                        : "-")
+            .column(
+                "FREE",
+                device ->
+                    device.hasNonNull("free_bytes")
+                        ? UnitFormat.bytes(device.path("free_bytes").asLong())
+                        : "-")
+            .column("INODES", "free_inodes")
+            .column(
+                "PROBE",
+                device ->
+                    device.hasNonNull("probe_latency_ms")
+                        ? String.format(
+                            Locale.ROOT, "%.1f ms", device.path("probe_latency_ms").asDouble())
+                        : "-")
+            .column("I/O ERRORS", "io_errors")
+            .column("SMART", "smart")
+            .column("REASON", device -> device.path("reason").asText(""));
     table.print(out, "  ");
   }
 }

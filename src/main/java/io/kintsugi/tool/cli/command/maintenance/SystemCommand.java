@@ -1,22 +1,21 @@
 package io.kintsugi.tool.cli.command.maintenance;
 
 import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.access.AuditCommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TextTable;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/// `kintsugi system`: starts and stops background scanning and healing, and lists the verticles.
+/// `kintsugi system`: inspects the node, and starts and stops background scanning and healing.
 @Command(
     name = "system",
-    mixinStandardHelpOptions = true,
-    synopsisSubcommandLabel = "COMMAND",
-    description = "Starts and stops scanning and healing.")
+    subcommands = AuditCommand.class,
+    description = "Inspects the node, and starts and stops scanning and healing.")
 public final class SystemCommand extends Subcommand {
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Starts scanning and healing, or updates their settings.")
+  @Command(description = "Starts scanning and healing, or updates their settings.")
   int start(
       @Option(
               names = "--set",
@@ -28,20 +27,61 @@ public final class SystemCommand extends Subcommand {
         api().post("/admin/system/start", body), "Scanning and healing are running.");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Stops scanning and healing. Reads and writes continue.")
+  @Command(description = "Stops scanning and healing. Reads and writes continue.")
   int stop() {
     return printMessage(
         api().post("/admin/system/stop", null),
         "Scanning and healing are stopped. Resume them with 'kintsugi system start'.");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Lists the components (Vert.x verticles) of the node.")
+  @Command(description = "Lists the components (Vert.x verticles) of the node.")
   int verticles() {
     var data = api().get("/admin/verticles");
     return printTable(data, TextTable.ofObjects(data.path("verticles")));
+  }
+
+  @Command(description = "Shows component health; fails if the node is unhealthy.")
+  int health() {
+    var data = api().getHealth("/api/v1/health");
+    var status = data.path("status").asText();
+    var table = new TextTable("COMPONENT", "STATUS", "MESSAGE").row("overall", status, "-");
+    for (var component : data.path("components").properties()) {
+      var health = component.getValue();
+      table.row(
+          component.getKey(), health.path("status").asText(), health.path("message").asText("-"));
+    }
+    data.path("absent").forEach(name -> table.row(name.asText(), "absent", "-"));
+    printTable(data, table);
+    return exitCodeFor(status.equals("healthy") || status.equals("degraded"));
+  }
+
+  @Command(description = "Shows the state of the catalog and its journal.")
+  int catalog() {
+    return printFields(api().get("/admin/catalog"));
+  }
+
+  @Command(description = "Shows statistics of the offline cache.")
+  int cache() {
+    return printFields(api().get("/api/v1/cache"));
+  }
+
+  @Command(description = "Shows and sets the log level of each feature.")
+  int logging(
+      @Option(
+              names = "--set",
+              paramLabel = "FEATURE=LEVEL",
+              description = "Sets a level: trace, debug, info, warn, error or off.")
+          @Nullable Map<String, String> changes) {
+    var body = AdminApiClient.object();
+    if (changes != null) {
+      changes.forEach(body.putObject("levels")::put);
+    }
+    var data =
+        changes == null ? api().get("/admin/logging") : api().put("/admin/logging", body, null);
+    var table = new TextTable("FEATURE", "LEVEL");
+    for (var level : data.path("levels").properties()) {
+      table.row(level.getKey(), level.getValue().asText());
+    }
+    return printTable(data, table);
   }
 }

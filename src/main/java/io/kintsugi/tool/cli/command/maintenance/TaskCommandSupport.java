@@ -8,7 +8,7 @@ import java.io.PrintStream;
 import java.util.function.BiConsumer;
 import java.util.function.ToIntFunction;
 
-/// The status, watch and control logic shared by the `scan` and `heal` commands.
+/// The status and watch logic shared by the `scan` and `heal` commands.
 ///
 /// @param kind the path segment after `/admin/`
 /// @param exitCode maps a finished task to the process exit code
@@ -27,12 +27,6 @@ record TaskCommandSupport(
     }
     var data = root.api().get("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/status");
     return root.print(data, () -> printer.accept(root.out(), data));
-  }
-
-  int control(String id, String action) {
-    var data =
-        root.api().post("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/" + action, null);
-    return root.print(data, () -> root.out().printf("%s %s%n", id, data.path("status").asText()));
   }
 
   private int follow(String id) {

@@ -1,12 +1,11 @@
 package io.kintsugi.tool.cli.command.monitoring;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.TextTable;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -14,10 +13,11 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi alerts`: lists, creates, acknowledges and resolves alerts.
-@Command(name = "alerts", mixinStandardHelpOptions = true, description = "Manages alerts.")
-public final class AlertsCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/monitoring/alerts";
-
+@Command(
+    name = "alerts",
+    subcommands = {RulesCommand.class, SilencesCommand.class, ChannelsCommand.class},
+    description = "Manages alerts and their rules, silences and channels.")
+public final class AlertsCommand extends CollectionCommand {
   static final class AlertFilter {
     @Option(
         names = "--state",
@@ -65,40 +65,37 @@ public final class AlertsCommand extends Subcommand implements Callable<Integer>
     }
   }
 
+  public AlertsCommand() {
+    super("/api/v1/monitoring/alerts");
+  }
+
   @Override
-  public Integer call() {
+  protected int list() {
     return list(new AlertFilter());
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Lists alerts, newest first (the default).")
+  @Command(description = "Lists alerts, newest first (the default).")
   int list(@Mixin AlertFilter filter) {
-    var data = api().get(PATH + filter.toQuery());
+    var data = api().get(path() + filter.toQuery());
     if (data.path("alerts").isEmpty()) {
       return printMessage(data, filter.state.equals("firing") ? "No firing alerts." : "No alerts.");
     }
-    var table = new TextTable("ALERT", "SEVERITY", "STATE", "SINCE", "TITLE");
-    for (var alert : data.path("alerts")) {
-      table.row(
-          alert.path("id").asText(),
-          alert.path("severity").asText(),
-          state(alert),
-          alert.path("created_at").asText(),
-          MonitoringOutput.text(alert, "title"));
-    }
-    return root()
-        .print(
-            data,
-            () -> {
-              table.print(out(), "");
-              if (data.hasNonNull("next_after")) {
-                out()
-                    .println(
-                        "More alerts follow; continue with --after "
-                            + data.path("next_after").asText());
-              }
-            });
+    var table =
+        TextTable.of(data.path("alerts"))
+            .column("ALERT", "id")
+            .column("SEVERITY", "severity")
+            .column("STATE", AlertsCommand::state)
+            .column("SINCE", "created_at")
+            .column("TITLE", "title");
+    return printResult(
+        data,
+        () -> {
+          table.print(out(), "");
+          if (data.hasNonNull("next_after")) {
+            println(
+                "More alerts follow; continue with --after " + data.path("next_after").asText());
+          }
+        });
   }
 
   private static String state(JsonNode alert) {
@@ -109,14 +106,12 @@ public final class AlertsCommand extends Subcommand implements Callable<Integer>
         + (alert.path("no_data").asBoolean() ? ", no data" : "");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows an alert and what to do about it.")
+  @Command(description = "Shows an alert and what to do about it.")
   int show(@Parameters(paramLabel = "ALERT") String id) {
-    return printFields(api().get(alertPath(id)));
+    return printFields(api().get(path(id)));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Raises an alert that fires until it is resolved by hand.")
+  @Command(description = "Raises an alert that fires until it is resolved by hand.")
   int add(
       @Parameters(paramLabel = "TITLE") String title,
       @Option(
@@ -140,26 +135,20 @@ public final class AlertsCommand extends Subcommand implements Callable<Integer>
             .put("source", source)
             .put("message", message);
     MonitoringOutput.putLabels(body, "labels", labels);
-    return report("Raised", api().post(PATH, body));
+    return report("Raised", api().post(path(), body));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Stops the reminders for an alert.")
+  @Command(description = "Stops the reminders for an alert.")
   int acknowledge(@Parameters(paramLabel = "ALERT") String id) {
-    return report("Acknowledged", api().post(alertPath(id) + "/acknowledge", null));
+    return report("Acknowledged", api().post(path(id) + "/acknowledge", null));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Ends an alert. Its rule raises a new one if the problem persists.")
+  @Command(description = "Ends an alert. Its rule raises a new one if the problem persists.")
   int resolve(@Parameters(paramLabel = "ALERT") String id) {
-    return report("Resolved", api().post(alertPath(id) + "/resolve", null));
+    return report("Resolved", api().post(path(id) + "/resolve", null));
   }
 
   private int report(String verb, JsonNode alert) {
     return printMessage(alert, verb + " alert " + alert.path("id").asText());
-  }
-
-  private static String alertPath(String id) {
-    return PATH + "/" + AdminApiClient.escape(id);
   }
 }

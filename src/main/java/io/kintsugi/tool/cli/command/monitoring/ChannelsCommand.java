@@ -1,48 +1,29 @@
 package io.kintsugi.tool.cli.command.monitoring;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.support.CliException;
-import java.io.IOException;
-import java.nio.file.Files;
+import io.kintsugi.tool.cli.support.InputFiles;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi channels`: manages and tests notification channels.
-@Command(
-    name = "channels",
-    mixinStandardHelpOptions = true,
-    description = "Manages notification channels.")
-public final class ChannelsCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/monitoring/channels";
-
-  static final class ChannelOptions {
+/// `kintsugi alerts channels`: manages and tests notification channels.
+@Command(name = "channels", description = "Manages notification channels.")
+public final class ChannelsCommand extends CollectionCommand {
+  static final class ChannelOptions extends EndpointOptions {
     @Parameters(paramLabel = "CHANNEL")
     private String name = "";
 
-    @Option(names = "--type", description = "webhook, email or alertmanager.")
+    @Option(names = "--type", description = "webhook, email, or alertmanager with its base URL.")
     private @Nullable String type;
-
-    @Option(
-        names = "--endpoint",
-        paramLabel = "URL",
-        description = "The webhook's URL or Alertmanager's base URL.")
-    private @Nullable String endpoint;
-
-    @Option(
-        names = "--endpoint-file",
-        paramLabel = "FILE",
-        description = "Reads the URL from a file; use it if the URL contains a token.")
-    private @Nullable Path endpointFile;
 
     @Option(
         names = "--secret-file",
@@ -94,15 +75,12 @@ public final class ChannelsCommand extends Subcommand implements Callable<Intege
     private @Nullable Boolean enabled;
 
     ObjectNode toJson() {
-      if (endpoint != null && endpointFile != null) {
-        throw new CliException("USAGE", "--endpoint and --endpoint-file exclude each other");
-      }
       var body =
           AdminApiClient.object()
               .put("name", name)
               .put("type", type)
-              .put("url", endpointFile == null ? endpoint : read(endpointFile))
-              .put("secret", secretFile == null ? null : read(secretFile))
+              .put("url", url())
+              .put("secret", secretFile == null ? null : InputFiles.readSecret(secretFile))
               .put("username", username)
               .put("smtp_host", smtpHost)
               .put("smtp_port", smtpPort)
@@ -114,64 +92,52 @@ public final class ChannelsCommand extends Subcommand implements Callable<Intege
       MonitoringOutput.putLabels(body, "matchers", matchers);
       return body;
     }
+  }
 
-    static String read(Path file) {
-      try {
-        return Files.readString(file).strip();
-      } catch (IOException e) {
-        throw CliException.fileError("USAGE", "read", file, e);
-      }
-    }
+  public ChannelsCommand() {
+    super("/api/v1/monitoring/channels");
   }
 
   @Override
-  public Integer call() {
-    return list();
-  }
-
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Lists channels and the state of their deliveries (the default).")
-  int list() {
-    var data = api().get(PATH);
+  @Command(description = "Lists channels and the state of their deliveries (the default).")
+  protected int list() {
+    var data = api().get(path());
     var table =
-        new TextTable("CHANNEL", "TYPE", "SERVER", "ENABLED", "PENDING", "FAILED", "LAST ERROR");
-    for (var channel : data.path("channels")) {
-      table.row(
-          channel.path("name").asText(),
-          channel.path("type").asText(),
-          MonitoringOutput.text(channel, channel.has("endpoint") ? "endpoint" : "smtp_host"),
-          channel.path("enabled").asBoolean() ? "yes" : "no",
-          channel.path("pending").asText(),
-          channel.path("failed").asText(),
-          MonitoringOutput.text(channel, "last_error"));
-    }
+        TextTable.of(data.path("channels"))
+            .column("CHANNEL", "name")
+            .column("TYPE", "type")
+            .column(
+                "SERVER",
+                channel ->
+                    MonitoringOutput.text(
+                        channel, channel.has("endpoint") ? "endpoint" : "smtp_host"))
+            .column("ENABLED", channel -> channel.path("enabled").asBoolean() ? "yes" : "no")
+            .column("PENDING", "pending")
+            .column("FAILED", "failed")
+            .column("LAST ERROR", "last_error");
     return printTable(
-        data, table, "No channels, so alerts notify no one. Add one with 'channels add'.");
+        data, table, "No channels, so alerts notify no one. Add one with 'alerts channels add'.");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows a channel.")
+  @Command(description = "Shows a channel.")
   int show(@Parameters(paramLabel = "CHANNEL") String name) {
-    return printFields(api().get(channelPath(name)));
+    return printFields(api().get(path(name)));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Creates a channel. Requires --type.")
+  @Command(description = "Creates a channel. Requires --type.")
   int add(@Mixin ChannelOptions options) {
-    return printMessage(api().post(PATH, options.toJson()), "Added channel " + options.name);
+    return printMessage(api().post(path(), options.toJson()), "Added channel " + options.name);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Changes the given settings of a channel.")
+  @Command(description = "Changes the given settings of a channel.")
   int set(@Mixin ChannelOptions options) {
     return printMessage(
-        api().patch(channelPath(options.name), options.toJson()),
-        "Changed channel " + options.name);
+        api().patch(path(options.name), options.toJson()), "Changed channel " + options.name);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Sends a test notification.")
+  @Command(description = "Sends a test notification.")
   int test(@Parameters(paramLabel = "CHANNEL") String name) {
-    var result = api().post(channelPath(name) + "/test", null);
+    var result = api().post(path(name) + "/test", null);
     if (!result.path("delivered").asBoolean()) {
       throw new CliException(
           "NOT_DELIVERED",
@@ -180,14 +146,8 @@ public final class ChannelsCommand extends Subcommand implements Callable<Intege
     return printMessage(result, "Delivered a test notification to " + name);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Deletes a channel and its undelivered notifications.")
+  @Command(description = "Deletes a channel and its undelivered notifications.")
   int remove(@Parameters(paramLabel = "CHANNEL") String name) {
-    return printMessage(api().delete(channelPath(name)), "Removed channel " + name);
-  }
-
-  private static String channelPath(String name) {
-    return PATH + "/" + AdminApiClient.escape(name);
+    return printMessage(api().delete(path(name)), "Removed channel " + name);
   }
 }

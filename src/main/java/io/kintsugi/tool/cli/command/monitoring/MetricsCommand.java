@@ -17,16 +17,17 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi metrics`: shows the node's metrics.
-@Command(name = "metrics", mixinStandardHelpOptions = true, description = "Shows metrics.")
+@Command(
+    name = "metrics",
+    subcommands = WorkersCommand.class,
+    description = "Shows metrics, and manages the workers that store them.")
 public final class MetricsCommand extends Subcommand implements Callable<Integer> {
   @Override
   public Integer call() {
     return list(null, null);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Lists metrics over a period (the default).")
+  @Command(description = "Lists metrics over a period (the default).")
   int list(
       @Parameters(paramLabel = "METRIC", arity = "0..*", description = "Default: all.")
           @Nullable List<String> names,
@@ -44,9 +45,7 @@ public final class MetricsCommand extends Subcommand implements Callable<Integer
     return printTable(data, table);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Shows current system, storage, task, API and hardware metrics.")
+  @Command(description = "Shows current system, storage, task, API and hardware metrics.")
   int show() {
     var data = api().get("/api/v1/monitoring/metrics");
     var table = new TextTable("GROUP", "METRIC", "VALUE");
@@ -61,15 +60,19 @@ public final class MetricsCommand extends Subcommand implements Callable<Integer
     return printTable(data, table);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Prints all metrics in Prometheus text format.")
+  @Command(description = "Prints all metrics in Prometheus text format.")
   int export() {
     var text = api().getText("/metrics/prometheus");
-    return root().print(AdminApiClient.object().put("prometheus", text), () -> out().print(text));
+    return printResult(AdminApiClient.object().put("prometheus", text), () -> out().print(text));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows the history of a metric.")
+  @Command(description = "Lists the metrics that have a history, which alert rules can use.")
+  int names() {
+    var data = api().get("/api/v1/monitoring/metric-names");
+    return printResult(data, () -> data.path("names").forEach(name -> println(name.asText())));
+  }
+
+  @Command(description = "Shows the history of a metric.")
   int history(
       @Parameters(paramLabel = "METRIC", description = "A Prometheus name.") String metric,
       @Option(names = "--period", description = "Up to 24h; default: 1h.") @Nullable String period,
@@ -106,12 +109,13 @@ public final class MetricsCommand extends Subcommand implements Callable<Integer
     if (data.path("truncated").asBoolean()) {
       err().println("kintsugi: more series match; select some with --label");
     }
-    return printTable(data, table, MonitoringOutput.noValues(metric));
+    return printTable(
+        data,
+        table,
+        "No values of " + metric + " in this period. 'kintsugi metrics names' lists the names.");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Aggregates a stored metric. Kintsugi's own are named kintsugi.METRIC.")
+  @Command(description = "Aggregates a stored metric. Kintsugi's own are named kintsugi.METRIC.")
   int query(
       @Parameters(index = "0", paramLabel = "METRIC") String metric,
       @Parameters(

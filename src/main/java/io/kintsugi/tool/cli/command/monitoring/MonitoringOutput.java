@@ -20,10 +20,6 @@ final class MonitoringOutput {
     return printable(pairs.toString());
   }
 
-  static String noValues(String metric) {
-    return "No values of " + metric + " in this period. 'kintsugi rules metrics' lists the names.";
-  }
-
   static String text(JsonNode object, String field) {
     return object.hasNonNull(field) ? printable(object.path(field).asText()) : "-";
   }

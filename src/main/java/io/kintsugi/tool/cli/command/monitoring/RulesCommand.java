@@ -2,34 +2,27 @@ package io.kintsugi.tool.cli.command.monitoring;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
-import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi rules`: manages and tries out alert rules.
-@Command(name = "rules", mixinStandardHelpOptions = true, description = "Manages alert rules.")
-public final class RulesCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/monitoring/rules";
-  private static final int MAX_POINTS = 1_000;
-
+/// `kintsugi alerts rules`: manages and tries out alert rules.
+@Command(name = "rules", description = "Manages alert rules.")
+public final class RulesCommand extends CollectionCommand {
   static final class RuleOptions {
     @Parameters(paramLabel = "RULE")
     private String name = "";
 
-    @Option(names = "--metric", description = "A name from 'kintsugi rules metrics'.")
+    @Option(names = "--metric", description = "A name from 'kintsugi metrics names'.")
     private @Nullable String metric;
 
     @Option(
@@ -144,23 +137,21 @@ public final class RulesCommand extends Subcommand implements Callable<Integer> 
     }
   }
 
-  @Override
-  public Integer call() {
-    return list();
+  public RulesCommand() {
+    super("/api/v1/monitoring/rules");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists rules (the default).")
-  int list() {
-    var data = api().get(PATH);
-    var table = new TextTable("RULE", "SEVERITY", "CONDITION", "FOR", "ENABLED");
-    for (var rule : data.path("rules")) {
-      table.row(
-          rule.path("name").asText(),
-          rule.path("severity").asText(),
-          condition(rule),
-          rule.path("for").asText(),
-          rule.path("enabled").asBoolean() ? "yes" : "no");
-    }
+  @Override
+  @Command(description = "Lists rules (the default).")
+  protected int list() {
+    var data = api().get(path());
+    var table =
+        TextTable.of(data.path("rules"))
+            .column("RULE", "name")
+            .column("SEVERITY", "severity")
+            .column("CONDITION", RulesCommand::condition)
+            .column("FOR", "for")
+            .column("ENABLED", rule -> rule.path("enabled").asBoolean() ? "yes" : "no");
     return printTable(data, table);
   }
 
@@ -182,102 +173,56 @@ public final class RulesCommand extends Subcommand implements Callable<Integer> 
     return ValueFormat.number(value.doubleValue());
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows a rule.")
+  @Command(description = "Shows a rule.")
   int show(@Parameters(paramLabel = "RULE") String name) {
-    return printFields(api().get(rulePath(name)));
+    return printFields(api().get(path(name)));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Creates a rule. Requires --metric, and --above or --below.")
+  @Command(description = "Creates a rule. Requires --metric, and --above or --below.")
   int add(@Mixin RuleOptions options) {
-    var rule = api().post(PATH, options.toJson());
+    var rule = api().post(path(), options.toJson());
     return printMessage(rule, "Added rule " + options.name + ": " + condition(rule));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Changes the given settings of a rule.")
+  @Command(description = "Changes the given settings of a rule.")
   int set(@Mixin RuleOptions options) {
-    var rule = api().patch(rulePath(options.name), options.toJson());
+    var rule = api().patch(path(options.name), options.toJson());
     return printMessage(rule, "Changed rule " + options.name + ": " + condition(rule));
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description = "Shows which series a new or changed rule would alert on, without storing it.")
   int test(@Mixin RuleOptions options) {
-    var data = api().post(PATH + "/dry-run", options.toJson());
-    var table = new TextTable("SERIES", "VALUE", "ALERT");
-    for (var series : data.path("series")) {
-      table.row(
-          MonitoringOutput.labels(series.path("labels")),
-          number(series.path("value")),
-          series.path("breaching").asBoolean() ? MonitoringOutput.text(series, "title") : "-");
-    }
-    return root()
-        .print(
-            data,
-            () -> {
-              table.print(out(), "");
-              out()
-                  .printf(
-                      "%d of %d series would alert.%n",
-                      data.path("breaching").asInt(), data.path("selected").asInt());
-            });
+    var data = api().post(path() + "/dry-run", options.toJson());
+    var table =
+        TextTable.of(data.path("series"))
+            .column("SERIES", series -> MonitoringOutput.labels(series.path("labels")))
+            .column("VALUE", series -> number(series.path("value")))
+            .column(
+                "ALERT",
+                series ->
+                    series.path("breaching").asBoolean()
+                        ? MonitoringOutput.text(series, "title")
+                        : "-");
+    return printResult(
+        data,
+        () -> {
+          table.print(out(), "");
+          out()
+              .printf(
+                  "%d of %d series would alert.%n",
+                  data.path("breaching").asInt(), data.path("selected").asInt());
+        });
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Deletes a rule and resolves its alerts.")
+  @Command(description = "Deletes a rule and resolves its alerts.")
   int remove(@Parameters(paramLabel = "RULE") String name) {
-    return printMessage(api().delete(rulePath(name)), "Removed rule " + name);
+    return printMessage(api().delete(path(name)), "Removed rule " + name);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Gives a built-in rule its defaults.")
+  @Command(description = "Gives a built-in rule its defaults.")
   int reset(@Parameters(paramLabel = "RULE") String name) {
-    var rule = api().post(rulePath(name) + "/reset", AdminApiClient.object());
+    var rule = api().post(path(name) + "/reset", AdminApiClient.object());
     return printMessage(rule, "Reset rule " + name + ": " + condition(rule));
-  }
-
-  @Command(mixinStandardHelpOptions = true, description = "Lists the metrics that rules can use.")
-  int metrics() {
-    var data = api().get("/api/v1/monitoring/metric-names");
-    return root()
-        .print(data, () -> data.path("names").forEach(name -> out().println(name.asText())));
-  }
-
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Summarizes a metric's recent values, to help choose a threshold.")
-  int history(
-      @Parameters(paramLabel = "METRIC") String metric,
-      @Option(
-              names = "--period",
-              paramLabel = "DURATION",
-              description = "At most 24h (default: 1h).")
-          @Nullable String period,
-      @Option(names = "--rate", description = "Shows a counter's increase per second.")
-          boolean rate) {
-    var query =
-        new QueryString()
-            .add("metric", metric)
-            .add("period", period)
-            .add("rate", rate)
-            .add("points", MAX_POINTS);
-    var data = api().get("/api/v1/monitoring/series" + query);
-    var table = new TextTable("SERIES", "MIN", "MAX", "LAST");
-    for (var series : data.path("series")) {
-      var values = series.path("points").valueStream().map(point -> point.path(1)).toList();
-      if (!values.isEmpty()) {
-        var order = Comparator.comparingDouble(JsonNode::doubleValue);
-        table.row(
-            MonitoringOutput.labels(series.path("labels")),
-            number(Collections.min(values, order)),
-            number(Collections.max(values, order)),
-            number(values.getLast()));
-      }
-    }
-    return printTable(data, table, MonitoringOutput.noValues(metric));
-  }
-
-  private static String rulePath(String name) {
-    return PATH + "/" + AdminApiClient.escape(name);
   }
 }

@@ -1,49 +1,37 @@
 package io.kintsugi.tool.cli.command.monitoring;
 
-import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TextTable;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi silences`: suppresses notifications for a period.
-@Command(
-    name = "silences",
-    mixinStandardHelpOptions = true,
-    description = "Manages silences, which suppress notifications.")
-public final class SilencesCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/monitoring/silences";
-
-  @Override
-  public Integer call() {
-    return list();
+/// `kintsugi alerts silences`: suppresses notifications for a period.
+@Command(name = "silences", description = "Manages silences, which suppress notifications.")
+public final class SilencesCommand extends CollectionCommand {
+  public SilencesCommand() {
+    super("/api/v1/monitoring/silences");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Lists current and future silences (the default).")
-  int list() {
-    var data = api().get(PATH);
-    var table = new TextTable("SILENCE", "MATCHERS", "STARTS", "ENDS", "BY", "COMMENT");
-    for (var silence : data.path("silences")) {
-      table.row(
-          silence.path("id").asText(),
-          MonitoringOutput.labels(silence.path("matchers")),
-          silence.path("starts_at").asText(),
-          silence.path("ends_at").asText(),
-          MonitoringOutput.text(silence, "created_by"),
-          MonitoringOutput.text(silence, "comment"));
-    }
+  @Override
+  @Command(description = "Lists current and future silences (the default).")
+  protected int list() {
+    var data = api().get(path());
+    var table =
+        TextTable.of(data.path("silences"))
+            .column("SILENCE", "id")
+            .column("MATCHERS", silence -> MonitoringOutput.labels(silence.path("matchers")))
+            .column("STARTS", "starts_at")
+            .column("ENDS", "ends_at")
+            .column("BY", "created_by")
+            .column("COMMENT", "comment");
     return printTable(data, table, "No silences.");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Silences the alerts that have all given labels.")
+  @Command(description = "Silences the alerts that have all given labels.")
   int add(
       @Parameters(
               paramLabel = "LABEL=VALUE",
@@ -69,16 +57,15 @@ public final class SilencesCommand extends Subcommand implements Callable<Intege
             .put("starts_at", startsAt)
             .put("comment", comment);
     MonitoringOutput.putLabels(body, "matchers", matchers);
-    var silence = api().post(PATH, body);
+    var silence = api().post(path(), body);
     return printMessage(
         silence,
         "Added silence %s until %s"
             .formatted(silence.path("id").asText(), silence.path("ends_at").asText()));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Ends a silence.")
+  @Command(description = "Ends a silence.")
   int remove(@Parameters(paramLabel = "SILENCE") String id) {
-    return printMessage(
-        api().delete(PATH + "/" + AdminApiClient.escape(id)), "Removed silence " + id);
+    return printMessage(api().delete(path(id)), "Removed silence " + id);
   }
 }

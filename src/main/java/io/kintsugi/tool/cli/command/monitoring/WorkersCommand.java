@@ -1,29 +1,22 @@
 package io.kintsugi.tool.cli.command.monitoring;
 
-import io.kintsugi.tool.cli.command.Subcommand;
-import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.output.TextTable;
 import java.util.ArrayList;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi workers`: lists and removes analytics workers.
-@Command(
-    name = "workers",
-    mixinStandardHelpOptions = true,
-    description = "Manages analytics workers.")
-public final class WorkersCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/analytics/workers";
-
-  @Override
-  public Integer call() {
-    return list();
+/// `kintsugi metrics workers`: lists and removes analytics workers.
+@Command(name = "workers", description = "Manages analytics workers.")
+public final class WorkersCommand extends CollectionCommand {
+  public WorkersCommand() {
+    super("/api/v1/analytics/workers");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists the workers (the default).")
-  int list() {
-    var data = api().get(PATH);
+  @Override
+  @Command(description = "Lists the workers (the default).")
+  protected int list() {
+    var data = api().get(path());
     var table = new TextTable("ID", "STATUS", "SIZE", "FREE", "PARTITIONS");
     for (var worker : data.path("workers")) {
       var roles = new ArrayList<String>();
@@ -40,12 +33,12 @@ public final class WorkersCommand extends Subcommand implements Callable<Integer
     return printTable(data, table, "No workers.");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Moves a worker's replicas to the others.")
+  @Command(description = "Moves a worker's replicas to the others.")
   int remove(@Parameters(paramLabel = "ID") String id) {
     return printMessage(
-        api().delete(PATH + "/" + AdminApiClient.escape(id)),
-        "Worker " + id + " is leaving. Stop it once 'kintsugi workers' no longer lists it.");
+        api().delete(path(id)),
+        "Worker "
+            + id
+            + " is leaving. Stop it once 'kintsugi metrics workers' no longer lists it.");
   }
 }

@@ -25,7 +25,6 @@ import picocli.CommandLine.Parameters;
 /// routine work on one of those machines.
 @Command(
     name = "cluster",
-    mixinStandardHelpOptions = true,
     description = "Prepares, founds and maintains the machines of a cluster.")
 public final class ClusterCommand extends Subcommand {
   private static final String NEW_CREDENTIALS =
@@ -46,7 +45,6 @@ public final class ClusterCommand extends Subcommand {
   private static final Set<String> NOTHING_FOUNDED = Set.of("CONFLICT", "NO_NODE", "TLS", "USAGE");
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Writes one directory per machine with its settings, secrets, services and an install"
               + " script. Run it again with the new list to add or replace a machine, or to renew"
@@ -91,7 +89,7 @@ public final class ClusterCommand extends Subcommand {
               .put("directory", result.directory().toString())
               .put("created", result.created());
       plan.machines().forEach(machine -> data.withArray("machines").add(machine.name()));
-      return root().print(data, () -> result.nextSteps().lines().forEach(out()::println));
+      return printResult(data, () -> result.nextSteps().lines().forEach(out()::println));
     } catch (StartupException e) {
       throw new CliException("USAGE", String.valueOf(e.getMessage()), e);
     } catch (IOException e) {
@@ -100,7 +98,6 @@ public final class ClusterCommand extends Subcommand {
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Founds a new, empty store on the blank disks of the running nodes. Never use it to"
               + " recover an existing store.")
@@ -108,25 +105,23 @@ public final class ClusterCommand extends Subcommand {
       @Option(names = "--force", description = "Founds it although some origins cannot be read.")
           boolean force) {
     var data = requestFounding(force);
-    return root()
-        .print(
-            data,
-            () -> {
-              out()
-                  .printf(
-                      data.path("created").asBoolean()
-                          ? "Founded store %s.%n"
-                          : "Store %s already exists.%n",
-                      data.path("cluster_id").asText());
-              printCredentials(data);
-              if (!data.path("created").asBoolean() && !data.hasNonNull("access_key")) {
-                out().println("If its credentials were lost, " + NEW_CREDENTIALS);
-              }
-            });
+    return printResult(
+        data,
+        () -> {
+          out()
+              .printf(
+                  data.path("created").asBoolean()
+                      ? "Founded store %s.%n"
+                      : "Store %s already exists.%n",
+                  data.path("cluster_id").asText());
+          printCredentials(data);
+          if (!data.path("created").asBoolean() && !data.hasNonNull("access_key")) {
+            println("If its credentials were lost, " + NEW_CREDENTIALS);
+          }
+        });
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Shows whether the cluster survives the loss of a machine, even while no node runs. Run it"
               + " as root on any machine.")
@@ -135,7 +130,6 @@ public final class ClusterCommand extends Subcommand {
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Moves the database's primary to the synchronous standby. Run it as root on any machine.")
   int switchover() throws InterruptedException {
@@ -143,7 +137,6 @@ public final class ClusterCommand extends Subcommand {
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Stops this machine's node and database if the cluster can spare them, or starts them"
               + " again. Run it as root.")
@@ -158,7 +151,6 @@ public final class ClusterCommand extends Subcommand {
 
   @Command(
       name = "rebuild-standby",
-      mixinStandardHelpOptions = true,
       description =
           "Replaces this machine's copy of the database with a new one from the primary. Run it as root.")
   int rebuildStandby() throws InterruptedException {
@@ -200,14 +192,14 @@ public final class ClusterCommand extends Subcommand {
 
   private void printCredentials(JsonNode data) {
     if (data.hasNonNull("token") || data.hasNonNull("access_key")) {
-      out().println("administrator credentials, shown only once; store them now:");
+      println("administrator credentials, shown only once; store them now:");
     }
     if (data.hasNonNull("token")) {
-      out().println("  KINTSUGI_TOKEN=" + data.path("token").asText());
+      println("  KINTSUGI_TOKEN=" + data.path("token").asText());
     }
     if (data.hasNonNull("access_key")) {
-      out().println("  AWS_ACCESS_KEY_ID=" + data.path("access_key").asText());
-      out().println("  AWS_SECRET_ACCESS_KEY=" + data.path("secret_key").asText());
+      println("  AWS_ACCESS_KEY_ID=" + data.path("access_key").asText());
+      println("  AWS_SECRET_ACCESS_KEY=" + data.path("secret_key").asText());
     }
   }
 }

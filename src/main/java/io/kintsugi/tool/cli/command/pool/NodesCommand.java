@@ -13,10 +13,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi nodes`: lists, drains and removes the nodes of a cluster.
-@Command(
-    name = "nodes",
-    mixinStandardHelpOptions = true,
-    description = "Lists, drains and removes cluster nodes.")
+@Command(name = "nodes", description = "Lists, drains and removes cluster nodes.")
 public final class NodesCommand extends Subcommand implements Callable<Integer> {
   private static final String YEAR_OF_NO_EXPIRY = "9999";
 
@@ -25,25 +22,22 @@ public final class NodesCommand extends Subcommand implements Callable<Integer> 
     return list();
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Lists the nodes and the database servers (the default).")
+  @Command(description = "Lists the nodes and the database servers (the default).")
   int list() {
     var data = api().get("/api/v1/nodes");
-    return root()
-        .print(
-            data,
-            () -> {
-              printTable(data.path("nodes"));
-              printUpgradeState(data);
-              printDatabaseState(data);
-            });
+    return printResult(
+        data,
+        () -> {
+          printTable(data.path("nodes"));
+          printUpgradeState(data);
+          printDatabaseState(data);
+        });
   }
 
   private void printUpgradeState(JsonNode data) {
     var outdated = data.path("outdated").valueStream().map(JsonNode::asText).toList();
     if (!outdated.isEmpty()) {
-      out().println("Upgrade unfinished. Still on an older build: " + String.join(", ", outdated));
+      println("Upgrade unfinished. Still on an older build: " + String.join(", ", outdated));
     }
     for (var node : data.path("nodes")) {
       var expires = node.path("certificate_expires_at");
@@ -57,7 +51,6 @@ public final class NodesCommand extends Subcommand implements Callable<Integer> 
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Moves all data off the disks of a node; 'kintsugi origins' shows the progress.")
   int drain(
@@ -65,12 +58,10 @@ public final class NodesCommand extends Subcommand implements Callable<Integer> 
       @Option(names = "--cancel", description = "Cancels the drain.") boolean cancel) {
     var body = AdminApiClient.object().put("action", cancel ? "cancel" : "start");
     var data = api().post(nodePath(name) + "/drain", body);
-    return root().print(data, () -> printTable(List.of(data)));
+    return printResult(data, () -> printTable(List.of(data)));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Removes a drained and stopped node with its disks.")
+  @Command(description = "Removes a drained and stopped node with its disks.")
   int remove(
       @Parameters(paramLabel = "NODE") String name,
       @Option(
@@ -82,7 +73,7 @@ public final class NodesCommand extends Subcommand implements Callable<Integer> 
 
   private void printDatabaseState(JsonNode data) {
     if (data.path("stale").asBoolean()) {
-      out().println("warning: the database does not respond; these nodes were registered last");
+      println("warning: the database does not respond; these nodes were registered last");
     }
     if (data.path("database").isObject()) {
       printDatabase(data.path("database"));
@@ -100,25 +91,23 @@ public final class NodesCommand extends Subcommand implements Callable<Integer> 
     out().println();
     hosts.print(out(), "");
     var replication = database.path("replication");
-    var standbys = new TextTable("STANDBY", "ADDRESS", "STATE", "SYNC", "LAG");
-    for (var standby : replication.path("standbys")) {
-      standbys.row(
-          standby.path("application_name").asText(),
-          standby.path("client_address").asText("-"),
-          standby.path("replication_state").asText("unknown"),
-          standby.path("sync_state").asText("unknown"),
-          ValueFormat.format("lag_bytes", standby.path("lag_bytes")));
-    }
+    var standbys =
+        TextTable.of(replication.path("standbys"))
+            .column("STANDBY", "application_name")
+            .column("ADDRESS", "client_address")
+            .column("STATE", standby -> standby.path("replication_state").asText("unknown"))
+            .column("SYNC", standby -> standby.path("sync_state").asText("unknown"))
+            .column("LAG", standby -> ValueFormat.format("lag_bytes", standby.path("lag_bytes")));
     if (!standbys.isEmpty()) {
       out().println();
       standbys.print(out(), "");
     }
     out().println();
     var reason = database.hasNonNull("reason") ? " (" + database.path("reason").asText() + ")" : "";
-    out().println("commits: " + database.path("commits").asText() + reason);
+    println("commits: " + database.path("commits").asText() + reason);
     int missing = replication.path("missing_standbys").asInt();
     if (missing > 0) {
-      out().println("warning: standbys that are not connected: " + missing);
+      println("warning: standbys that are not connected: " + missing);
     }
   }
 

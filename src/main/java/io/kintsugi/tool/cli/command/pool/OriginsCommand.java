@@ -3,8 +3,8 @@ package io.kintsugi.tool.cli.command.pool;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.command.CommandContext;
-import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.command.maintenance.PolicyCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.ProgressBar;
@@ -12,7 +12,7 @@ import io.kintsugi.tool.cli.output.TaskPoller;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.support.CliException;
-import java.io.IOException;
+import io.kintsugi.tool.cli.support.InputFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -20,43 +20,35 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi origins`: inspects and manages storage origins.
-@Command(
-    name = "origins",
-    mixinStandardHelpOptions = true,
-    description = "Shows and manages storage origins.")
-public final class OriginsCommand extends Subcommand implements Callable<Integer> {
-  private static final String PATH = "/api/v1/origins";
-
-  @Override
-  public Integer call() {
-    return list();
+@Command(name = "origins", description = "Shows and manages storage origins.")
+public final class OriginsCommand extends CollectionCommand {
+  public OriginsCommand() {
+    super("/api/v1/origins");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists origins (the default).")
-  int list() {
-    var data = api().get("/api/v1/origins");
+  @Override
+  @Command(description = "Lists origins (the default).")
+  protected int list() {
+    var data = api().get(path());
     var traffic = trafficTable(data.path("origins"));
     if (traffic.isEmpty()) {
       return printTable(data, table(data.path("origins")), "No origins.");
     }
-    return root()
-        .print(
-            data,
-            () -> {
-              table(data.path("origins")).print(out(), "");
-              out().println();
-              out().println("Traffic this month; the budgets limit scans and repairs:");
-              traffic.print(out(), "");
-            });
+    return printResult(
+        data,
+        () -> {
+          table(data.path("origins")).print(out(), "");
+          out().println();
+          println("Traffic this month; the budgets limit scans and repairs:");
+          traffic.print(out(), "");
+        });
   }
 
   private static TextTable trafficTable(Iterable<JsonNode> origins) {
@@ -86,9 +78,9 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     return table;
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows an origin's settings and state.")
+  @Command(description = "Shows an origin's settings and state.")
   int show(@Parameters(paramLabel = "ORIGIN") String id) {
-    var data = api().get(originPath(id));
+    var data = api().get(path(id));
     var omitted =
         new ArrayList<>(List.of("origin_type", "healthy", "avg_latency_ms", "settings.path"));
     if (data.path("capacity").asLong() == 0) {
@@ -98,19 +90,17 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     return printFields(data, omitted.toArray(String[]::new));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Probes an origin now.")
+  @Command(description = "Probes an origin now.")
   int check(@Parameters(paramLabel = "ORIGIN") String id) {
     return printOrigin(post(id, "check"));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows an origin's health details.")
+  @Command(description = "Shows an origin's health details.")
   int health(@Parameters(paramLabel = "ORIGIN") String id) {
-    return printFields(api().get(originPath(id) + "/health"));
+    return printFields(api().get(path(id) + "/health"));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Overrides an origin's measured health: 'force ID unhealthy --for 30m'.")
+  @Command(description = "Overrides an origin's measured health: 'force ID unhealthy --for 30m'.")
   int force(
       @Parameters(index = "0", paramLabel = "ORIGIN") String id,
       @Parameters(
@@ -121,7 +111,7 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
       @Option(names = "--for", description = "Duration, such as 30m.") @Nullable String duration) {
     var body = AdminApiClient.object().put("state", state);
     body.put("for", duration);
-    var data = api().post(originPath(id) + "/health", body);
+    var data = api().post(path(id) + "/health", body);
     var measured = data.path("measured").asText();
     return printMessage(
         data,
@@ -131,47 +121,35 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
             : "Origin %s uses its measured health, which is %s.".formatted(id, measured));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Initializes a blank replacement disk and rebuilds its shards.")
+  @Command(description = "Initializes a blank replacement disk and rebuilds its shards.")
   int replace(@Parameters(paramLabel = "ORIGIN") String id) {
     return printOrigin(post(id, "replace"));
   }
 
-  @Command(
-      name = "leave-safe-mode",
-      mixinStandardHelpOptions = true,
-      description = "Takes an origin out of safe mode.")
+  @Command(name = "leave-safe-mode", description = "Takes an origin out of safe mode.")
   int leaveSafeMode(@Parameters(paramLabel = "ORIGIN") String id) {
     return printOrigin(post(id, "leave-safe-mode"));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Lists origins that are down and anything blocking their rebuild.")
+  @Command(description = "Lists origins that are down and anything blocking their rebuild.")
   int outages() {
     return printOutages(api().get("/api/v1/outages"));
   }
 
   @Command(
       name = "mark-lost",
-      mixinStandardHelpOptions = true,
       description =
           "Marks an unreachable origin as lost and rebuilds its shards elsewhere immediately.")
   int markLost(@Parameters(paramLabel = "ORIGIN") String id) {
     return printOutages(post(id, "mark-lost"));
   }
 
-  @Command(
-      name = "unmark-lost",
-      mixinStandardHelpOptions = true,
-      description = "Reverts 'mark-lost'.")
+  @Command(name = "unmark-lost", description = "Reverts 'mark-lost'.")
   int unmarkLost(@Parameters(paramLabel = "ORIGIN") String id) {
     return printOutages(post(id, "unmark-lost"));
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       modelTransformer = OriginFieldsHelp.class,
       description = "Tests and adds an origin: 'add ID KIND path=/mnt/disk priority=10'.")
   int add(
@@ -179,16 +157,11 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
       @Parameters(index = "1", paramLabel = "KIND", description = "local, nfs, smb, sftp or s3")
           String kind,
       @Parameters(index = "2..*", paramLabel = "FIELD=VALUE") @Nullable Map<String, String> fields,
-      @Option(
-              names = "--credential-file",
-              paramLabel = "NAME=FILE",
-              description =
-                  "Reads a credential, such as password, from a file. It is stored encrypted.")
-          @Nullable Map<String, Path> credentials,
+      @Mixin CredentialFiles credentials,
       @Mixin HostKeyTrustOption trust) {
     var body = body(fields, credentials);
     body.put("id", id).put("origin_type", kind);
-    var origin = trust.send(body, request -> api().post(PATH, request));
+    var origin = trust.send(body, request -> api().post(path(), request));
     int exitCode = printOrigin(origin);
     if (origin.hasNonNull("note")) {
       err().println("kintsugi: " + origin.path("note").asText());
@@ -201,32 +174,28 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       modelTransformer = OriginFieldsHelp.class,
       description = "Updates an origin: 'set ID priority=10 write_enabled=false capacity=500GB'.")
   int set(
       @Parameters(index = "0", paramLabel = "ORIGIN") String id,
       @Parameters(index = "1..*", paramLabel = "FIELD=VALUE") @Nullable Map<String, String> fields,
-      @Option(
-              names = "--credential-file",
-              paramLabel = "NAME=FILE",
-              description = "Reads a credential, such as password, from a file.")
-          @Nullable Map<String, Path> credentials,
+      @Mixin CredentialFiles credentials,
       @Mixin HostKeyTrustOption trust) {
     return printOrigin(
-        trust.send(body(fields, credentials), request -> api().patch(originPath(id), request)));
+        trust.send(body(fields, credentials), request -> api().patch(path(id), request)));
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
-      description = "Stops writes to an origin and moves its data to other origins.")
+      description = {
+        "Stops writes to an origin and moves its data to other origins.",
+        "'kintsugi tasks' pauses and cancels the drain."
+      })
   int drain(
       @Parameters(paramLabel = "ORIGIN") String id,
-      @ArgGroup @Nullable DrainAction action,
+      @Option(names = "--status", description = "Only shows progress.") boolean status,
       @Option(names = "--watch", description = "Waits until the drain ends.") boolean watch) {
-    var path = originPath(id) + "/drain";
-    var body = AdminApiClient.object().put("action", action == null ? "start" : action.name());
-    var data = action != null && action.status ? api().get(path) : api().post(path, body);
+    var path = path(id) + "/drain";
+    var data = status ? api().get(path) : api().post(path, startAction());
     if (!watch) {
       printFields(data);
       return data.hasNonNull("blocked_reason")
@@ -235,70 +204,48 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     }
     var end = awaitDrain(path);
     printFields(end);
-    return end.path("state").asText().equals("drained")
-        ? CommandContext.EXIT_OK
-        : CommandContext.EXIT_FAILED;
+    return exitCodeFor(end.path("state").asText().equals("drained"));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Rebalances data across all origins, or for one origin.")
-  int rebalance(
-      @Parameters(paramLabel = "ORIGIN", arity = "0..1") @Nullable String id,
-      @Option(names = "--cancel", description = "Cancels the rebalance.") boolean cancel) {
-    var path = id == null ? "/api/v1/pool/rebalance" : originPath(id) + "/rebalance";
-    var body = AdminApiClient.object().put("action", cancel ? "cancel" : "start");
-    var data = api().post(path, body);
+  @Command(description = "Rebalances data across all origins, or for one origin.")
+  int rebalance(@Parameters(paramLabel = "ORIGIN", arity = "0..1") @Nullable String id) {
+    var path = id == null ? "/api/v1/pool/rebalance" : path(id) + "/rebalance";
+    var data = api().post(path, startAction());
     return printMessage(
         data,
-        cancel
-            ? "Cancelled the rebalance."
-            : "Rebalance "
-                + data.path("state").asText()
-                + "; 'kintsugi tasks' shows the progress.");
+        "Rebalance " + data.path("state").asText() + "; 'kintsugi tasks' shows the progress.");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Removes a drained origin. Its id cannot be reused.")
+  @Command(description = "Removes a drained origin. Its id cannot be reused.")
   int remove(
       @Parameters(paramLabel = "ORIGIN") String id,
       @Option(
               names = "--force",
               description = "Removes it even if it stores shards, which are then lost.")
           boolean force) {
-    var path = originPath(id) + (force ? "?force=true" : "");
+    var path = path(id) + (force ? "?force=true" : "");
     return printFields(api().delete(path));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Shows statistics for an origin or the whole pool.")
+  @Command(description = "Shows statistics for an origin or the whole pool.")
   int stats(@Parameters(paramLabel = "ORIGIN", arity = "0..1") @Nullable String id) {
-    return printFields(api().get(id == null ? "/api/v1/pool/stats" : originPath(id) + "/stats"));
+    return printFields(api().get(id == null ? "/api/v1/pool/stats" : path(id) + "/stats"));
   }
 
-  /// The mutually exclusive alternatives to starting a drain.
-  static final class DrainAction {
-    @Option(names = "--status", description = "Only shows progress.")
-    boolean status;
-
-    @Option(names = "--pause", description = "Pauses the drain.")
-    boolean pause;
-
-    @Option(names = "--resume", description = "Resumes a paused drain.")
-    boolean resume;
-
-    @Option(names = "--cancel", description = "Cancels the drain.")
-    boolean cancel;
-
-    String name() {
-      return cancel ? "cancel" : pause ? "pause" : resume ? "resume" : "start";
-    }
+  static final class CredentialFiles {
+    @Option(
+        names = "--credential-file",
+        paramLabel = "NAME=FILE",
+        description = "Reads a credential, such as password, from a file. It is stored encrypted.")
+    @Nullable Map<String, Path> byName;
   }
 
-  private static ObjectNode body(
-      @Nullable Map<String, String> fields, @Nullable Map<String, Path> credentials) {
+  private static ObjectNode startAction() {
+    return AdminApiClient.object().put("action", "start");
+  }
+
+  private static ObjectNode body(@Nullable Map<String, String> fields, CredentialFiles files) {
+    var credentials = files.byName;
     var values = fields == null ? Map.<String, String>of() : fields;
     if (values.keySet().stream().anyMatch(name -> name.startsWith("credentials"))) {
       throw new CliException(
@@ -309,11 +256,13 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     var body = PolicyCommand.parseFields(values);
     if (credentials != null) {
       var secrets = body.putObject("credentials");
-      credentials.forEach((name, file) -> secrets.put(name, readSecret(file)));
+      credentials.forEach((name, file) -> secrets.put(name, InputFiles.readSecret(file)));
       var key = credentials.get(OriginKind.PRIVATE_KEY);
       var certificate = Path.of(key + "-cert.pub");
       if (key != null && Files.isRegularFile(certificate)) {
-        secrets.put(OriginKind.PRIVATE_KEY, readSecret(key) + "\n" + readSecret(certificate));
+        secrets.put(
+            OriginKind.PRIVATE_KEY,
+            InputFiles.readSecret(key) + "\n" + InputFiles.readSecret(certificate));
       }
     }
     return body;
@@ -325,7 +274,7 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
 
   /// Returns the drain's state once it is finished, blocked, paused or cancelled.
   private JsonNode awaitDrain(String path) {
-    var bar = new ProgressBar(root().json() ? err() : out(), "drain");
+    var bar = new ProgressBar(progressOut(), "drain");
     while (true) {
       var state = api().get(path);
       long left = state.path("segments_left").asLong();
@@ -345,43 +294,24 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     }
   }
 
-  private static String readSecret(Path file) {
-    try {
-      return Files.readString(file).strip();
-    } catch (IOException e) {
-      throw CliException.fileError("USAGE", "read", file, e);
-    }
-  }
-
   private int printOutages(JsonNode data) {
-    return root()
-        .print(
-            data,
-            () -> {
-              var table = new TextTable("ORIGIN", "STATE", "SINCE");
-              for (var origin : data.path("origins")) {
-                table.row(
-                    origin.path("id").asText(),
-                    origin.path("state").asText(),
-                    origin.path("since").asText());
-              }
-              if (table.isEmpty()) {
-                out().println("No outages.");
-              } else {
-                table.print(out(), "");
-              }
-              if (data.hasNonNull("message")) {
-                out().println(data.path("message").asText());
-              }
-            });
+    return printResult(
+        data,
+        () -> {
+          var table =
+              TextTable.of(data.path("origins"))
+                  .column("ORIGIN", "id")
+                  .column("STATE", "state")
+                  .column("SINCE", "since");
+          table.print(out(), "", "No outages.");
+          if (data.hasNonNull("message")) {
+            println(data.path("message").asText());
+          }
+        });
   }
 
   private JsonNode post(String id, String action) {
-    return api().post(originPath(id) + "/" + action, null);
-  }
-
-  private static String originPath(String id) {
-    return PATH + "/" + AdminApiClient.escape(id);
+    return api().post(path(id) + "/" + action, null);
   }
 
   private static TextTable table(Iterable<JsonNode> origins) {

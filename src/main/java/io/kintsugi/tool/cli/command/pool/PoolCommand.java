@@ -2,6 +2,7 @@ package io.kintsugi.tool.cli.command.pool;
 
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.command.maintenance.PolicyCommand;
+import io.kintsugi.tool.cli.command.status.PlanCommand;
 import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.TextTable;
 import java.util.Map;
@@ -14,8 +15,8 @@ import picocli.CommandLine.Parameters;
 /// `kintsugi pool`: shows and changes the settings that apply to all origins.
 @Command(
     name = "pool",
-    mixinStandardHelpOptions = true,
-    description = "Shows and changes placement settings.")
+    subcommands = PlanCommand.class,
+    description = "Shows and changes placement settings, and plans capacity.")
 public final class PoolCommand extends Subcommand implements Callable<Integer> {
   private static final String PATH = "/api/v1/pool";
 
@@ -24,22 +25,18 @@ public final class PoolCommand extends Subcommand implements Callable<Integer> {
     return show();
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows the settings (the default).")
+  @Command(description = "Shows the settings (the default).")
   int show() {
     // The origins command shows the backends.
     return printFields(api().get(PATH), "backends");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Changes settings: 'set strategy=LeastLoaded auto_failover=true'.")
+  @Command(description = "Changes settings: 'set strategy=LeastLoaded auto_failover=true'.")
   int set(@Parameters(arity = "1..*", paramLabel = "FIELD=VALUE") Map<String, String> fields) {
     return printFields(api().patch(PATH, PolicyCommand.parseFields(fields)));
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Explains where new shards would be placed.")
+  @Command(description = "Explains where new shards would be placed.")
   int explain(
       @Option(names = "--size", description = "Size of each shard in bytes.") @Nullable Long size,
       @Option(names = "--count", description = "Number of shards.") @Nullable Integer count,
@@ -54,15 +51,14 @@ public final class PoolCommand extends Subcommand implements Callable<Integer> {
             .add("strategy", strategy)
             .add("key", key);
     var data = api().get(PATH + "/explain" + query);
-    return root()
-        .print(
-            data,
-            () -> {
-              out().println("strategy " + data.path("strategy").asText());
-              TextTable.ofObjects(data.path("origins")).print(out(), "");
-              if (data.hasNonNull("refused")) {
-                out().println("REFUSED: " + data.path("refused").asText());
-              }
-            });
+    return printResult(
+        data,
+        () -> {
+          println("strategy " + data.path("strategy").asText());
+          TextTable.ofObjects(data.path("origins")).print(out(), "");
+          if (data.hasNonNull("refused")) {
+            println("REFUSED: " + data.path("refused").asText());
+          }
+        });
   }
 }

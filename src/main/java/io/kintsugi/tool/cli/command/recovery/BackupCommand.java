@@ -11,28 +11,24 @@ import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi backup`: saves settings, alerts and metrics to a file.
+/// `kintsugi backup`: saves settings, alerts and metrics to a file, and restores them.
 @Command(
     name = "backup",
-    mixinStandardHelpOptions = true,
-    description = {
-      "Backs up users, keys, policies, alerts, the audit log and metrics.",
-      "The file is encrypted with the cluster key, which you must keep separately."
-    })
-public final class BackupCommand extends Subcommand implements Callable<Integer> {
-  @Parameters(paramLabel = "FILE")
-  private Path file = Path.of("");
-
-  @Option(names = "--force", description = "Replaces an existing file.")
-  private boolean force;
-
-  @Override
-  public Integer call() {
+    subcommands = RestoreCommand.class,
+    description = "Saves and restores settings, alerts and metrics.")
+public final class BackupCommand extends Subcommand {
+  @Command(
+      description = {
+        "Backs up users, keys, policies, alerts, the audit log and metrics.",
+        "The file is encrypted with the cluster key, which you must keep separately."
+      })
+  int create(
+      @Parameters(paramLabel = "FILE") Path file,
+      @Option(names = "--force", description = "Replaces an existing file.") boolean force) {
     if (Files.exists(file) && !(force && Files.isRegularFile(file))) {
       throw new CliException(
           "USAGE", file + " already exists; choose another name, or replace a file with --force");
@@ -55,20 +51,16 @@ public final class BackupCommand extends Subcommand implements Callable<Integer>
       throw CliException.fileError("FAILED", "write", file, e);
     }
     data.put("file", file.toString()).remove(List.of("content", "next_cursor"));
-    return root()
-        .print(
-            data,
-            () -> {
-              BackupSummary.table(data.path("tables")).print(out(), "");
-              for (var schema : data.path("skipped_schemas")) {
-                out()
-                    .println(
-                        "SKIPPED "
-                            + schema.asText()
-                            + ": unavailable or too large; see the node's log");
-              }
-              out().println("Saved " + file + ". Restoring it requires the cluster key.");
-            });
+    return printResult(
+        data,
+        () -> {
+          BackupSummary.table(data.path("tables")).print(out(), "");
+          for (var schema : data.path("skipped_schemas")) {
+            println(
+                "SKIPPED " + schema.asText() + ": unavailable or too large; see the node's log");
+          }
+          println("Saved " + file + ". Restoring it requires the cluster key.");
+        });
   }
 
   private void writeFurtherPolicies(Writer writer, ObjectNode summary) throws IOException {

@@ -6,14 +6,15 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
+import io.kintsugi.tool.cli.support.InputFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.concurrent.Callable;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -22,7 +23,6 @@ import picocli.CommandLine.Parameters;
 /// rotates it.
 @Command(
     name = "cluster-key",
-    mixinStandardHelpOptions = true,
     description = "Shows where the cluster key is and whether a copy of it exists.")
 public final class ClusterKeyCommand extends Subcommand implements Callable<Integer> {
   public static final String PATH = "/admin/cluster-key";
@@ -35,7 +35,6 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Confirms that a copy of the key is kept elsewhere. This ends the reminder, or a rotation.")
   int confirm(
@@ -58,7 +57,6 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Creates a new cluster key. The old one stays valid until you confirm a copy of the new one.")
   int rotate() {
@@ -66,7 +64,6 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "After a leak and a rotation, rewrites all older data under the new key in the background."
               + " Ends the sessions, share links and temporary keys from before the rotation.")
@@ -102,10 +99,7 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
     if (!key.path("outdated_origins").isEmpty()) {
       lines.add(
           "Keep the former key until these origins are back and have the new one: "
-              + key.path("outdated_origins")
-                  .valueStream()
-                  .map(JsonNode::asText)
-                  .collect(Collectors.joining(", "))
+              + ValueFormat.join(key.path("outdated_origins"))
               + ".");
     }
     return printMessage(key, firstLine + String.join("\n", lines));
@@ -131,11 +125,9 @@ public final class ClusterKeyCommand extends Subcommand implements Callable<Inte
   }
 
   private static String readKeyId(Path copy) {
-    try (var input = Files.newInputStream(copy)) {
-      var text = new String(input.readNBytes(MAX_FILE_BYTES), ISO_8859_1).strip();
+    var text = new String(InputFiles.readBytes(copy, MAX_FILE_BYTES), ISO_8859_1).strip();
+    try {
       return HexFormat.of().toHexDigits(ClusterKey.parse(text).keyId());
-    } catch (IOException e) {
-      throw CliException.fileError("USAGE", "read", copy, e);
     } catch (IllegalArgumentException _) {
       throw new CliException(
           "USAGE", copy + " is not a cluster key, which has 64 hexadecimal digits");

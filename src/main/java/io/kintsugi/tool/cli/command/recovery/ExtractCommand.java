@@ -8,15 +8,14 @@ import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.ProgressBar;
 import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.support.CliException;
+import io.kintsugi.tool.cli.support.InputFiles;
 import io.kintsugi.tool.extract.ExtractException;
 import io.kintsugi.tool.extract.ExtractListener;
 import io.kintsugi.tool.extract.ExtractSelection;
 import io.kintsugi.tool.extract.ExtractSummary;
 import io.kintsugi.tool.extract.Extractor;
 import io.kintsugi.tool.extract.ManifestEntry;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -36,7 +35,6 @@ import picocli.CommandLine.Parameters;
 /// `kintsugi extract`: lists and copies objects directly from the disks.
 @Command(
     name = "extract",
-    mixinStandardHelpOptions = true,
     sortOptions = false,
     description = {
       "Copies objects from the disks, without a node or a database.",
@@ -114,9 +112,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
     if (summary.dataMissing() > 0) {
       return CommandContext.EXIT_DATA_LOSS;
     }
-    return summary.notRestored() == 0 && summary.journalProblems().isEmpty()
-        ? CommandContext.EXIT_OK
-        : CommandContext.EXIT_FAILED;
+    return exitCodeFor(summary.notRestored() == 0 && summary.journalProblems().isEmpty());
   }
 
   private ExtractSummary extract(
@@ -141,15 +137,14 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
     }
     var notes =
         (entry.current() ? "" : "  (noncurrent)") + (entry.uncertain() ? "  (uncertain)" : "");
-    out()
-        .println(
-            "%s  %13s  %s%s%s"
-                .formatted(
-                    entry.modified().truncatedTo(ChronoUnit.SECONDS),
-                    entry.deleteMarker() ? "delete marker" : Long.toString(entry.size()),
-                    versions ? "%-32s  ".formatted(entry.version()) : "",
-                    printable(entry.bucket() + "/" + entry.key()),
-                    notes));
+    println(
+        "%s  %13s  %s%s%s"
+            .formatted(
+                entry.modified().truncatedTo(ChronoUnit.SECONDS),
+                entry.deleteMarker() ? "delete marker" : Long.toString(entry.size()),
+                versions ? "%-32s  ".formatted(entry.version()) : "",
+                printable(entry.bucket() + "/" + entry.key()),
+                notes));
   }
 
   private void printSummary(ExtractSummary summary, boolean hasKey) {
@@ -190,9 +185,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
     var directory = target;
     if (directory == null) {
       if (root().json()) {
-        out()
-            .println(
-                (listed == 0 ? "{\"entries\": [" : "\n") + "], " + data.toString().substring(1));
+        println((listed == 0 ? "{\"entries\": [" : "\n") + "], " + data.toString().substring(1));
       } else {
         err().println(amount);
       }
@@ -200,30 +193,27 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
     }
     data.put("manifest", Extractor.manifestPath(directory).toString())
         .put("report", Extractor.reportPath(directory).toString());
-    root()
-        .print(
-            data,
-            () -> {
-              out()
-                  .println(
-                      "Extracted "
-                          + amount
-                          + " to "
-                          + directory
-                          + (summary.alreadyPresent() == 0
-                              ? ""
-                              : "; " + summary.alreadyPresent() + " already present")
-                          + ".");
-              out().println("Manifest: " + Extractor.manifestPath(directory));
-              if (summary.notRestored() > 0) {
-                out()
-                    .println(
-                        "NOT RESTORED: "
-                            + UnitFormat.count(summary.notRestored(), "object")
-                            + "; see "
-                            + Extractor.reportPath(directory));
-              }
-            });
+    printResult(
+        data,
+        () -> {
+          println(
+              "Extracted "
+                  + amount
+                  + " to "
+                  + directory
+                  + (summary.alreadyPresent() == 0
+                      ? ""
+                      : "; " + summary.alreadyPresent() + " already present")
+                  + ".");
+          println("Manifest: " + Extractor.manifestPath(directory));
+          if (summary.notRestored() > 0) {
+            println(
+                "NOT RESTORED: "
+                    + UnitFormat.count(summary.notRestored(), "object")
+                    + "; see "
+                    + Extractor.reportPath(directory));
+          }
+        });
   }
 
   private @Nullable ClusterKey readClusterKey() {
@@ -232,7 +222,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
     var hex =
         file == null
             ? root().environment().getOrDefault("KINTSUGI_CLUSTER_KEY", "")
-            : new String(readKeyFile(file), StandardCharsets.US_ASCII);
+            : new String(InputFiles.readBytes(file, MAX_KEY_FILE_BYTES), StandardCharsets.US_ASCII);
     try {
       return file == null && hex.isBlank() ? null : ClusterKey.parse(hex.strip());
     } catch (IllegalArgumentException e) {
@@ -245,7 +235,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
   }
 
   private static List<CustomerKey> readCustomerKeys(Path file) {
-    var bytes = readKeyFile(file);
+    var bytes = InputFiles.readBytes(file, MAX_KEY_FILE_BYTES);
     if (bytes.length == CUSTOMER_KEY_BYTES) {
       return List.of(new CustomerKey(Base64.getEncoder().encodeToString(bytes)));
     }
@@ -266,14 +256,6 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
               file + " must hold 32 bytes, or one 256-bit key per line in Base64 or hexadecimal");
         })
         .toList();
-  }
-
-  private static byte[] readKeyFile(Path file) {
-    try (var input = Files.newInputStream(file)) {
-      return input.readNBytes(MAX_KEY_FILE_BYTES);
-    } catch (IOException e) {
-      throw CliException.fileError("USAGE", "read", file, e);
-    }
   }
 
   /// Uses JSON's escapes, so that it can also be applied to a line of JSON.

@@ -1,23 +1,20 @@
 package io.kintsugi.tool.cli.command.recovery;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kintsugi.tool.cli.command.CommandContext;
+import io.kintsugi.common.config.RebuildOptions;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.RebuildPrinter;
 import io.kintsugi.tool.cli.support.CliException;
 import java.io.PrintStream;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 
 /// `kintsugi rebuild-catalog`: restores the catalog from the journal on the origins and waits for
 /// the result.
 @Command(
     name = "rebuild-catalog",
-    mixinStandardHelpOptions = true,
     description = {
       "Rebuilds the catalog of a running node from the origins.",
       "Use it after the database was lost or restored from an old backup.",
@@ -28,36 +25,18 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
   private static final long REPLACEMENT_POLL_MILLIS = 5_000;
   private static final int MAX_REPLACEMENT_POLLS = 360;
 
-  @Option(names = "--dry-run", description = "Only shows what would be restored.")
-  private boolean dryRun;
-
-  @Option(
-      names = "--accept-gap",
-      description = "Continues although changes are missing or may be on unreadable origins.")
-  private boolean acceptGap;
-
-  @Option(
-      names = "--from-empty",
-      description =
-          "Discards the current catalog first, including changes that were never journaled.")
-  private boolean fromEmpty;
-
-  @Option(
-      names = "--discard-journal",
-      paramLabel = "ORIGIN",
-      split = ",",
-      description = "Resolves a fork by deleting the journals on these origins.")
-  private List<String> discardJournals = new ArrayList<>();
+  @Mixin private RebuildOptions rebuild = new RebuildOptions();
 
   @Override
   public Integer call() throws InterruptedException {
     var api = api();
+    var options = rebuild.toRequest();
     var request =
         AdminApiClient.object()
-            .put("dry_run", dryRun)
-            .put("accept_gap", acceptGap)
-            .put("from_empty", fromEmpty);
-    discardJournals.forEach(id -> request.withArrayProperty("discard_journals").add(id));
+            .put("dry_run", options.dryRun())
+            .put("accept_gap", options.acceptGap())
+            .put("from_empty", options.fromEmpty());
+    options.discardJournals().forEach(id -> request.withArrayProperty("discard_journals").add(id));
     var view = api.post("/admin/catalog/rebuild", request);
     if (view.path("rebuild").isNull()) {
       view = awaitNewDatabase(api);
@@ -70,15 +49,13 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
     }
     printer.showProgress(view.path("rebuild"));
     var result = view;
-    root().print(result, () -> print(out(), result));
-    return result.at("/rebuild/phase").asText().equals("done")
-        ? CommandContext.EXIT_OK
-        : CommandContext.EXIT_FAILED;
+    printResult(result, () -> print(out(), result));
+    return exitCodeFor(result.at("/rebuild/phase").asText().equals("done"));
   }
 
   private void print(PrintStream out, JsonNode view) {
     RebuildPrinter.printResult(out, view.path("rebuild"));
-    if (!dryRun && view.at("/rebuild/phase").asText().equals("done")) {
+    if (!rebuild.toRequest().dryRun() && view.at("/rebuild/phase").asText().equals("done")) {
       out.printf("catalog: %s%n", view.path("state").asText());
     }
   }

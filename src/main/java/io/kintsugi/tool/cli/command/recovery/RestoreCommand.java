@@ -17,10 +17,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi restore`: restores a file that `kintsugi backup` wrote.
+/// `kintsugi backup restore`: restores a file that `backup create` wrote.
 @Command(
     name = "restore",
-    mixinStandardHelpOptions = true,
     description = {
       "Restores a backup.",
       "Policies and alerts return to their saved state. No credential is removed or revived."
@@ -36,30 +35,23 @@ public final class RestoreCommand extends Subcommand implements Callable<Integer
   public Integer call() {
     var verified = send(true);
     var data = dryRun ? verified : send(false);
-    return root()
-        .print(
-            data,
-            () -> {
-              BackupSummary.table(data.path("tables")).print(out(), "");
-              for (var schema : data.path("skipped_schemas")) {
-                out()
-                    .println(
-                        "SKIPPED "
-                            + schema.asText()
-                            + ": the feature is not deployed or not available");
-              }
-              for (var policy : data.path("changed_policies")) {
-                out()
-                    .println(
-                        (dryRun ? "Would change policy " : "Changed policy ") + policy.asText());
-              }
-              var createdAt = data.path("created_at").asText();
-              out()
-                  .println(
-                      dryRun
-                          ? "Nothing was changed. The backup of " + createdAt + " can be restored."
-                          : "Restored the backup of " + createdAt + ".");
-            });
+    return printResult(
+        data,
+        () -> {
+          BackupSummary.table(data.path("tables")).print(out(), "");
+          for (var schema : data.path("skipped_schemas")) {
+            println(
+                "SKIPPED " + schema.asText() + ": the feature is not deployed or not available");
+          }
+          for (var policy : data.path("changed_policies")) {
+            println((dryRun ? "Would change policy " : "Changed policy ") + policy.asText());
+          }
+          var createdAt = data.path("created_at").asText();
+          println(
+              dryRun
+                  ? "Nothing was changed. The backup of " + createdAt + " can be restored."
+                  : "Restored the backup of " + createdAt + ".");
+        });
   }
 
   /// Sends the parts of the file in turn, and returns the response to the last, which is the main

@@ -2,44 +2,37 @@ package io.kintsugi.tool.cli.command.status;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.tool.cli.command.Subcommand;
-import io.kintsugi.tool.cli.command.bucket.BucketsCommand;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.output.ValueFormat;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.StringJoiner;
 import java.util.concurrent.Callable;
-import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 
 /// `kintsugi durability`: shows how many more shard losses each bucket can tolerate.
 @Command(
     name = "durability",
-    mixinStandardHelpOptions = true,
     description = "Shows how many more shard losses each bucket tolerates.")
 public final class DurabilityCommand extends Subcommand implements Callable<Integer> {
   @Override
   public Integer call() {
     var data = api().get("/api/v1/durability");
-    return root()
-        .print(
-            data,
-            () -> {
-              print(out(), data, "");
-              for (var device : data.path("shared_devices")) {
-                out().println("WARNING: " + device.path("warning").asText());
-              }
-              if (!data.path("unencrypted_origins").isEmpty()) {
-                out()
-                    .println(
-                        "Readable without the cluster key: "
-                            + data.path("unencrypted_origins")
-                                .valueStream()
-                                .map(JsonNode::asText)
-                                .collect(Collectors.joining(", ")));
-              }
-              data.path("warnings").forEach(text -> out().println("WARNING: " + text.asText()));
-            });
+    return printResult(
+        data,
+        () -> {
+          print(out(), data, "");
+          for (var device : data.path("shared_devices")) {
+            println("WARNING: " + device.path("warning").asText());
+          }
+          if (!data.path("unencrypted_origins").isEmpty()) {
+            println(
+                "Readable without the cluster key: "
+                    + ValueFormat.join(data.path("unencrypted_origins")));
+          }
+          data.path("warnings").forEach(text -> println("WARNING: " + text.asText()));
+        });
   }
 
   /// Returns the node and zone tolerance in a cluster, such as ` (nodes: 1)`.
@@ -62,7 +55,7 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
       int survives = bucket.path("survives_losses").asInt();
       table.row(
           bucket.path("bucket").asText(),
-          BucketsCommand.formatLayout(bucket.path("layout")),
+          ValueFormat.format("layout", bucket.path("layout")),
           bucket.path("objects").asText(),
           UnitFormat.bytes(bucket.path("bytes").asLong()),
           StatusCommand.formatRoom(bucket.path("usable_bytes")),
@@ -73,11 +66,7 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
                   + describeGroupLosses(bucket),
           bucket.hasNonNull("oldest_verified") ? bucket.path("oldest_verified").asText() : "never");
     }
-    if (table.isEmpty()) {
-      out.println(indent + "No buckets.");
-    } else {
-      table.print(out, indent);
-    }
+    table.print(out, indent, "No buckets.");
     for (var bucket : durability.path("buckets")) {
       long uploading = bucket.at("/awaiting_upload/objects").asLong();
       long waiting = uploading - bucket.at("/awaiting_upload/otherwise_intact").asLong();

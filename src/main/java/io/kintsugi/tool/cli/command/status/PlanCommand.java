@@ -5,6 +5,7 @@ import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -14,10 +15,9 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/// `kintsugi plan`: shows the capacity and tolerance that a change of disks would give.
+/// `kintsugi pool plan`: shows the capacity and tolerance that a change of disks would give.
 @Command(
     name = "plan",
-    mixinStandardHelpOptions = true,
     description = "Shows what adding, removing or replacing disks would give. Changes nothing.")
 public final class PlanCommand extends Subcommand implements Callable<Integer> {
   @Option(
@@ -52,15 +52,15 @@ public final class PlanCommand extends Subcommand implements Callable<Integer> {
     replaced.forEach((id, size) ->
         body.withArrayProperty("replace").addObject().put("id", id).put("size", size));
     var data = api().post("/api/v1/pool/plan", body);
-    return root().print(data, () -> print(data.path("present"), data.path("planned")));
+    return printResult(data, () -> print(data.path("present"), data.path("planned")));
   }
 
   private void print(JsonNode present, JsonNode planned) {
-    out().println("Now      " + describePool(present));
+    println("Now      " + describePool(present));
     for (var layout : present.path("layouts")) {
-      out().println("         " + StatusCommand.describeUsable(layout));
+      println("         " + StatusCommand.describeUsable(layout));
     }
-    out().println("Planned  " + describePool(planned));
+    println("Planned  " + describePool(planned));
     out().println();
     var table = new TextTable("LAYOUT", "BUCKETS", "SURVIVES", "USABLE AT ONCE", "ONCE REBALANCED");
     for (var layout : planned.path("layouts")) {
@@ -80,7 +80,7 @@ public final class PlanCommand extends Subcommand implements Callable<Integer> {
         out()
             .printf(
                 "Too few disks or nodes for %s. Change the layout of: %s%n",
-                layout.path("layout").asText(), StatusCommand.join(layout.path("buckets")));
+                layout.path("layout").asText(), ValueFormat.join(layout.path("buckets")));
       }
     }
     var ratio = planned.path("used_ratio");
@@ -92,7 +92,7 @@ public final class PlanCommand extends Subcommand implements Callable<Integer> {
                 ? ": it takes " + Math.round(100 * ratio.asDouble()) + "% of the pool"
                 : "");
     if (added.isEmpty() && removed.isEmpty() && replaced.isEmpty()) {
-      out().println("Try a change with --add SIZE, --remove ID or --replace ID=SIZE.");
+      println("Try a change with --add SIZE, --remove ID or --replace ID=SIZE.");
     }
   }
 
@@ -102,7 +102,7 @@ public final class PlanCommand extends Subcommand implements Callable<Integer> {
         .formatted(
             UnitFormat.count(pool.path("origins").asLong(), "origin"),
             UnitFormat.bytes(pool.path("total_bytes").asLong()),
-            unknown.isEmpty() ? "" : " (unknown: " + StatusCommand.join(unknown) + ")",
+            unknown.isEmpty() ? "" : " (unknown: " + ValueFormat.join(unknown) + ")",
             pool.path("default_layout").asText());
   }
 

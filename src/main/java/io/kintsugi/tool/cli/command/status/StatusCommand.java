@@ -14,14 +14,10 @@ import java.util.LinkedHashSet;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 
 /// `kintsugi status`: shows capacity, objects, durability and the health of each subsystem.
-@Command(
-    name = "status",
-    mixinStandardHelpOptions = true,
-    description = "Shows capacity, objects, durability and subsystem health.")
+@Command(name = "status", description = "Shows capacity, objects, durability and subsystem health.")
 public final class StatusCommand extends Subcommand implements Callable<Integer> {
   private static final int MAX_BUCKET_WARNINGS = 5;
 
@@ -32,7 +28,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     status.set("capacity", fetchSection(() -> api.get("/api/v1/pool/capacity")));
     status.set("durability", fetchSection(() -> api.get("/api/v1/durability")));
     status.set("cluster_key", fetchSection(() -> api.get(ClusterKeyCommand.PATH)));
-    return root().print(status, () -> print(status));
+    return printResult(status, () -> print(status));
   }
 
   /// The health must still be shown when the catalog is fenced or down.
@@ -116,7 +112,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
             .formatted(
                 UnitFormat.bytes(capacity.path("free_bytes").asLong()),
                 UnitFormat.bytes(capacity.path("total_bytes").asLong()),
-                unknown.isEmpty() ? "" : "; unknown on " + join(unknown));
+                unknown.isEmpty() ? "" : "; unknown on " + ValueFormat.join(unknown));
   }
 
   /// Describes the room of one layout. Names the limiting origins if they waste a tenth of it.
@@ -139,7 +135,8 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     long unusableBytes = layout.path("unusable_bytes").asLong();
     return unusableBytes > usable.asLong() / 10 && !layout.path("limited_by").isEmpty()
         ? "%s; limited by %s, which leaves %s of the others unused"
-            .formatted(text, join(layout.path("limited_by")), UnitFormat.bytes(unusableBytes))
+            .formatted(
+                text, ValueFormat.join(layout.path("limited_by")), UnitFormat.bytes(unusableBytes))
         : text;
   }
 
@@ -148,10 +145,6 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
       return "unknown";
     }
     return bytes.isNumber() ? UnitFormat.bytes(bytes.asLong()) : "no known limit";
-  }
-
-  static String join(JsonNode names) {
-    return names.valueStream().map(JsonNode::asText).collect(Collectors.joining(", "));
   }
 
   private static String describeObjects(JsonNode durability) {

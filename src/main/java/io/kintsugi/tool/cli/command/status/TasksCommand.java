@@ -17,10 +17,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi tasks`: lists and controls the background work of the cluster.
-@Command(
-    name = "tasks",
-    mixinStandardHelpOptions = true,
-    description = "Lists and controls scans, heals, drains and periodic jobs.")
+@Command(name = "tasks", description = "Lists and controls scans, heals, drains and periodic jobs.")
 public final class TasksCommand extends Subcommand implements Callable<Integer> {
   private static final String SWEEP = "/admin/policy/retention/sweep";
   private static final String RESTRIPE = "auto/restripe";
@@ -37,33 +34,26 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
     return list(all);
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Lists unfinished tasks and busy or failing jobs (the default).")
+  @Command(description = "Lists unfinished tasks and busy or failing jobs (the default).")
   int list(@Option(names = "--all", description = ALL_DESCRIPTION) boolean includeIdle) {
     var data = api().get("/api/v1/tasks");
-    var table =
-        new TextTable("ID", "KIND", "STATE", "PROGRESS", "ETA", "LAST SUCCESS", "NODE", "DETAIL");
+
     var listed =
         data.path("tasks")
             .valueStream()
             .filter(task -> includeIdle || !task.path("state").asText().equals("idle"))
             .toList();
-    for (var task : listed) {
-      var eta = task.at("/progress/eta_seconds");
-      table.row(
-          task.path("id").asText(),
-          task.path("kind").asText(),
-          task.path("state").asText(),
-          formatProgress(task.path("progress")),
-          eta.isNumber() ? formatSeconds(eta.asLong()) : "-",
-          formatAge(task.at("/runs/last_success")),
-          task.path("node").asText("-"),
-          formatDetail(task));
-    }
-    return listed.isEmpty()
-        ? printMessage(data, "No unfinished tasks. --all lists the idle periodic jobs.")
-        : printTable(data, table);
+    var table =
+        TextTable.of(listed)
+            .column("ID", "id")
+            .column("KIND", "kind")
+            .column("STATE", "state")
+            .column("PROGRESS", task -> formatProgress(task.path("progress")))
+            .column("ETA", task -> formatEta(task.at("/progress/eta_seconds")))
+            .column("LAST SUCCESS", task -> formatAge(task.at("/runs/last_success")))
+            .column("NODE", "node")
+            .column("DETAIL", TasksCommand::formatDetail);
+    return printTable(data, table, "No unfinished tasks. --all lists the idle periodic jobs.");
   }
 
   private static String formatProgress(JsonNode progress) {
@@ -95,6 +85,10 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
     return seconds < 1 ? "just now" : formatSeconds(seconds) + " ago";
   }
 
+  private static String formatEta(JsonNode seconds) {
+    return seconds.isNumber() ? formatSeconds(seconds.asLong()) : "-";
+  }
+
   private static String formatSeconds(long seconds) {
     return DurationFormat.format(seconds * 1_000);
   }
@@ -112,22 +106,17 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
     return details.toString();
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Pauses a scan, drain, rebalance, import or restripe.")
+  @Command(description = "Pauses a scan, drain, rebalance, import or restripe.")
   int pause(@Parameters(paramLabel = "ID") String id) {
     return control(id, "pause");
   }
 
-  @Command(
-      mixinStandardHelpOptions = true,
-      description = "Resumes a scan, drain, rebalance, import or restripe.")
+  @Command(description = "Resumes a scan, drain, rebalance, import or restripe.")
   int resume(@Parameters(paramLabel = "ID") String id) {
     return control(id, "resume");
   }
 
   @Command(
-      mixinStandardHelpOptions = true,
       description =
           "Cancels a scan, heal request, drain, import, rebalance, tree verification or retention sweep.")
   int cancel(@Parameters(paramLabel = "ID") String id) {

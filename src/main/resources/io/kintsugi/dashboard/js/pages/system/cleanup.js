@@ -8,7 +8,7 @@ const POLL_MILLIS = 5_000;
 /** Above this number, the collector waits for an operator if orphans are also a large share of the files. */
 const MAX_ORPHANS = 1_000;
 
-const CACHE_MODES = { off: 'Nothing', remote: 'Objects that need remote origins', all: 'All objects that are read' };
+const CACHE_MODES = { remote: 'Objects that need remote origins', all: 'All objects that are read' };
 
 const collect = (options) => request('POST', '/api/v1/gc/run', options);
 

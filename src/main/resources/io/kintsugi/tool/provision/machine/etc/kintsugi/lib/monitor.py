@@ -135,7 +135,7 @@ class StandbyRebuilder:
             return "it cannot connect to the primary", f"Check the network and the firewall between {NAME} and port {POSTGRES_PORT} of {cluster.leader}."
         if may_hold_more(read_position(cluster), primary):
             self.gave_up = True
-            return "it may hold commits that the primary lacks", f"Run `kintsugi catalog`. If that is ready, run `sudo kintsugi cluster rebuild-standby` on {NAME}."
+            return "it may hold commits that the primary lacks", f"Run `kintsugi system catalog`. If that is ready, run `sudo kintsugi cluster rebuild-standby` on {NAME}."
         if not has_room_for_copy(cluster, disk.available + directory_bytes(f"{DATA}/base")):
             return "its disk has no room for a new copy", GROW_DISK.format(NAME)
         if other := find_other_rebuild(cluster, NAME):
