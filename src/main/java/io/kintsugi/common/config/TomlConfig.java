@@ -137,7 +137,6 @@ record TomlConfig(
 
   /// The `[cache]` table.
   ///
-
   /// @param metadataCacheMb size of the cache that serves tree metadata during an outage
   record Cache(@Nullable Integer metadataCacheMb, @Nullable Integer contentCacheGb) {}
 
