@@ -3,6 +3,7 @@ package io.kintsugi.testing;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -18,8 +19,12 @@ public final class TestBusClient extends VerticleBase {
   private TestBusClient() {}
 
   public static TestBusClient deploy(Vertx vertx) {
+    return deploy(vertx, new DeploymentOptions());
+  }
+
+  public static TestBusClient deploy(Vertx vertx, DeploymentOptions options) {
     var caller = new TestBusClient();
-    vertx.deployVerticle(caller).await();
+    vertx.deployVerticle(caller, options).await();
     return caller;
   }
 

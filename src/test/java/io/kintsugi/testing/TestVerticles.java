@@ -20,6 +20,8 @@ import io.kintsugi.storage.cache.CacheSettings;
 import io.kintsugi.storage.cache.CacheVerticle;
 import io.kintsugi.storage.tree.TreeVerticle;
 import io.vertx.core.Deployable;
+import io.vertx.core.DeploymentOptions;
+import io.vertx.core.ThreadingModel;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
 import java.util.List;
@@ -35,6 +37,10 @@ public final class TestVerticles {
 
   public static ProcessIdentity process(String node) {
     return new ProcessIdentity(node, null);
+  }
+
+  public static DeploymentOptions onVirtualThreads() {
+    return new DeploymentOptions().setThreadingModel(ThreadingModel.VIRTUAL_THREAD);
   }
 
   public static <S extends Record> S override(S settings, JsonObject overrides) {

@@ -65,7 +65,12 @@ public final class PeriodicJob {
   /// Returns the outcome of a run that cannot do its work for a reason that is intended or is
   /// reported elsewhere. The job is then shown as waiting, and raises no alert.
   public static <T> Future<T> defer(String reason) {
-    return Future.failedFuture(new JobMonitor.Deferral(reason));
+    return Future.failedFuture(deferral(reason));
+  }
+
+  /// Returns the failure of [#defer], for sequential code to throw.
+  public static RuntimeException deferral(String reason) {
+    return new JobMonitor.Deferral(reason);
   }
 
   /// Returns a failure with the given text, or success if it is null.

@@ -39,6 +39,7 @@ public final class LeaseTerm implements RuntimeEnvironment {
   private final MessageBus bus = new TermBus();
   private final Set<TermTimer> timers = new HashSet<>();
   private final Set<Promise<?>> openResponses = new HashSet<>();
+  private final Set<Promise<?>> waits = new HashSet<>();
   private final List<Runnable> endActions = new ArrayList<>();
   private @Nullable Timer expiryTimer;
   private long expiryNanos;
@@ -62,6 +63,28 @@ public final class LeaseTerm implements RuntimeEnvironment {
   /// Runs the action when the term ends. If the node is stopping, it can still send requests.
   public void onEnd(Runnable action) {
     endActions.add(action);
+  }
+
+  /// Waits on a virtual thread. Throws CANCELLED as soon as the term has ended.
+  public void sleep(Duration duration) {
+    var elapsed = Promise.<Void>promise();
+    after(duration, elapsed::complete);
+    failOnEnd(elapsed.future()).await();
+  }
+
+  /// Returns the outcome of the work, or CANCELLED if the term ends first. Work that depends on a
+  /// timer of this term would otherwise never end, and neither would a thread that awaits it.
+  private <T> Future<T> failOnEnd(Future<T> work) {
+    if (work.isComplete()) {
+      return work;
+    }
+    if (ended) {
+      return Future.failedFuture(cancelled());
+    }
+    var outcome = Promise.<T>promise();
+    waits.add(outcome);
+    work.onComplete(outcome::tryComplete, outcome::tryFail);
+    return outcome.future().andThen(_ -> waits.remove(outcome));
   }
 
   void extendTo(long newExpiryNanos) {
@@ -94,6 +117,11 @@ public final class LeaseTerm implements RuntimeEnvironment {
             response.tryFail(
                 KintsugiException.of(
                     FailureCode.TIMEOUT, "The " + name + " service moved during the request")));
+    List.copyOf(waits).forEach(wait -> wait.tryFail(cancelled()));
+  }
+
+  private KintsugiException cancelled() {
+    return KintsugiException.of(FailureCode.CANCELLED, leaseLost().text());
   }
 
   private KintsugiException leaseLost() {

@@ -1,5 +1,6 @@
 package io.kintsugi.core.bus;
 
+import io.kintsugi.core.VirtualThreads;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.vertx.core.Future;
 import java.util.List;
@@ -35,6 +36,12 @@ public interface MessageBus {
 
   <Q extends Record, A extends Record> Future<A> request(
       RpcMethod<Q, A> method, Q request, long timeoutMillis);
+
+  /// Sends a request and waits for the response, or throws its failure. Only for code that runs in
+  /// [VirtualThreads#async].
+  default <Q extends Record, A extends Record> A call(RpcMethod<Q, A> method, Q request) {
+    return request(method, request).await();
+  }
 
   /// Sends a request with a streamed body. The method's timeout starts when the body has ended. If
   /// either the request or the body fails, the other fails too.
