@@ -1,5 +1,7 @@
 package io.kintsugi.maintenance.retention;
 
+import static io.kintsugi.core.VirtualThreads.async;
+
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.model.task.TaskSummary;
@@ -15,6 +17,7 @@ import io.kintsugi.contract.retention.RetentionContract.ExpiryTotal;
 import io.kintsugi.contract.retention.RetentionContract.GetRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.ListRetentionBuckets;
 import io.kintsugi.contract.retention.RetentionContract.RetentionBuckets;
+import io.kintsugi.contract.retention.RetentionContract.SweepCursor;
 import io.kintsugi.contract.retention.RetentionContract.SweepPhase;
 import io.kintsugi.contract.retention.RetentionContract.SweepReport;
 import io.kintsugi.contract.retention.RetentionContract.SweepState;
@@ -25,10 +28,8 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.Schedules;
-import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -37,7 +38,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -58,6 +58,10 @@ final class RetentionSweep {
   private static final Duration PAGE_DELAY = Duration.ofMillis(25);
 
   private final RuntimeEnvironment env;
+
+  /// Null in a dry run.
+  private final @Nullable LeaseTerm term;
+
   private final boolean dryRun;
   private final long epoch;
   private final Runnable onProgress;
@@ -77,23 +81,26 @@ final class RetentionSweep {
   ///
   /// @param onProgress called after every page
   RetentionSweep(LeaseTerm term, Runnable onProgress) {
-    this(term, false, term.epoch(), onProgress);
+    this(term, term, onProgress);
   }
 
-  private RetentionSweep(RuntimeEnvironment env, boolean dryRun, long epoch, Runnable onProgress) {
+  private RetentionSweep(RuntimeEnvironment env, @Nullable LeaseTerm term, Runnable onProgress) {
     this.onProgress = onProgress;
     this.env = env;
-    this.dryRun = dryRun;
-    this.epoch = epoch;
+    this.term = term;
+    dryRun = term == null;
+    epoch = term == null ? 0 : term.epoch();
     started = env.clock().instant();
     startedNanos = env.nanos();
   }
 
   /// Fails if any step has failed, and with CANCELLED if the sweep was cancelled.
   Future<Void> run() {
-    return applySavedPolicies()
-        .recover(cause -> recordFailure("policy", cause))
-        .compose(_ -> {
+    return async(this::applySavedPolicies)
+        .transform(result -> {
+          if (result.failed()) {
+            recordFailure("policy", result.cause());
+          }
           finish();
           return state == SweepState.CANCELLED
               ? Future.failedFuture(KintsugiException.of(FailureCode.CANCELLED, "Sweep cancelled"))
@@ -108,21 +115,18 @@ final class RetentionSweep {
   }
 
   /// Evaluates a changed policy on the buckets that it would govern.
-  static Future<SweepReport> dryRun(RuntimeEnvironment env, ChangeRetentionPolicy change) {
-    var sweep = new RetentionSweep(env, true, 0, () -> {});
-    var bucket = change.bucket();
+  static SweepReport dryRun(RuntimeEnvironment env, ChangeRetentionPolicy change) {
+    var sweep = new RetentionSweep(env, null, () -> {});
     // Nobody receives the report after the caller's timeout.
     var timeout =
         env.after(Duration.ofMillis(RetentionContract.DRY_RUN.timeoutMillis()), sweep::cancel);
-    return env.bus()
-        .request(RetentionContract.PREVIEW_RETENTION_POLICY, change)
-        .compose(policy ->
-            bucket == null ? sweep.previewGlobal(policy) : sweep.previewBucket(bucket, policy))
-        .andThen(_ -> timeout.cancel())
-        .map(_ -> {
-          sweep.finish();
-          return sweep.report();
-        });
+    try {
+      sweep.preview(change);
+    } finally {
+      timeout.cancel();
+    }
+    sweep.finish();
+    return sweep.report();
   }
 
   boolean isRunning() {
@@ -147,76 +151,83 @@ final class RetentionSweep {
         error);
   }
 
-  private Future<Void> applySavedPolicies() {
-    return sweepRemainingBuckets(new HashSet<>())
-        .compose(_ ->
-            expireHistory(
-                ExpiryKind.UPLOADS,
-                RetentionContract.EXPIRE_IDLE_UPLOADS,
-                MAX_UPLOAD_IDLE_TIME.toMillis()));
+  private void applySavedPolicies() {
+    var swept = new HashSet<String>();
+    // Repeats until no bucket is left, because rules may be added while the sweep runs.
+    while (true) {
+      var buckets = listBuckets();
+      var policy = loadGlobalPolicy();
+      var names = new ArrayList<>(buckets.withOwnRules());
+      if (!policy.rules().isEmpty()) {
+        names.addAll(buckets.withGlobalRules());
+      }
+      names.removeAll(swept);
+      swept.addAll(names);
+      if (names.isEmpty() || !isRunning()) {
+        sweepHistory(policy);
+        break;
+      }
+      sweepBuckets(names, null);
+    }
+    expireHistory(
+        ExpiryKind.UPLOADS, RetentionContract.EXPIRE_IDLE_UPLOADS, MAX_UPLOAD_IDLE_TIME.toMillis());
   }
 
-  /// Repeats until no bucket is left, because rules may be added while the sweep runs.
-  private Future<Void> sweepRemainingBuckets(Set<String> swept) {
-    return listBuckets()
-        .compose(buckets ->
-            loadGlobalPolicy()
-                .compose(policy -> {
-                  var names = new ArrayList<>(buckets.withOwnRules());
-                  if (!policy.rules().isEmpty()) {
-                    names.addAll(buckets.withGlobalRules());
-                  }
-                  names.removeAll(swept);
-                  swept.addAll(names);
-                  return names.isEmpty() || !isRunning()
-                      ? sweepHistory(policy)
-                      : sweepBuckets(names, null).compose(_ -> sweepRemainingBuckets(swept));
-                }));
+  private void preview(ChangeRetentionPolicy change) {
+    var policy = env.bus().call(RetentionContract.PREVIEW_RETENTION_POLICY, change);
+    var bucket = change.bucket();
+    if (bucket == null) {
+      sweepHistory(policy);
+      expireHistory(ExpiryKind.TASKS, RetentionContract.COUNT_EXPIRED_TASKS, policy.tasksMillis());
+      sweepBuckets(listBuckets().withGlobalRules(), policy.rules());
+    } else {
+      var effective = policy.rules().isEmpty() ? loadGlobalPolicy() : policy;
+      sweepBuckets(List.of(bucket), effective.rules());
+    }
   }
 
-  private Future<Void> previewGlobal(RetentionPolicy policy) {
-    return sweepHistory(policy)
-        .compose(_ ->
-            expireHistory(
-                ExpiryKind.TASKS, RetentionContract.COUNT_EXPIRED_TASKS, policy.tasksMillis()))
-        .compose(_ -> listBuckets())
-        .compose(buckets -> sweepBuckets(buckets.withGlobalRules(), policy.rules()));
+  private RetentionPolicy loadGlobalPolicy() {
+    return env.bus().call(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(null));
   }
 
-  private Future<Void> previewBucket(String bucket, RetentionPolicy own) {
-    var effective = own.rules().isEmpty() ? loadGlobalPolicy() : Future.succeededFuture(own);
-    return effective.compose(policy -> sweepBuckets(List.of(bucket), policy.rules()));
+  private RetentionBuckets listBuckets() {
+    return env.bus().call(RetentionContract.LIST_RETENTION_BUCKETS, new ListRetentionBuckets());
   }
 
-  private Future<RetentionPolicy> loadGlobalPolicy() {
-    return env.bus().request(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(null));
-  }
-
-  private Future<RetentionBuckets> listBuckets() {
-    return env.bus().request(RetentionContract.LIST_RETENTION_BUCKETS, new ListRetentionBuckets());
-  }
-
-  private Future<Void> sweepBuckets(
-      List<String> buckets, @Nullable List<RetentionRule> dryRunRules) {
+  private void sweepBuckets(List<String> buckets, @Nullable List<RetentionRule> dryRunRules) {
     bucketsTotal += buckets.size();
-    return SequentialFutures.forEach(
-        buckets,
-        bucket ->
-            SequentialFutures.forEach(
-                    List.of(SweepPhase.values()),
-                    phase -> {
-                      Promise<Void> done = Promise.promise();
-                      sweepPage(new ExpirePage(bucket, phase, null, epoch, dryRunRules), done);
-                      return done.future();
-                    })
-                .recover(cause ->
-                    KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
-                        ? Future.succeededFuture()
-                        : recordFailure("bucket " + bucket, cause))
-                .onSuccess(_ -> bucketsDone += isRunning() ? 1 : 0));
+    for (var bucket : buckets) {
+      try {
+        for (var phase : SweepPhase.values()) {
+          sweepPhase(bucket, phase, dryRunRules);
+        }
+      } catch (RuntimeException e) {
+        if (!KintsugiException.from(e).is(FailureCode.NOT_FOUND)) {
+          recordFailure("bucket " + bucket, e);
+        }
+      }
+      bucketsDone += isRunning() ? 1 : 0;
+    }
   }
 
-  private void sweepPage(ExpirePage request, Promise<Void> done) {
+  private void sweepPhase(
+      String bucket, SweepPhase phase, @Nullable List<RetentionRule> dryRunRules) {
+    SweepCursor cursor = null;
+    while (mayContinue()) {
+      var request = new ExpirePage(bucket, phase, cursor, epoch, dryRunRules);
+      var page = env.bus().call(RetentionContract.EXPIRE_PAGE, request);
+      addPage(page);
+      cursor = page.next();
+      if (cursor == null) {
+        return;
+      }
+      if (term != null) {
+        term.sleep(PAGE_DELAY);
+      }
+    }
+  }
+
+  private boolean mayContinue() {
     if (dryRun && env.clock().instant().isAfter(started.plus(DRY_RUN_LIMIT))) {
       end(SweepState.TRUNCATED);
     }
@@ -225,24 +236,7 @@ final class RetentionSweep {
       // The clock has jumped forward, and is checked before the next sweep.
       cancel();
     }
-    if (!isRunning()) {
-      done.complete();
-      return;
-    }
-    env.bus()
-        .request(RetentionContract.EXPIRE_PAGE, request)
-        .onFailure(done::fail)
-        .onSuccess(page -> {
-          addPage(page);
-          if (page.next() == null) {
-            done.complete();
-            return;
-          }
-          var next =
-              new ExpirePage(
-                  request.bucket(), request.phase(), page.next(), epoch, request.dryRunRules());
-          env.after(dryRun ? Duration.ZERO : PAGE_DELAY, () -> sweepPage(next, done));
-        });
+    return isRunning();
   }
 
   private void addPage(ExpiredPage page) {
@@ -263,33 +257,30 @@ final class RetentionSweep {
         (sum, _) -> new ExpiryTotal(kind, sum.count() + count, sum.sizeBytes() + sizeBytes));
   }
 
-  private Future<Void> sweepHistory(RetentionPolicy policy) {
-    return expireHistory(ExpiryKind.AUDIT, RetentionContract.EXPIRE_AUDIT, policy.auditMillis())
-        .compose(_ ->
-            expireHistory(
-                ExpiryKind.ALERTS, RetentionContract.EXPIRE_ALERTS, policy.alertsMillis()));
+  private void sweepHistory(RetentionPolicy policy) {
+    expireHistory(ExpiryKind.AUDIT, RetentionContract.EXPIRE_AUDIT, policy.auditMillis());
+    expireHistory(ExpiryKind.ALERTS, RetentionContract.EXPIRE_ALERTS, policy.alertsMillis());
   }
 
-  private Future<Void> expireHistory(
+  private void expireHistory(
       ExpiryKind kind, RpcMethod<ExpireHistory, ExpiredHistory> method, long ageMillis) {
     if (!isRunning()) {
-      return Future.succeededFuture();
+      return;
     }
-    return env.bus()
-        .request(method, new ExpireHistory(ageMillis, dryRun))
-        .onSuccess(expired -> add(kind, expired.count(), 0))
-        .<Void>mapEmpty()
-        .recover(cause -> recordFailure(kind.name().toLowerCase(Locale.ROOT), cause));
+    try {
+      add(kind, env.bus().call(method, new ExpireHistory(ageMillis, dryRun)).count(), 0);
+    } catch (KintsugiException e) {
+      recordFailure(kind.name().toLowerCase(Locale.ROOT), e);
+    }
   }
 
-  private Future<Void> recordFailure(String subject, Throwable cause) {
+  private void recordFailure(String subject, Throwable cause) {
     var text = KintsugiException.from(cause).text();
     if (error == null && isRunning()) {
       error = subject + ": " + text;
       errorReason = KintsugiException.from(cause).reason();
       LOG.warn("Retention step failed subject=\"{}\" error=\"{}\"", subject, text);
     }
-    return Future.succeededFuture();
   }
 
   private void finish() {

@@ -1,8 +1,11 @@
 package io.kintsugi.maintenance.retention;
 
+import static io.kintsugi.core.VirtualThreads.async;
+
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.core.VirtualThreads;
 import io.vertx.core.Future;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -28,10 +31,13 @@ public final class RetentionVerticle extends FeatureVerticle<RetentionVerticle.S
 
   @Override
   public Future<?> start() {
+    VirtualThreads.requireContext();
     var env = createEnvironment();
     var initialDelay = Duration.ofMillis(settings().initialDelayMillis());
     var period = Duration.ofMillis(settings().periodMillis());
-    env.bus().handle(RetentionContract.DRY_RUN, change -> RetentionSweep.dryRun(env, change));
+    env.bus()
+        .handle(
+            RetentionContract.DRY_RUN, change -> async(() -> RetentionSweep.dryRun(env, change)));
     runner =
         new SingletonRunner(
             env,

@@ -91,7 +91,8 @@ class RetentionVerticleTest {
     vertx
         .deployVerticle(
             new RetentionVerticle()
-                .configure(TestVerticles.PROCESS, new RetentionVerticle.Settings(3_600_000, 1)))
+                .configure(TestVerticles.PROCESS, new RetentionVerticle.Settings(3_600_000, 1)),
+            TestVerticles.onVirtualThreads())
         .await();
   }
 
