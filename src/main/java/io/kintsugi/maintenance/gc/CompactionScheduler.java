@@ -60,7 +60,7 @@ final class CompactionScheduler {
   /// Reports the compactions of one GC pass as one run.
   void onPassEnded() {
     if (livePercent.getAsInt() == 0) {
-      monitor.recordEnd(PeriodicJob.defer("compactPercent is 0").cause());
+      monitor.recordEnd(PeriodicJob.deferral("compactPercent is 0"));
     } else if (monitor.isRunning()) {
       monitor.recordEnd(PeriodicJob.outcome(passError).cause());
     }
@@ -90,30 +90,27 @@ final class CompactionScheduler {
   }
 
   /// Never fails, so that a compaction error does not fail the GC pass.
-  Future<Void> run(String originId, GcTaskContext context) {
-    return run(originId, context, examineAll);
+  void run(String originId, GcTaskContext context) {
+    run(originId, context, examineAll);
   }
 
   /// @param allPacks whether to examine all packs, whatever is due for other origins
-  Future<Void> run(String originId, GcTaskContext context, boolean allPacks) {
+  void run(String originId, GcTaskContext context, boolean allPacks) {
     int percent = livePercent.getAsInt();
     if (percent == 0) {
-      return Future.succeededFuture();
+      return;
     }
     if (!monitor.isRunning()) {
       monitor.recordStart();
     }
     int threshold = underPressure ? Math.max(percent, PRESSURE_LIVE_PERCENT) : percent;
-    return compactor(originId)
-        .run(context, threshold, allPacks)
-        .recover(cause -> {
-          passError = originId + ": " + KintsugiException.from(cause).text();
-          LOG.info(
-              "Pack compaction failed origin={} error={}",
-              originId,
-              KintsugiException.from(cause).text());
-          return Future.succeededFuture();
-        });
+    try {
+      compactor(originId).run(context, threshold, allPacks);
+    } catch (RuntimeException e) {
+      var error = KintsugiException.from(e).text();
+      passError = originId + ": " + error;
+      LOG.info("Pack compaction failed origin={} error={}", originId, error);
+    }
   }
 
   CompactionStats stats(String originId) {

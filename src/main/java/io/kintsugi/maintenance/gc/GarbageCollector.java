@@ -1,5 +1,7 @@
 package io.kintsugi.maintenance.gc;
 
+import static io.kintsugi.core.VirtualThreads.async;
+
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.catalog.CatalogGcContract;
@@ -128,13 +130,11 @@ final class GarbageCollector {
         .stalledAfter(STALL_LIMIT)
         .start();
     compaction.start();
-    return safeMode
-        .syncOrigins()
-        .recover(cause -> {
-          LOG.warn(
-              "Failed to load safe-mode states error={}", KintsugiException.from(cause).text());
-          return Future.succeededFuture();
-        });
+    return async(safeMode::syncOrigins)
+        .onFailure(cause ->
+            LOG.warn(
+                "Failed to load safe-mode states error={}", KintsugiException.from(cause).text()))
+        .otherwiseEmpty();
   }
 
   Future<?> stop() {
@@ -187,8 +187,7 @@ final class GarbageCollector {
         SAFE_MODE_CHECK_DELAY,
         () -> {
           safeModeCheckScheduled = false;
-          safeMode
-              .checkAll()
+          async(safeMode::checkAll)
               .onFailure(cause ->
                   LOG.warn(
                       "Safe-mode check failed error={}", KintsugiException.from(cause).text()));
@@ -211,10 +210,8 @@ final class GarbageCollector {
   ///
   /// @param manual null unless an operator started the pass, which then examines all packs
   private Future<Void> runPass(@Nullable RunGc manual) {
-    return safeMode
-        .checkAll()
-        .compose(_ ->
-            collect(env.epoch(), manual == null ? new RunGc(null, false) : manual, manual != null))
+    var options = manual == null ? new RunGc(null, false) : manual;
+    return async(() -> collect(options, manual != null))
         .andThen(result -> {
           compaction.onPassEnded();
           lastPass = env.clock().instant();
@@ -234,7 +231,8 @@ final class GarbageCollector {
         .orElse(null);
   }
 
-  private Future<Void> collect(long epoch, RunGc options, boolean manual) {
+  private void collect(RunGc options, boolean manual) {
+    safeMode.checkAll();
     compaction.onPassStarted(manual, isUnderPressure());
     // An idle node creates no files, and listing them again could wake its disks.
     activeSinceInventory |= !job.isNodeIdle();
@@ -250,9 +248,11 @@ final class GarbageCollector {
     if (billedInventoryDue) {
       nextBilledInventoryNanos = env.nanos() + PERIODS_PER_BILLED_INVENTORY * period.toNanos();
     }
-    return retireSegments(epoch, MAX_RETIRE_PAGES)
-        .compose(_ -> loadSnapshot())
-        .compose(snapshot -> collectOrigins(snapshot, epoch, options));
+    retireSegments();
+    var stats = env.bus().request(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats());
+    var origins = env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins());
+    Future.all(stats, origins).await();
+    collectOrigins(stats.result(), origins.result().byId(), options);
   }
 
   /// Called before each step of a pass, which shows that it is making progress.
@@ -262,37 +262,28 @@ final class GarbageCollector {
     return !job.isStopped() && env.isHeld();
   }
 
-  private Future<Void> retireSegments(long epoch, int pagesLeft) {
-    return env.bus()
-        .request(
-            CatalogGcContract.RETIRE_SEGMENTS,
-            new RetireSegments(epoch, SEGMENTS_PER_PAGE, isUnderPressure()))
-        .compose(response ->
-            response.more() && pagesLeft > 1 && shouldContinue()
-                ? retireSegments(epoch, pagesLeft - 1)
-                : Future.succeededFuture());
+  private void retireSegments() {
+    int pagesLeft = MAX_RETIRE_PAGES;
+    boolean more;
+    do {
+      var request = new RetireSegments(env.epoch(), SEGMENTS_PER_PAGE, isUnderPressure());
+      more = env.bus().call(CatalogGcContract.RETIRE_SEGMENTS, request).more();
+    } while (more && --pagesLeft > 0 && shouldContinue());
   }
 
-  private record PoolSnapshot(GarbageStats stats, Map<String, OriginState> origins) {}
-
-  private Future<PoolSnapshot> loadSnapshot() {
-    var stats = env.bus().request(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats());
-    var list = env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins());
-    return Future.all(stats, list).map(_ -> new PoolSnapshot(stats.result(), list.result().byId()));
-  }
-
-  private Future<Void> collectOrigins(PoolSnapshot snapshot, long epoch, RunGc options) {
+  private void collectOrigins(
+      GarbageStats garbage, Map<String, OriginState> origins, RunGc options) {
     garbageWaiting =
-        snapshot.stats().deadSegments() > 0
-            || snapshot.stats().origins().stream().anyMatch(stats -> stats.garbageShards() > 0);
+        garbage.deadSegments() > 0
+            || garbage.origins().stream().anyMatch(stats -> stats.garbageShards() > 0);
     var originIds = new HashSet<String>();
-    snapshot.stats().origins().forEach(stats -> originIds.add(stats.originId()));
+    garbage.origins().forEach(stats -> originIds.add(stats.originId()));
     List.of(states.keySet(), overOrphanLimit, failures.keySet())
         .forEach(ids -> ids.retainAll(originIds));
     var tasks = new ArrayList<Future<Void>>();
-    for (var stats : snapshot.stats().origins()) {
+    for (var stats : garbage.origins()) {
       var id = stats.originId();
-      var eligibility = GcEligibility.evaluate(snapshot.origins().get(id), stats, options);
+      var eligibility = GcEligibility.evaluate(origins.get(id), stats, options);
       switch (eligibility) {
         case GcEligibility.Ineligible(var reason) -> {
           failures.remove(id);
@@ -301,22 +292,22 @@ final class GarbageCollector {
         case GcEligibility.TooManyOrphans exceeded -> onOrphanLimitExceeded(id, exceeded);
         case GcEligibility.Eligible(var incarnation) -> {
           overOrphanLimit.remove(id);
+          var origin = Objects.requireNonNull(origins.get(id));
+          var context =
+              new GcTaskContext(
+                  env,
+                  incarnation,
+                  origin.remote(),
+                  env.epoch(),
+                  this::shouldContinue,
+                  this::isUnderPressure);
           tasks.add(
-              collectOrigin(
-                  id,
-                  Objects.requireNonNull(snapshot.origins().get(id)).billsRequests(),
-                  new GcTaskContext(
-                      env,
-                      incarnation,
-                      Objects.requireNonNull(snapshot.origins().get(id)).remote(),
-                      epoch,
-                      this::shouldContinue,
-                      this::isUnderPressure),
-                  options.releaseOrphans()));
+              async(() ->
+                  collectOrigin(id, origin.billsRequests(), context, options.releaseOrphans())));
         }
       }
     }
-    return Future.all(tasks).mapEmpty();
+    Future.join(tasks).await();
   }
 
   private void onOrphanLimitExceeded(String id, GcEligibility.TooManyOrphans exceeded) {
@@ -331,32 +322,30 @@ final class GarbageCollector {
   }
 
   /// Never fails, so that one origin does not affect the others.
-  private Future<Void> collectOrigin(
+  private void collectOrigin(
       String id, boolean billsRequests, GcTaskContext context, boolean releaseOrphans) {
     states.put(id, "running");
     var task =
-        new OriginGcTask(env, throttle, id, context, pack -> compaction.onRecordReleased(id, pack));
-    return task.run(billsRequests ? billedInventoryDue : inventoryDue, releaseOrphans)
-        .compose(_ ->
-            billsRequests
-                ? compaction.run(id, context, billedInventoryDue)
-                : compaction.run(id, context))
-        .transform(result -> {
-          if (task.freedFiles() > 0) {
-            LOG.info(
-                "Garbage collected origin={} files={} bytes={}",
-                id,
-                task.freedFiles(),
-                task.freedBytes());
-          }
-          if (result.succeeded()) {
-            failures.remove(id);
-            states.put(id, "done");
-          } else {
-            recordFailure(id, KintsugiException.from(result.cause()).text());
-          }
-          return Future.succeededFuture();
-        });
+        new OriginGcTask(throttle, id, context, pack -> compaction.onRecordReleased(id, pack));
+    try {
+      task.run(billsRequests ? billedInventoryDue : inventoryDue, releaseOrphans);
+      if (billsRequests) {
+        compaction.run(id, context, billedInventoryDue);
+      } else {
+        compaction.run(id, context);
+      }
+      failures.remove(id);
+      states.put(id, "done");
+    } catch (RuntimeException e) {
+      recordFailure(id, KintsugiException.from(e).text());
+    }
+    if (task.freedFiles() > 0) {
+      LOG.info(
+          "Garbage collected origin={} files={} bytes={}",
+          id,
+          task.freedFiles(),
+          task.freedBytes());
+    }
   }
 
   private void recordFailure(String id, String reason) {
@@ -368,20 +357,18 @@ final class GarbageCollector {
     }
   }
 
-  Future<SafeModeState> leaveSafeMode(String originId, boolean force) {
+  SafeModeState leaveSafeMode(String originId, boolean force) {
     return safeMode.tryLeave(originId, force);
   }
 
-  Future<GcReport> report() {
-    return env.bus()
-        .request(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats())
-        .map(stats ->
-            new GcReport(
-                isRunning(),
-                lastPass,
-                stats.graceMillis(),
-                stats.deadSegments(),
-                stats.origins().stream().map(this::originReport).toList()));
+  GcReport report() {
+    var stats = env.bus().call(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats());
+    return new GcReport(
+        isRunning(),
+        lastPass,
+        stats.graceMillis(),
+        stats.deadSegments(),
+        stats.origins().stream().map(this::originReport).toList());
   }
 
   private OriginGcReport originReport(OriginGarbageStats stats) {

@@ -4,6 +4,7 @@ import static io.kintsugi.contract.maintenance.GcContract.GET_GC_REPORT;
 import static io.kintsugi.contract.maintenance.GcContract.LEAVE_SAFE_MODE;
 import static io.kintsugi.contract.maintenance.GcContract.RUN_GC;
 import static io.kintsugi.contract.maintenance.GcContract.STATUS;
+import static io.kintsugi.core.VirtualThreads.async;
 
 import io.kintsugi.contract.maintenance.GcContract.GcReport;
 import io.kintsugi.contract.maintenance.GcContract.RunGc;
@@ -28,37 +29,36 @@ final class GcRequestHandler {
   void register() {
     var bus = env.bus();
     bus.handle(STATUS, _ -> Future.succeededFuture(status()));
-    bus.handle(GET_GC_REPORT, _ -> collector.report());
-    bus.handle(RUN_GC, this::run);
+    bus.handle(GET_GC_REPORT, _ -> async(collector::report));
+    bus.handle(RUN_GC, request -> async(() -> run(request)));
     bus.handle(
-        LEAVE_SAFE_MODE, request -> collector.leaveSafeMode(request.originId(), request.force()));
+        LEAVE_SAFE_MODE,
+        request -> async(() -> collector.leaveSafeMode(request.originId(), request.force())));
   }
 
-  private Future<GcReport> run(RunGc request) {
+  private GcReport run(RunGc request) {
     var confirmedOriginId = request.confirmOrphans();
-    if (confirmedOriginId == null) {
-      collector.startManualPass(request);
-      return collector.report();
+    if (confirmedOriginId != null) {
+      requireConfirmable(confirmedOriginId);
     }
-    return collector
-        .report()
-        .compose(report -> {
-          if (report.origins().stream()
-              .noneMatch(origin -> origin.originId().equals(confirmedOriginId))) {
-            throw KintsugiException.of(
-                FailureCode.NOT_FOUND,
-                "Cannot confirm orphans: there is no origin " + confirmedOriginId,
-                FailureReason.ORIGIN);
-          }
-          if (collector.isRunning()) {
-            throw KintsugiException.of(
-                FailureCode.CONFLICT,
-                "Cannot confirm orphans while a GC pass is running. Retry after it ends.",
-                FailureReason.GC_PASS);
-          }
-          collector.startManualPass(request);
-          return collector.report();
-        });
+    collector.startManualPass(request);
+    return collector.report();
+  }
+
+  private void requireConfirmable(String originId) {
+    if (collector.report().origins().stream()
+        .noneMatch(origin -> origin.originId().equals(originId))) {
+      throw KintsugiException.of(
+          FailureCode.NOT_FOUND,
+          "Cannot confirm orphans: there is no origin " + originId,
+          FailureReason.ORIGIN);
+    }
+    if (collector.isRunning()) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot confirm orphans while a GC pass is running. Retry after it ends.",
+          FailureReason.GC_PASS);
+    }
   }
 
   private SubsystemStatus status() {

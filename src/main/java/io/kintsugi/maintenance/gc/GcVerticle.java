@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
+import io.kintsugi.core.VirtualThreads;
 import io.vertx.core.Future;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +53,7 @@ public final class GcVerticle extends FeatureVerticle<GcVerticle.Settings> {
 
   @Override
   public Future<?> start() {
+    VirtualThreads.requireContext();
     var env = createEnvironment();
     long periodMillis = settings().periodMillis();
     long initialDelayMillis =

@@ -19,19 +19,14 @@ import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
 import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
 import io.kintsugi.contract.origin.OriginGcContract.PathResult;
 import io.kintsugi.contract.origin.OriginGcContract.PathResults;
-import io.kintsugi.contract.origin.OriginGcContract.QuarantinePage;
-import io.kintsugi.core.PagingLoop;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.WriteId;
-import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /// Deletes garbage shards and quarantines, restores or deletes orphans on one origin.
@@ -42,7 +37,6 @@ final class OriginGcTask {
   private static final int FILES_PER_PAGE = 64;
   private static final int INVENTORY_PAGE_SIZE = 1000;
 
-  private final RuntimeEnvironment env;
   private final GcThrottle throttle;
   private final String originId;
   private final GcTaskContext context;
@@ -52,12 +46,10 @@ final class OriginGcTask {
 
   /// @param onRecordReleased receives the pack of each packed garbage shard
   OriginGcTask(
-      RuntimeEnvironment env,
       GcThrottle throttle,
       String originId,
       GcTaskContext context,
       Consumer<String> onRecordReleased) {
-    this.env = env;
     this.throttle = throttle;
     this.originId = originId;
     this.context = context;
@@ -74,56 +66,41 @@ final class OriginGcTask {
 
   /// @param inventory whether to search the origin for unknown packs and quarantined files
   /// @param releaseOrphans whether to end the grace periods of its orphans
-  Future<Void> run(boolean inventory, boolean releaseOrphans) {
-    var failed = new AtomicInteger();
-    return SequentialFutures.repeat(() -> deleteGarbagePage(failed))
-        .compose(_ -> inventory ? recordInventory() : Future.succeededFuture())
-        .compose(_ -> processOrphans(releaseOrphans))
-        .compose(_ -> inventory || freedFiles > 0 ? ensureBallast() : Future.succeededFuture());
+  void run(boolean inventory, boolean releaseOrphans) {
+    deleteGarbage();
+    if (inventory) {
+      recordPacks();
+      recordQuarantine();
+    }
+    processOrphans(releaseOrphans);
+    if (inventory || freedFiles > 0) {
+      context.call(
+          OriginGcContract.ENSURE_BALLAST.at(originId), new EnsureBallast(context.incarnation()));
+    }
   }
 
-  private Future<Void> recordInventory() {
-    return recordPacks().compose(_ -> recordQuarantine());
-  }
-
-  private Future<Void> ensureBallast() {
-    return context
-        .request(
-            OriginGcContract.ENSURE_BALLAST.at(originId), new EnsureBallast(context.incarnation()))
-        .mapEmpty();
-  }
-
-  /// Returns whether the page had any entries.
-  ///
-  /// @param failed the number of leading entries to skip because their deletion failed in this pass
-  private Future<Boolean> deleteGarbagePage(AtomicInteger failed) {
-    return context
-        .request(
-            CatalogGcContract.LIST_GARBAGE_SHARDS,
-            new ListGarbageShards(
-                context.epoch(),
-                originId,
-                context.incarnation(),
-                failed.get(),
-                FILES_PER_PAGE,
-                context.underPressure().getAsBoolean()))
-        .compose(page -> {
-          var garbage = page.shards();
-          if (garbage.isEmpty()) {
-            return Future.succeededFuture(false);
-          }
-          CrashPoint.GC_LISTED.hit();
-          garbage.stream()
-              .map(GarbageShard::pack)
-              .filter(Objects::nonNull)
-              .forEach(onRecordReleased);
-          long startNanos = env.nanos();
-          return deletePage(garbage)
-              .compose(deleted -> {
-                failed.addAndGet(garbage.size() - deleted);
-                return context.pause(throttle, countFiles(garbage), startNanos).map(true);
-              });
-        });
+  private void deleteGarbage() {
+    // The shards whose deletion has failed in this pass stay at the head of the list.
+    int failed = 0;
+    while (true) {
+      var request =
+          new ListGarbageShards(
+              context.epoch(),
+              originId,
+              context.incarnation(),
+              failed,
+              FILES_PER_PAGE,
+              context.underPressure().getAsBoolean());
+      var garbage = context.call(CatalogGcContract.LIST_GARBAGE_SHARDS, request).shards();
+      if (garbage.isEmpty()) {
+        return;
+      }
+      CrashPoint.GC_LISTED.hit();
+      garbage.stream().map(GarbageShard::pack).filter(Objects::nonNull).forEach(onRecordReleased);
+      long startNanos = context.env().nanos();
+      failed += garbage.size() - deletePage(garbage);
+      context.pause(throttle, countFiles(garbage), startNanos);
+    }
   }
 
   /// Only files count against the throttle. Packed shards need no origin I/O, and throttling
@@ -133,31 +110,28 @@ final class OriginGcTask {
   }
 
   /// Returns the number of shards deleted. A packed shard's space is freed later, with its pack.
-  private Future<Integer> deletePage(List<GarbageShard> garbage) {
+  private int deletePage(List<GarbageShard> garbage) {
     var files = garbage.stream().filter(shard -> !shard.packed()).toList();
     var names = files.stream().map(OriginGcTask::shardName).toList();
-    return applyToFiles(OriginGcContract.REMOVE_PATHS, names, false)
-        .compose(results -> {
-          var deleted = new ArrayList<>(garbage.stream().filter(GarbageShard::packed).toList());
-          long bytes = 0;
-          for (int i = 0; i < files.size(); i++) {
-            var outcome = results.get(i);
-            if (outcome.done()) {
-              deleted.add(files.get(i));
-              bytes += outcome.sizeBytes();
-              freedFiles += outcome.found() ? 1 : 0;
-            }
-          }
-          freedBytes += bytes;
-          CrashPoint.GC_DELETED.hit();
-          return deleted.isEmpty()
-              ? Future.succeededFuture(0)
-              : context
-                  .request(
-                      CatalogGcContract.CONFIRM_DELETED,
-                      new ConfirmDeleted(originId, context.incarnation(), deleted, bytes))
-                  .map(_ -> deleted.size());
-        });
+    var results = applyToFiles(OriginGcContract.REMOVE_PATHS, names, false);
+    var deleted = new ArrayList<>(garbage.stream().filter(GarbageShard::packed).toList());
+    long bytes = 0;
+    for (int i = 0; i < files.size(); i++) {
+      var outcome = results.get(i);
+      if (outcome.done()) {
+        deleted.add(files.get(i));
+        bytes += outcome.sizeBytes();
+        freedFiles += outcome.found() ? 1 : 0;
+      }
+    }
+    freedBytes += bytes;
+    CrashPoint.GC_DELETED.hit();
+    if (!deleted.isEmpty()) {
+      context.call(
+          CatalogGcContract.CONFIRM_DELETED,
+          new ConfirmDeleted(originId, context.incarnation(), deleted, bytes));
+    }
+    return deleted.size();
   }
 
   private static String shardName(GarbageShard shard) {
@@ -165,66 +139,56 @@ final class OriginGcTask {
         WriteId.parse(shard.writeId()), shard.shardIndex(), WriteId.parse(shard.attemptId()));
   }
 
-  private Future<Void> recordPacks() {
-    return context
-        .request(OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()))
-        .compose(response -> {
-          var sealed =
-              response.packs().stream()
-                  .filter(pack -> !pack.open())
-                  .map(pack -> new SealedPack(pack.name(), pack.sizeBytes()))
-                  .toList();
-          return SequentialFutures.forEach(
-              SequentialFutures.partition(sealed, INVENTORY_PAGE_SIZE),
-              batch ->
-                  context.request(
-                      CatalogGcContract.RECORD_PACKS, new RecordPacks(originId, batch)));
-        });
+  private void recordPacks() {
+    var listing =
+        context.call(OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()));
+    var sealed =
+        listing.packs().stream()
+            .filter(pack -> !pack.open())
+            .map(pack -> new SealedPack(pack.name(), pack.sizeBytes()))
+            .toList();
+    for (var batch : SequentialFutures.partition(sealed, INVENTORY_PAGE_SIZE)) {
+      context.call(CatalogGcContract.RECORD_PACKS, new RecordPacks(originId, batch));
+    }
   }
 
-  private Future<Void> recordQuarantine() {
-    return PagingLoop.forEach(
-        after ->
-            context.request(
-                OriginGcContract.LIST_QUARANTINE.at(originId),
-                new ListQuarantine(context.incarnation(), after, INVENTORY_PAGE_SIZE)),
-        QuarantinePage::nextAfter,
-        page ->
-            context.request(
-                CatalogGcContract.RECORD_QUARANTINE, new RecordQuarantine(originId, page.names())));
+  private void recordQuarantine() {
+    String after = null;
+    do {
+      var request = new ListQuarantine(context.incarnation(), after, INVENTORY_PAGE_SIZE);
+      var page = context.call(OriginGcContract.LIST_QUARANTINE.at(originId), request);
+      context.call(
+          CatalogGcContract.RECORD_QUARANTINE, new RecordQuarantine(originId, page.names()));
+      after = page.nextAfter();
+    } while (after != null);
   }
 
-  private Future<Void> processOrphans(boolean release) {
-    return PagingLoop.forEach(
-        after ->
-            context.request(
-                CatalogGcContract.CLASSIFY_ORPHANS,
-                new ClassifyOrphans(context.epoch(), originId, after, FILES_PER_PAGE, release)),
-        OrphanClassification::nextAfter,
-        this::processOrphanPage);
+  private void processOrphans(boolean release) {
+    String after = null;
+    do {
+      var request = new ClassifyOrphans(context.epoch(), originId, after, FILES_PER_PAGE, release);
+      var decisions = context.call(CatalogGcContract.CLASSIFY_ORPHANS, request);
+      applyDecisions(decisions);
+      after = decisions.nextAfter();
+    } while (after != null);
   }
 
-  private Future<?> processOrphanPage(OrphanClassification decisions) {
+  private void applyDecisions(OrphanClassification decisions) {
     int fileCount =
         decisions.quarantine().size() + decisions.restore().size() + decisions.remove().size();
     if (fileCount == 0) {
-      return applyDecisions(decisions);
+      return;
     }
     CrashPoint.GC_CLASSIFIED.hit();
-    long startNanos = env.nanos();
-    return applyDecisions(decisions).compose(_ -> context.pause(throttle, fileCount, startNanos));
+    long startNanos = context.env().nanos();
+    var restored = applyToFiles(OriginGcContract.RESTORE_PATHS, decisions.restore(), true);
+    var quarantined = applyToFiles(OriginGcContract.QUARANTINE_PATHS, decisions.quarantine(), true);
+    var removed = applyToFiles(OriginGcContract.REMOVE_PATHS, decisions.remove(), true);
+    recordResults(restored, quarantined, removed);
+    context.pause(throttle, fileCount, startNanos);
   }
 
-  private Future<Void> applyDecisions(OrphanClassification decisions) {
-    return applyToFiles(OriginGcContract.RESTORE_PATHS, decisions.restore(), true)
-        .compose(restored ->
-            applyToFiles(OriginGcContract.QUARANTINE_PATHS, decisions.quarantine(), true)
-                .compose(quarantined ->
-                    applyToFiles(OriginGcContract.REMOVE_PATHS, decisions.remove(), true)
-                        .compose(removed -> recordResults(restored, quarantined, removed))));
-  }
-
-  private Future<Void> recordResults(
+  private void recordResults(
       List<PathResult> restored, List<PathResult> quarantined, List<PathResult> removed) {
     var moved = new ArrayList<QuarantinedFile>();
     var resolved = new ArrayList<String>();
@@ -247,21 +211,19 @@ final class OriginGcTask {
     }
     freedFiles += fileCount;
     freedBytes += bytes;
-    return moved.isEmpty() && resolved.isEmpty()
-        ? Future.succeededFuture()
-        : context
-            .request(
-                CatalogGcContract.RECORD_ORPHAN_RESULTS,
-                new RecordOrphanResults(originId, moved, resolved, fileCount, bytes))
-            .mapEmpty();
+    if (!moved.isEmpty() || !resolved.isEmpty()) {
+      context.call(
+          CatalogGcContract.RECORD_ORPHAN_RESULTS,
+          new RecordOrphanResults(originId, moved, resolved, fileCount, bytes));
+    }
   }
 
-  private Future<List<PathResult>> applyToFiles(
-      RpcMethod<PathBatch, PathResults> call, List<String> names, boolean quarantined) {
-    return names.isEmpty()
-        ? Future.succeededFuture(List.of())
-        : context
-            .request(call.at(originId), new PathBatch(context.incarnation(), names, quarantined))
-            .map(PathResults::results);
+  private List<PathResult> applyToFiles(
+      RpcMethod<PathBatch, PathResults> method, List<String> names, boolean quarantined) {
+    if (names.isEmpty()) {
+      return List.of();
+    }
+    var batch = new PathBatch(context.incarnation(), names, quarantined);
+    return context.call(method.at(originId), batch).results();
   }
 }

@@ -104,49 +104,52 @@ final class PackCompactor {
 
   /// @param livePercent packs with less live data than this are compacted
   /// @param examineAll whether to examine all sealed packs in addition to the candidates
-  Future<Void> run(GcTaskContext context, int livePercent, boolean examineAll) {
+  void run(GcTaskContext context, int livePercent, boolean examineAll) {
     if (!examineAll && candidates.isEmpty()) {
-      return Future.succeededFuture();
+      return;
     }
     long before = movedRecords;
-    return context
-        .request(OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()))
-        .compose(listing -> selectPacks(context, listing.packs(), livePercent, examineAll))
-        .compose(sparse -> {
-          sparsePacks = sparse.size();
-          reclaimableBytes = sparse.stream().mapToLong(PackCompactor::deadBytes).sum();
-          return compactPacks(context, sparse, 0, movedBytes + BYTES_PER_PASS);
-        })
-        .onComplete(_ -> {
-          currentPack = null;
-          if (movedRecords > before) {
-            LOG.info("Packs compacted origin={} records={}", originId, movedRecords - before);
-          }
-        });
+    try {
+      compactPacks(context, selectPacks(context, livePercent, examineAll));
+    } finally {
+      currentPack = null;
+      if (movedRecords > before) {
+        LOG.info("Packs compacted origin={} records={}", originId, movedRecords - before);
+      }
+    }
   }
 
   /// Returns the packs to compact, and seals the open pack if it is sparse. Those with the least
   /// live data come first, because they need the least free space.
-  private Future<List<SparsePack>> selectPacks(
-      GcTaskContext context, List<Pack> packs, int livePercent, boolean examineAll) {
+  private List<SparsePack> selectPacks(GcTaskContext context, int livePercent, boolean examineAll) {
+    var incarnation = context.incarnation();
+    var packs =
+        context.call(OriginContract.LIST_PACKS.at(originId), new ListPacks(incarnation)).packs();
     var open = packs.stream().filter(Pack::open).map(Pack::name).toList();
     var examined =
         packs.stream()
             .filter(pack -> candidates.contains(pack.name()) || (examineAll && !pack.open()))
             .map(pack -> new SealedPack(pack.name(), pack.sizeBytes()))
             .toList();
-    return findSparsePacks(context, examined, livePercent, new ArrayList<>())
-        .compose(sparse -> {
-          var selected =
-              sparse.stream()
-                  .filter(pack -> pack.liveRecords() > 0 && isWorthCompacting(context, pack))
-                  .sorted(Comparator.comparingLong(SparsePack::liveBytes))
-                  .toList();
-          candidates.retainAll(open);
-          selected.forEach(pack -> candidates.add(pack.name()));
-          var toSeal = sparse.stream().map(SparsePack::name).filter(open::contains).toList();
-          return SequentialFutures.forEach(toSeal, pack -> seal(context, pack)).map(selected);
-        });
+    var sparse = new ArrayList<SparsePack>();
+    for (var batch : SequentialFutures.partition(examined, PACKS_PER_REQUEST)) {
+      var request = new FindSparsePacks(originId, incarnation, batch, livePercent);
+      sparse.addAll(context.call(CatalogGcContract.FIND_SPARSE_PACKS, request).packs());
+    }
+    var selected =
+        sparse.stream()
+            .filter(pack -> pack.liveRecords() > 0 && isWorthCompacting(context, pack))
+            .sorted(Comparator.comparingLong(SparsePack::liveBytes))
+            .toList();
+    candidates.retainAll(open);
+    selected.forEach(pack -> candidates.add(pack.name()));
+    for (var pack : sparse) {
+      if (open.contains(pack.name())) {
+        context.call(
+            OriginGcContract.SEAL_PACK.at(originId), new SealPack(incarnation, pack.name()));
+      }
+    }
+    return selected;
   }
 
   private static boolean isWorthCompacting(GcTaskContext context, SparsePack pack) {
@@ -155,95 +158,64 @@ final class PackCompactor {
         || context.underPressure().getAsBoolean();
   }
 
-  private Future<?> seal(GcTaskContext context, String pack) {
-    return context.request(
-        OriginGcContract.SEAL_PACK.at(originId), new SealPack(context.incarnation(), pack));
-  }
-
   private static long deadBytes(SparsePack sparse) {
     return sparse.sizeBytes() - sparse.liveBytes();
   }
 
-  private Future<List<SparsePack>> findSparsePacks(
-      GcTaskContext context, List<SealedPack> packs, int livePercent, List<SparsePack> sparse) {
-    if (packs.isEmpty()) {
-      return Future.succeededFuture(sparse);
+  private void compactPacks(GcTaskContext context, List<SparsePack> sparse) {
+    sparsePacks = sparse.size();
+    reclaimableBytes = sparse.stream().mapToLong(PackCompactor::deadBytes).sum();
+    long limitBytes = movedBytes + BYTES_PER_PASS;
+    for (var pack : sparse) {
+      if (movedBytes >= limitBytes) {
+        return;
+      }
+      currentPack = pack.name();
+      long movedBefore = movedRecords;
+      compactPack(context, pack.name());
+      // Damaged records stay behind. Reading them in every pass would count them again each time.
+      candidates.remove(pack.name());
+      if (movedRecords - movedBefore >= pack.liveRecords()) {
+        CrashPoint.COMPACT_EMPTIED.hit();
+        sparsePacks--;
+        reclaimableBytes -= deadBytes(pack);
+      }
     }
-    int batchSize = Math.min(packs.size(), PACKS_PER_REQUEST);
-    var request =
-        new FindSparsePacks(
-            originId, context.incarnation(), packs.subList(0, batchSize), livePercent);
-    return context
-        .request(CatalogGcContract.FIND_SPARSE_PACKS, request)
-        .compose(result -> {
-          sparse.addAll(result.packs());
-          return findSparsePacks(
-              context, packs.subList(batchSize, packs.size()), livePercent, sparse);
-        });
   }
 
-  private Future<Void> compactPacks(
-      GcTaskContext context, List<SparsePack> sparse, int index, long limitBytes) {
-    if (index == sparse.size() || movedBytes >= limitBytes) {
-      return Future.succeededFuture();
+  private void compactPack(GcTaskContext context, String sourcePack) {
+    Long after = -1L;
+    while (after != null) {
+      var request = new ListRecords(originId, sourcePack, after, RECORDS_PER_PAGE, EVERYTHING);
+      var page = context.call(CatalogPackContract.LIST_RECORDS, request);
+      var rows =
+          page.records().stream()
+              .filter(row -> row.incarnation().equals(context.incarnation()))
+              .toList();
+      while (!rows.isEmpty()) {
+        int count = countNextBatch(context, rows);
+        long startNanos = env.nanos();
+        copyBatch(context, sourcePack, rows.subList(0, count));
+        context.pause(throttle, count, startNanos);
+        rows = rows.subList(count, rows.size());
+      }
+      after = page.nextAfter();
     }
-    var next = sparse.get(index);
-    currentPack = next.name();
-    long movedBefore = movedRecords;
-    return compactPack(context, next.name(), -1)
-        .compose(_ -> {
-          // Damaged records stay behind. Reading them in every pass would count them again each
-          // time.
-          candidates.remove(next.name());
-          if (movedRecords - movedBefore >= next.liveRecords()) {
-            CrashPoint.COMPACT_EMPTIED.hit();
-            sparsePacks--;
-            reclaimableBytes -= deadBytes(next);
-          }
-          return compactPacks(context, sparse, index + 1, limitBytes);
-        });
   }
 
-  private Future<Void> compactPack(GcTaskContext context, String sourcePack, long after) {
-    var request = new ListRecords(originId, sourcePack, after, RECORDS_PER_PAGE, EVERYTHING);
-    return context
-        .request(CatalogPackContract.LIST_RECORDS, request)
-        .compose(page -> {
-          var rows =
-              page.records().stream()
-                  .filter(row -> row.incarnation().equals(context.incarnation()))
-                  .toList();
-          var next = page.nextAfter();
-          return copyInBatches(context, sourcePack, rows)
-              .compose(_ ->
-                  next == null ? Future.succeededFuture() : compactPack(context, sourcePack, next));
-        });
-  }
-
-  private Future<Void> copyInBatches(
-      GcTaskContext context, String sourcePack, List<RecordRow> rows) {
-    if (rows.isEmpty()) {
-      return Future.succeededFuture();
-    }
+  private static int countNextBatch(GcTaskContext context, List<RecordRow> rows) {
     int count = 0;
     long bytes = 0;
     int maxCount = context.remote() ? RECORDS_PER_REMOTE_BATCH : RECORDS_PER_BATCH;
     while (count < rows.size() && count < maxCount && bytes < BYTES_PER_BATCH) {
       bytes += rows.get(count++).sizeBytes();
     }
-    var batch = rows.subList(0, count);
-    var remaining = rows.subList(count, rows.size());
-    long startNanos = env.nanos();
-    return sessions
-        .acquire()
-        .compose(session -> copyBatch(context, session, sourcePack, batch))
-        .compose(_ -> context.pause(throttle, batch.size(), startNanos))
-        .compose(_ -> copyInBatches(context, sourcePack, remaining));
+    return count;
   }
 
   /// Holds the write session's low watermark until the batch is committed.
-  private Future<Void> copyBatch(
-      GcTaskContext context, WriteSession session, String sourcePack, List<RecordRow> rows) {
+  private void copyBatch(GcTaskContext context, String sourcePack, List<RecordRow> rows) {
+    var session = sessions.acquire().await();
     var hold = session.reserve();
     var attempts = new ArrayList<WriteId>();
     var copies = new ArrayList<RecordCopy>();
@@ -254,15 +226,14 @@ final class PackCompactor {
       copies.add(new RecordCopy(name, row.offset(), row.sizeBytes(), row.footerSha256()));
     }
     var request = new CopyRecords(context.incarnation(), sourcePack, copies);
-    return context
-        .request(OriginGcContract.COPY_RECORDS.at(originId), request)
-        .compose(copied ->
-            Future.all(
-                    commitMoves(context, session, sourcePack, toMoves(rows, attempts, copied)),
-                    reportFindings(rows, copied))
-                .map(copied))
-        .onComplete(_ -> hold.release())
-        .compose(this::failIfCopyRejected);
+    try {
+      var copied = context.call(OriginGcContract.COPY_RECORDS.at(originId), request);
+      var committed = commitMoves(context, session, sourcePack, toMoves(rows, attempts, copied));
+      Future.all(committed, reportFindings(rows, copied)).await();
+      failIfCopyRejected(copied);
+    } finally {
+      hold.release();
+    }
   }
 
   private static List<RecordMove> toMoves(
@@ -361,14 +332,12 @@ final class PackCompactor {
   }
 
   /// Stops compaction when the origin cannot write copies.
-  private Future<Void> failIfCopyRejected(RecordsCopied copied) {
-    return copied.records().stream()
-        .filter(record -> record.status() == ShardStatus.HEALTHY && record.packLocation() == null)
-        .findFirst()
-        .<Future<Void>>map(record ->
-            Future.failedFuture(
-                KintsugiException.of(
-                    FailureCode.UNAVAILABLE, "Cannot copy pack record: " + record.detail())))
-        .orElse(Future.succeededFuture());
+  private static void failIfCopyRejected(RecordsCopied copied) {
+    for (var record : copied.records()) {
+      if (record.status() == ShardStatus.HEALTHY && record.packLocation() == null) {
+        throw KintsugiException.of(
+            FailureCode.UNAVAILABLE, "Cannot copy pack record: " + record.detail());
+      }
+    }
   }
 }

@@ -1,5 +1,7 @@
 package io.kintsugi.maintenance.gc;
 
+import static io.kintsugi.core.VirtualThreads.async;
+
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetVerifyStats;
@@ -10,7 +12,6 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -42,30 +43,26 @@ final class SafeModeCoordinator {
   }
 
   /// Sends the stored state to every origin that reports a different one.
-  Future<Void> syncOrigins() {
-    return env.bus()
-        .request(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats())
-        .compose(stats ->
-            fetchOrigins()
-                .compose(origins -> {
-                  safeModeReasons.clear();
-                  var notifications = new ArrayList<Future<Void>>();
-                  for (var originStats : stats.origins()) {
-                    var reason = originStats.safeModeReason();
-                    if (reason != null) {
-                      safeModeReasons.put(originStats.originId(), reason);
-                    }
-                    var origin = origins.get(originStats.originId());
-                    if (origin != null && !Objects.equals(origin.safeModeReason(), reason)) {
-                      notifications.add(notifyOrigin(originStats.originId(), reason));
-                    }
-                  }
-                  return Future.all(notifications).mapEmpty();
-                }));
+  void syncOrigins() {
+    var stats = env.bus().call(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats());
+    var origins = fetchOrigins();
+    safeModeReasons.clear();
+    var notifications = new ArrayList<Future<Void>>();
+    for (var originStats : stats.origins()) {
+      var reason = originStats.safeModeReason();
+      if (reason != null) {
+        safeModeReasons.put(originStats.originId(), reason);
+      }
+      var origin = origins.get(originStats.originId());
+      if (origin != null && !Objects.equals(origin.safeModeReason(), reason)) {
+        notifications.add(notifyOrigin(originStats.originId(), reason));
+      }
+    }
+    Future.all(notifications).await();
   }
 
-  private Future<Map<String, OriginState>> fetchOrigins() {
-    return env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()).map(Origins::byId);
+  private Map<String, OriginState> fetchOrigins() {
+    return env.bus().call(OriginContract.LIST_ORIGINS, new ListOrigins()).byId();
   }
 
   /// Never fails. An unreachable origin is updated by a later [#syncOrigins].
@@ -84,82 +81,66 @@ final class SafeModeCoordinator {
   }
 
   /// Puts every origin with too much recent corruption into safe mode.
-  Future<Void> checkAll() {
-    return syncOrigins()
-        .compose(_ -> fetchOrigins())
-        .compose(origins -> {
-          var checks = new ArrayList<Future<Void>>();
-          for (var id : origins.keySet()) {
-            if (!safeModeReasons.containsKey(id)) {
-              checks.add(check(id));
-            }
-          }
-          return Future.all(checks).mapEmpty();
-        });
+  void checkAll() {
+    syncOrigins();
+    var checks = new ArrayList<Future<Void>>();
+    for (var id : fetchOrigins().keySet()) {
+      if (!safeModeReasons.containsKey(id)) {
+        checks.add(async(() -> check(id)));
+      }
+    }
+    Future.all(checks).await();
   }
 
-  private Future<Void> check(String originId) {
-    return env.bus()
-        .request(CatalogGcContract.GET_VERIFY_STATS, new GetVerifyStats(originId))
-        .compose(verifyStats -> {
-          var reason = SafeModePolicy.reasonToEnter(verifyStats.samples());
-          return reason == null ? Future.succeededFuture() : setSafeMode(originId, reason);
-        });
+  private void check(String originId) {
+    var reason = SafeModePolicy.reasonToEnter(loadVerifyStats(originId).samples());
+    if (reason != null) {
+      setSafeMode(originId, reason);
+    }
   }
 
-  private Future<Void> setSafeMode(String originId, @Nullable String reason) {
-    return env.bus()
-        .request(
-            CatalogGcContract.SET_SAFE_MODE, new CatalogGcContract.SetSafeMode(originId, reason))
-        .compose(_ -> {
-          if (reason == null) {
-            safeModeReasons.remove(originId);
-            LOG.info("Origin left safe mode origin={}", originId);
-          } else {
-            safeModeReasons.put(originId, reason);
-            LOG.warn(
-                "Origin entered safe mode, writes and deletions are suspended origin={} reason={}",
-                originId,
-                reason);
-          }
-          env.bus().publish(GcContract.SAFE_MODE_CHANGED, new SafeModeState(originId, reason));
-          return notifyOrigin(originId, reason);
-        });
+  private VerifyStats loadVerifyStats(String originId) {
+    return env.bus().call(CatalogGcContract.GET_VERIFY_STATS, new GetVerifyStats(originId));
+  }
+
+  private void setSafeMode(String originId, @Nullable String reason) {
+    env.bus()
+        .call(CatalogGcContract.SET_SAFE_MODE, new CatalogGcContract.SetSafeMode(originId, reason));
+    if (reason == null) {
+      safeModeReasons.remove(originId);
+      LOG.info("Origin left safe mode origin={}", originId);
+    } else {
+      safeModeReasons.put(originId, reason);
+      LOG.warn(
+          "Origin entered safe mode, writes and deletions are suspended origin={} reason={}",
+          originId,
+          reason);
+    }
+    env.bus().publish(GcContract.SAFE_MODE_CHANGED, new SafeModeState(originId, reason));
+    notifyOrigin(originId, reason).await();
   }
 
   /// Leaves safe mode if the origin has recovered or `force` is set.
-  Future<SafeModeState> tryLeave(String originId, boolean force) {
-    return env.bus()
-        .request(CatalogGcContract.GET_VERIFY_STATS, new GetVerifyStats(originId))
-        .compose(verifyStats -> {
-          var reason = verifyStats.safeModeReason();
-          if (reason == null) {
-            return Future.succeededFuture(new SafeModeState(originId, null));
-          }
-          return force ? leave(originId) : leaveIfRecovered(originId, reason, verifyStats);
-        });
+  SafeModeState tryLeave(String originId, boolean force) {
+    var verifyStats = loadVerifyStats(originId);
+    var reason = verifyStats.safeModeReason();
+    if (reason != null) {
+      var blocker = force ? null : findBlocker(originId, verifyStats);
+      if (blocker != null) {
+        return new SafeModeState(originId, reason + "; cannot leave safe mode: " + blocker);
+      }
+      setSafeMode(originId, null);
+    }
+    return new SafeModeState(originId, null);
   }
 
   /// A health check says nothing about the data, so scans must also have verified it.
-  private Future<SafeModeState> leaveIfRecovered(
-      String originId, String reason, VerifyStats verifyStats) {
-    var reasonToStay = SafeModePolicy.reasonToStay(verifyStats);
-    return env.bus()
-        .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(originId))
-        .compose(origin -> {
-          var blocker = isHealthy(origin) ? reasonToStay : "origin is unhealthy";
-          return blocker == null
-              ? leave(originId)
-              : Future.succeededFuture(
-                  new SafeModeState(originId, reason + "; cannot leave safe mode: " + blocker));
-        });
+  private @Nullable String findBlocker(String originId, VerifyStats verifyStats) {
+    var origin = env.bus().call(OriginContract.CHECK_ORIGIN, new CheckOrigin(originId));
+    return isHealthy(origin) ? SafeModePolicy.reasonToStay(verifyStats) : "origin is unhealthy";
   }
 
   private static boolean isHealthy(OriginState origin) {
     return origin.owned() && origin.consecutiveFailures() == 0 && origin.health().isUp();
-  }
-
-  private Future<SafeModeState> leave(String originId) {
-    return setSafeMode(originId, null).map(new SafeModeState(originId, null));
   }
 }

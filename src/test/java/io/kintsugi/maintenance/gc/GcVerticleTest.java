@@ -83,7 +83,8 @@ class GcVerticleTest {
             new GcVerticle()
                 .configure(
                     TestVerticles.PROCESS,
-                    TestVerticles.override(new GcVerticle.Settings(50), config)))
+                    TestVerticles.override(new GcVerticle.Settings(50), config)),
+            TestVerticles.onVirtualThreads())
         .await();
   }
 
@@ -169,7 +170,8 @@ class GcVerticleTest {
             new GcVerticle()
                 .configure(
                     TestVerticles.PROCESS,
-                    TestVerticles.override(new GcVerticle.Settings(50), config)))
+                    TestVerticles.override(new GcVerticle.Settings(50), config)),
+            TestVerticles.onVirtualThreads())
         .await();
     bus.publish(MemberContract.IDLE_CHANGED, new MemberContract.IdleState(true));
     awaitPasses(15);
