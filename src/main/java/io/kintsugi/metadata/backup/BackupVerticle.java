@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.backup;
 
+import static io.kintsugi.core.VirtualThreads.async;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.journal.JournaledWriter;
@@ -20,21 +21,24 @@ import io.kintsugi.contract.metadata.BackupContract.TableRows;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VirtualThreads;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.vertx.core.Future;
+import io.vertx.core.WorkerExecutor;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Handles the [BackupContract] calls on a worker thread, one at a time.
+/// Handles the [BackupContract] calls. Backups and restores run one at a time.
 ///
 /// Like `pg_dump`, it accesses the tables of other features directly. That makes a backup
 /// consistent and a restore atomic across all of them. The metrics history is not in the database
@@ -50,24 +54,28 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
   private static final Logger LOG = LoggerFactory.getLogger(BackupVerticle.class);
 
   private boolean busy;
+  private @Nullable WorkerExecutor worker;
   private @Nullable SingletonRunner runner;
 
   @Override
   public Future<?> start() {
+    VirtualThreads.requireContext();
     var env = createEnvironment();
     var bus = env.bus();
+    worker = vertx.createSharedWorkerExecutor("backup", 1, 1, TimeUnit.HOURS);
     bus.handle(
         BackupContract.CREATE_BACKUP, request -> runExclusive(() -> create(env, request.cursor())));
     bus.handle(BackupContract.RESTORE_BACKUP, request -> runExclusive(() -> restore(env, request)));
     bus.handle(
         BackupContract.BACK_UP_METRICS, from -> runExclusive(() -> backUpMetrics(env, from)));
-    return blocking(this::keys)
+    return loadKeys(settings().keyFile())
         .compose(keys -> {
           var rotation = new KeyRotation(env, keys, settings(), vertx.fileSystem());
-          bus.handle(BackupContract.GET_CLUSTER_KEY_STATE, _ -> rotation.describe());
-          bus.handle(BackupContract.CONFIRM_KEY_COPY, rotation::confirm);
-          bus.handle(BackupContract.ROTATE_CLUSTER_KEY, _ -> rotation.rotate());
-          bus.handle(BackupContract.RETIRE_KEYS, _ -> rotation.retire());
+          bus.handle(BackupContract.GET_CLUSTER_KEY_STATE, _ -> async(rotation::describe));
+          bus.handle(
+              BackupContract.CONFIRM_KEY_COPY, request -> async(() -> rotation.confirm(request)));
+          bus.handle(BackupContract.ROTATE_CLUSTER_KEY, _ -> async(rotation::rotate));
+          bus.handle(BackupContract.RETIRE_KEYS, _ -> async(rotation::retire));
           runner =
               new SingletonRunner(
                   env,
@@ -87,51 +95,46 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
   }
 
   /// Skips empty pages, so that a store without user metrics needs a single call.
-  private Future<MetricsPart> backUpMetrics(RuntimeEnvironment env, MetricCursor from) {
+  private MetricsPart backUpMetrics(RuntimeEnvironment env, MetricCursor from) {
     var now = env.clock().instant().truncatedTo(ChronoUnit.SECONDS);
-    return env.bus()
-        .request(AnalyticsContract.EXPORT_METRICS, from)
-        .compose(page -> {
-          var next = page.next();
-          if (page.data().rows() == 0) {
-            return next == null
-                ? Future.succeededFuture(new MetricsPart(0, "", null))
-                : backUpMetrics(env, next);
-          }
-          return blocking(() -> {
-            var dump = HistoryBackup.ofUserMetrics(page.data());
-            var archive = new BackupArchive(repository().clusterId(), now, List.of(dump));
-            return new MetricsPart(page.data().rows(), archive.encode(keys()), next);
-          });
-        });
+    var page = env.bus().call(AnalyticsContract.EXPORT_METRICS, from);
+    while (page.data().rows() == 0) {
+      if (page.next() == null) {
+        return new MetricsPart(0, "", null);
+      }
+      page = env.bus().call(AnalyticsContract.EXPORT_METRICS, page.next());
+    }
+    var data = page.data();
+    var next = page.next();
+    return onWorker(() -> {
+      var dump = HistoryBackup.ofUserMetrics(data);
+      var archive = new BackupArchive(repository().clusterId(), now, List.of(dump));
+      return new MetricsPart(data.rows(), archive.encode(keys()), next);
+    });
   }
 
   /// The history is optional: the backup goes without it if analytics is down or it does not fit.
-  private Future<BackupFile> create(RuntimeEnvironment env, String cursor) {
+  private BackupFile create(RuntimeEnvironment env, String cursor) {
     var now = env.clock().instant().truncatedTo(ChronoUnit.SECONDS);
+    var history = cursor.isEmpty() ? new HistoryBackup(env).export() : null;
     // A scheduled backup must not replace a good file with that of an empty or outdated database.
-    var read =
-        new JournaledWriter(env.bus())
-            .requireUnfenced()
-            .compose(_ -> blocking(() -> repository().read(now, cursor)));
-    if (!cursor.isEmpty()) {
-      return read.compose(part -> encode(part.archive(), part.next(), List.of()));
+    new JournaledWriter(env.bus()).requireUnfenced().await();
+    var part = onWorker(() -> repository().read(now, cursor));
+    if (history == null) {
+      return encode(part.archive(), part.next(), List.of());
     }
-    var history = new HistoryBackup(env).export();
-    return read.compose(part ->
-        history
-            .compose(dump -> encode(part.archive().with(dump), part.next(), List.of()))
-            .recover(cause -> {
-              LOG.warn("Backup omits the metrics history cause=\"{}\"", cause.getMessage());
-              return encode(part.archive(), part.next(), List.of(HistoryBackup.FEATURE));
-            }));
+    try {
+      return encode(part.archive().with(history.await()), part.next(), List.of());
+    } catch (RuntimeException e) {
+      LOG.warn("Backup omits the metrics history cause=\"{}\"", e.getMessage());
+      return encode(part.archive(), part.next(), List.of(HistoryBackup.FEATURE));
+    }
   }
 
-  private Future<BackupFile> encode(
-      BackupArchive archive, @Nullable String next, List<String> skipped) {
+  private BackupFile encode(BackupArchive archive, @Nullable String next, List<String> skipped) {
     var tables = archive.schemas().stream().flatMap(dump -> rowsOf(dump).stream()).toList();
     var summary = new BackupSummary(archive.createdAt(), tables, skipped, List.of());
-    return blocking(() -> new BackupFile(summary, archive.encode(keys()), next));
+    return onWorker(() -> new BackupFile(summary, archive.encode(keys()), next));
   }
 
   private static List<TableRows> rowsOf(SchemaDump dump) {
@@ -140,70 +143,66 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
         .toList();
   }
 
-  private Future<BackupSummary> restore(RuntimeEnvironment env, RestoreBackup request) {
-    return blocking(() -> BackupArchive.decode(request.content(), keys()))
-        .compose(archive -> {
-          var history = archive.find(HistoryBackup.FEATURE);
-          if (history.isPresent() && history.get().version() > HistoryBackup.VERSION) {
-            throw BackupArchive.newerVersion("its metrics history has a newer format");
-          }
-          return restoreTables(env, archive.without(HistoryBackup.FEATURE), request.dryRun())
-              .compose(summary ->
-                  history
-                      .map(dump -> restoreHistory(env, dump, request.dryRun(), summary))
-                      .orElseGet(() -> Future.succeededFuture(summary)));
-        });
+  private BackupSummary restore(RuntimeEnvironment env, RestoreBackup request) {
+    var archive = onWorker(() -> BackupArchive.decode(request.content(), keys()));
+    var history = archive.find(HistoryBackup.FEATURE).orElse(null);
+    if (history != null && history.version() > HistoryBackup.VERSION) {
+      throw BackupArchive.newerVersion("its metrics history has a newer format");
+    }
+    var tables = archive.without(HistoryBackup.FEATURE);
+    var summary =
+        request.dryRun() || tables.schemas().isEmpty()
+            ? onWorker(() -> repository().write(tables, true).summary())
+            : new JournaledWriter(env.bus())
+                .write(() -> async(() -> restoreTables(env, tables)))
+                .await();
+    return history == null ? summary : restoreHistory(env, history, request.dryRun(), summary);
   }
 
-  private Future<BackupSummary> restoreTables(
-      RuntimeEnvironment env, BackupArchive archive, boolean dryRun) {
-    if (dryRun || archive.schemas().isEmpty()) {
-      return blocking(() -> repository().write(archive, true).summary());
+  private BackupSummary restoreTables(RuntimeEnvironment env, BackupArchive archive) {
+    var restored = onWorker(() -> repository().write(archive, false));
+    var summary = restored.summary();
+    LOG.warn("Backup restored createdAt={}", summary.createdAt());
+    env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
+    try {
+      restored.policies().forEach(policy -> PolicyBackup.restore(env.bus(), policy));
+    } finally {
+      env.bus().publish(BackupContract.BACKUP_RESTORED, summary);
     }
-    return new JournaledWriter(env.bus())
-        .write(() ->
-            blocking(() -> repository().write(archive, false))
-                .compose(restored -> {
-                  var summary = restored.summary();
-                  LOG.warn("Backup restored createdAt={}", summary.createdAt());
-                  env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
-                  return PolicyBackup.restore(env, restored.policies())
-                      .andThen(_ -> env.bus().publish(BackupContract.BACKUP_RESTORED, summary))
-                      .map(summary);
-                }));
+    return summary;
   }
 
   /// The tables are committed by now, so a failure is reported as a skipped schema.
-  private static Future<BackupSummary> restoreHistory(
+  private static BackupSummary restoreHistory(
       RuntimeEnvironment env, SchemaDump dump, boolean dryRun, BackupSummary summary) {
-    Future<?> restored = dryRun ? Future.succeededFuture() : new HistoryBackup(env).restore(dump);
-    return restored.transform(result -> {
-      var tables = new ArrayList<>(summary.tables());
-      var skipped = new ArrayList<>(summary.skippedSchemas());
-      if (result.succeeded()) {
-        tables.addAll(rowsOf(dump));
-      } else {
-        LOG.warn("Metrics history not restored cause=\"{}\"", result.cause().getMessage());
-        skipped.add(dump.feature());
+    var tables = new ArrayList<>(summary.tables());
+    var skipped = new ArrayList<>(summary.skippedSchemas());
+    try {
+      if (!dryRun) {
+        new HistoryBackup(env).restore(dump);
       }
-      return Future.succeededFuture(
-          new BackupSummary(summary.createdAt(), tables, skipped, summary.changedPolicies()));
-    });
+      tables.addAll(rowsOf(dump));
+    } catch (RuntimeException e) {
+      LOG.warn("Metrics history not restored cause=\"{}\"", e.getMessage());
+      skipped.add(dump.feature());
+    }
+    return new BackupSummary(summary.createdAt(), tables, skipped, summary.changedPolicies());
   }
 
   /// Admits one call at a time, because each holds a whole backup in memory.
-  private <T> Future<T> runExclusive(Supplier<Future<T>> task) {
+  private <T> Future<T> runExclusive(Supplier<T> task) {
     if (busy) {
       throw KintsugiException.of(
           FailureCode.CONFLICT, "Another backup or restore is running; retry later");
     }
-    var running = task.get();
     busy = true;
-    return running.andThen(_ -> busy = false);
+    return async(task).andThen(_ -> busy = false);
   }
 
-  private <T> Future<T> blocking(Callable<T> task) {
-    return vertx.executeBlocking(task, false).map(result -> requireNonNull(result));
+  /// Uses a platform thread, because encoding an archive would keep a carrier of the virtual
+  /// threads from the other verticles.
+  private <T> T onWorker(Callable<T> task) {
+    return requireNonNull(requireNonNull(worker).executeBlocking(task, false).await());
   }
 
   private BackupRepository repository() {

@@ -44,16 +44,12 @@ final class HistoryBackup {
     return new SchemaDump(FEATURE, VERSION, List.of(encode("samples_", page)));
   }
 
-  Future<?> restore(SchemaDump dump) {
-    return env.compute(() -> dump.tables().stream().map(HistoryBackup::decode).toList())
-        .compose(this::send);
-  }
-
-  private Future<?> send(List<PartitionHistory> parts) {
-    return Future.join(
-        parts.stream()
-            .map(part -> env.bus().request(AnalyticsContract.RESTORE_HISTORY, part))
-            .toList());
+  void restore(SchemaDump dump) {
+    var parts =
+        env.compute(() -> dump.tables().stream().map(HistoryBackup::decode).toList()).await();
+    var sent =
+        parts.stream().map(part -> env.bus().request(AnalyticsContract.RESTORE_HISTORY, part));
+    Future.join(sent.toList()).await();
   }
 
   private static TableDump encode(String prefix, PartitionHistory part) {

@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.backup;
 
+import static io.kintsugi.core.VirtualThreads.async;
+
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.common.job.PeriodicJob;
@@ -27,8 +29,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /// The background work of a rotation, on one node. It finishes an interrupted one and rewraps the
@@ -66,7 +66,7 @@ final class KeyRetirement {
   }
 
   void start() {
-    var job = new PeriodicJob(env, TaskKind.KEY_ROTATION, this::run);
+    var job = new PeriodicJob(env, TaskKind.KEY_ROTATION, () -> async(this::run));
     job.pausing(this::pause).firstAfter(MIN_PAUSE).stalledAfter(Duration.ofHours(6)).start();
     env.bus().subscribe(KeyRingContract.RING_ADOPTED, _ -> job.runAgain());
     env.bus().handle(BackupContract.GET_RETIREMENT, _ -> Future.succeededFuture(progress));
@@ -79,39 +79,37 @@ final class KeyRetirement {
         : IDLE_PAUSE;
   }
 
-  private Future<?> run() {
+  private void run() {
     var generations = keys.generations();
     if (generations.active() < generations.newest()) {
-      return rotation.activate();
+      rotation.activate();
+    } else if (generations.isRetiring()) {
+      retire(generations.trustedFrom());
+    } else {
+      progress = NOT_STARTED;
+      if (rewrappedGeneration != generations.active()) {
+        rewrapSecrets();
+        rewrappedGeneration = generations.active();
+      }
     }
-    if (generations.isRetiring()) {
-      return retire(generations.trustedFrom());
-    }
-    progress = NOT_STARTED;
-    return rewrappedGeneration == generations.active()
-        ? Future.succeededFuture()
-        : rewrapSecrets().onSuccess(_ -> rewrappedGeneration = generations.active());
   }
 
-  private Future<?> retire(int generation) {
+  private void retire(int generation) {
     long startNanos = env.nanos();
-    var segments = enqueueRewrites(generation);
-    return segments
-        .compose(_ -> rewrapSecrets())
-        .compose(_ -> rewrapDataKeys())
-        .compose(rewrapped -> {
-          lastPass = Duration.ofNanos(env.nanos() - startNanos);
-          var old = segments.result();
-          var obstacle = describe(old);
-          cleanPasses =
-              obstacle == null && !rewrapped && cleanGeneration == generation ? cleanPasses + 1 : 0;
-          cleanGeneration = generation;
-          long remaining = old.live() + old.parts();
-          progress = new Retirement(remaining, Math.max(remaining, progress.totalSegments()), "");
-          return cleanPasses < CLEAN_PASSES
-              ? waitFor(Objects.requireNonNullElse(obstacle, "a last check"))
-              : finish(generation);
-        });
+    var old = enqueueRewrites(generation);
+    rewrapSecrets();
+    boolean rewrapped = rewrapDataKeys();
+    lastPass = Duration.ofNanos(env.nanos() - startNanos);
+    var obstacle = describe(old);
+    cleanPasses =
+        obstacle == null && !rewrapped && cleanGeneration == generation ? cleanPasses + 1 : 0;
+    cleanGeneration = generation;
+    long remaining = old.live() + old.parts();
+    progress = new Retirement(remaining, Math.max(remaining, progress.totalSegments()), "");
+    if (cleanPasses < CLEAN_PASSES) {
+      throw waitingFor(Objects.requireNonNullElse(obstacle, "a last check"));
+    }
+    finish(generation);
   }
 
   private static @Nullable String describe(OldSegments old) {
@@ -127,70 +125,54 @@ final class KeyRetirement {
     return old.writers() > 0 ? "uploads from before the rotation to end" : null;
   }
 
-  private Future<Void> waitFor(String what) {
+  private RuntimeException waitingFor(String what) {
     progress = new Retirement(progress.remainingSegments(), progress.totalSegments(), what);
-    return PeriodicJob.defer("Waiting for " + what);
+    return PeriodicJob.deferral("Waiting for " + what);
   }
 
   /// An origin whose marker is signed by a retired generation could not be recognized again.
-  private Future<Void> finish(int generation) {
-    return rotation
-        .distribute()
-        .compose(lagging -> {
-          if (!lagging.isEmpty()) {
-            lastPass = lastPass.plus(MIN_PAUSE);
-            return waitFor(String.join(", ", lagging) + " to return or be removed");
-          }
-          progress = new Retirement(0, progress.totalSegments(), "the journal to be rewritten");
-          return env.bus()
-              .request(JournalContract.PURGE, new PurgeJournal(generation))
-              .compose(_ -> rewrapSecrets())
-              .compose(_ ->
-                  rotation.update(
-                      old -> old.trustedFrom() == generation ? old.withoutUntrusted() : old))
-              .compose(_ -> rotation.distribute())
-              .mapEmpty();
-        });
+  private void finish(int generation) {
+    var lagging = rotation.distribute();
+    if (!lagging.isEmpty()) {
+      lastPass = lastPass.plus(MIN_PAUSE);
+      throw waitingFor(String.join(", ", lagging) + " to return or be removed");
+    }
+    progress = new Retirement(0, progress.totalSegments(), "the journal to be rewritten");
+    env.bus().call(JournalContract.PURGE, new PurgeJournal(generation));
+    rewrapSecrets();
+    rotation.update(old -> old.trustedFrom() == generation ? old.withoutUntrusted() : old);
+    rotation.distribute();
   }
 
-  private Future<OldSegments> enqueueRewrites(int generation) {
-    var total = new AtomicReference<>(new OldSegments(0, 0, 0, 0, null));
-    return SequentialFutures.repeat(
-            () -> {
-              var sum = Objects.requireNonNull(total.get());
-              return env.bus()
-                  .request(
-                      KeyRingContract.ENQUEUE_REWRITES,
-                      new EnqueueRewrites(generation, sum.nextAfter()))
-                  .map(page -> {
-                    total.set(
-                        new OldSegments(
-                            sum.live() + page.live(),
-                            sum.parts() + page.parts(),
-                            sum.dead() + page.dead(),
-                            sum.writers() + page.writers(),
-                            page.nextAfter()));
-                    return page.nextAfter() != null;
-                  });
-            })
-        .map(_ -> Objects.requireNonNull(total.get()));
+  private OldSegments enqueueRewrites(int generation) {
+    var sum = new OldSegments(0, 0, 0, 0, null);
+    do {
+      var request = new EnqueueRewrites(generation, sum.nextAfter());
+      var page = env.bus().call(KeyRingContract.ENQUEUE_REWRITES, request);
+      sum =
+          new OldSegments(
+              sum.live() + page.live(),
+              sum.parts() + page.parts(),
+              sum.dead() + page.dead(),
+              sum.writers() + page.writers(),
+              page.nextAfter());
+    } while (sum.nextAfter() != null);
+    return sum;
   }
 
   /// A secret that cannot be decrypted is useless already, and is left as it is.
-  private Future<Void> rewrapSecrets() {
+  private void rewrapSecrets() {
     var generations = keys.generations();
     var older = generations.keys().subList(0, generations.active() - generations.first());
     var request = new ListSecrets(older.stream().map(SecretCipher::prefix).toList());
-    return SequentialFutures.repeat(() ->
-        env.bus()
-            .request(KeyRingContract.LIST_SECRETS, request)
-            .compose(secrets -> env.compute(() -> rewrap(secrets.texts())))
-            .compose(replacements ->
-                replacements.isEmpty()
-                    ? Future.succeededFuture(false)
-                    : env.bus()
-                        .request(KeyRingContract.REPLACE_SECRETS, new ReplaceSecrets(replacements))
-                        .map(true)));
+    while (true) {
+      var secrets = env.bus().call(KeyRingContract.LIST_SECRETS, request);
+      var replacements = env.compute(() -> rewrap(secrets.texts())).await();
+      if (replacements.isEmpty()) {
+        return;
+      }
+      env.bus().call(KeyRingContract.REPLACE_SECRETS, new ReplaceSecrets(replacements));
+    }
   }
 
   private Map<String, String> rewrap(List<String> secrets) {
@@ -206,26 +188,19 @@ final class KeyRetirement {
   }
 
   /// Returns whether any SSE-S3 key had to be rewrapped.
-  private Future<Boolean> rewrapDataKeys() {
-    var after = new AtomicReference<@Nullable String>();
-    var found = new AtomicBoolean();
-    return SequentialFutures.repeat(() ->
-            env.bus()
-                .request(KeyRingContract.LIST_DATA_KEYS, new ListDataKeys(after.get()))
-                .compose(page -> {
-                  after.set(page.nextAfter());
-                  return env.compute(() -> rewrap(page));
-                })
-                .compose(changed -> {
-                  found.compareAndSet(false, !changed.isEmpty());
-                  return SequentialFutures.forEach(
-                      SequentialFutures.partition(changed, DATA_KEYS_PER_CHANGE),
-                      batch ->
-                          env.bus()
-                              .request(KeyRingContract.SAVE_DATA_KEYS, new DataKeys(batch, null)));
-                })
-                .map(_ -> after.get() != null))
-        .map(_ -> found.get());
+  private boolean rewrapDataKeys() {
+    boolean found = false;
+    String after = null;
+    do {
+      var page = env.bus().call(KeyRingContract.LIST_DATA_KEYS, new ListDataKeys(after));
+      var changed = env.compute(() -> rewrap(page)).await();
+      found |= !changed.isEmpty();
+      for (var batch : SequentialFutures.partition(changed, DATA_KEYS_PER_CHANGE)) {
+        env.bus().call(KeyRingContract.SAVE_DATA_KEYS, new DataKeys(batch, null));
+      }
+      after = page.nextAfter();
+    } while (after != null);
+    return found;
   }
 
   private List<StoredDataKey> rewrap(DataKeys page) {

@@ -1,9 +1,10 @@
 package io.kintsugi.metadata.backup;
 
+import static io.kintsugi.core.VirtualThreads.async;
+
 import io.kintsugi.common.journal.JournaledWriter;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
-import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
@@ -20,7 +21,6 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -76,42 +76,34 @@ final class KeyRotation {
     return id == null ? null : ClusterKey.formatId(id);
   }
 
-  Future<ClusterKeyState> describe() {
+  ClusterKeyState describe() {
     var ring = keys.sealed();
     var generations = keys.generations();
     var pendingId = pendingKeyId();
     var keyId = keyId();
 
-    var policies = env.bus().request(CatalogPolicyContract.LIST_POLICY_ROWS, new ListPolicyRows());
-    var file = findFile(settings.rotatedKeyFile());
-    var newFile = findFile(settings.newKeyFile());
-    Future<List<OriginState>> origins =
-        ring == null || ring.version() == 1 ? Future.succeededFuture(List.of()) : listOrigins();
-    Future<Retirement> retirement =
-        generations.isRetiring()
-            ? env.bus()
-                .request(BackupContract.GET_RETIREMENT, new GetRetirement())
-                .otherwise(KeyRetirement.NOT_STARTED)
-            : Future.succeededFuture(KeyRetirement.NOT_STARTED);
-    return Future.all(policies, file, newFile, origins, retirement)
-        .map(_ ->
-            new ClusterKeyState(
-                keyId,
-                env.node(),
-                file.result(),
-                policies.result().rows().stream()
-                    .anyMatch(row -> row.name().equals(copyRow(keyId))),
-                pendingId == null ? null : new PendingKey(pendingId, newFile.result()),
-                generations.keys().size() - 1,
-                outdated(origins.result()),
-                generations.isRetiring() ? retirement.result() : null));
+    var policies = env.bus().call(CatalogPolicyContract.LIST_POLICY_ROWS, new ListPolicyRows());
+    return new ClusterKeyState(
+        keyId,
+        env.node(),
+        findFile(settings.rotatedKeyFile()),
+        policies.rows().stream().anyMatch(row -> row.name().equals(copyRow(keyId))),
+        pendingId == null ? null : new PendingKey(pendingId, findFile(settings.newKeyFile())),
+        generations.keys().size() - 1,
+        ring == null || ring.version() == 1 ? List.of() : listOutdatedOrigins(),
+        generations.isRetiring() ? loadRetirement() : null);
+  }
+
+  private Retirement loadRetirement() {
+    return env.bus()
+        .request(BackupContract.GET_RETIREMENT, new GetRetirement())
+        .otherwise(KeyRetirement.NOT_STARTED)
+        .await();
   }
 
   /// A key is in the ordinary file unless it has one of its own.
-  private Future<String> findFile(Path ownFile) {
-    return files
-        .exists(ownFile.toString())
-        .map(exists -> (exists ? ownFile : settings.keyFile()).toString());
+  private String findFile(Path ownFile) {
+    return (files.exists(ownFile.toString()).await() ? ownFile : settings.keyFile()).toString();
   }
 
   private static String copyRow(String keyId) {
@@ -119,28 +111,24 @@ final class KeyRotation {
   }
 
   /// Wraps the generations with a second cluster key, unless a node has that already.
-  Future<ClusterKeyState> rotate() {
-    return loadRing()
-        .compose(ring -> {
-          var pendingId = ring.pendingKeyId();
-          if (pendingId != null && keys.findClusterKey(pendingId) != null) {
-            return Future.succeededFuture();
-          }
-          if (keys.generations().keys().size() >= KeyGenerations.MAX_COUNT) {
-            throw conflict(
-                "The store has %d key generations. Run 'kintsugi cluster-key retire' first."
-                    .formatted(KeyGenerations.MAX_COUNT));
-          }
-          var next = ClusterKey.generate(random);
-          keys.addClusterKey(next);
-          return change(
-              ring, UnaryOperator.identity(), List.of(ring.keyIds().getFirst(), next.keyId()));
-        })
-        .compose(_ -> distribute())
-        .compose(_ -> describe());
+  ClusterKeyState rotate() {
+    var ring = loadRing();
+    var pendingId = ring.pendingKeyId();
+    if (pendingId == null || keys.findClusterKey(pendingId) == null) {
+      if (keys.generations().keys().size() >= KeyGenerations.MAX_COUNT) {
+        throw conflict(
+            "The store has %d key generations. Run 'kintsugi cluster-key retire' first."
+                .formatted(KeyGenerations.MAX_COUNT));
+      }
+      var next = ClusterKey.generate(random);
+      keys.addClusterKey(next);
+      change(ring, UnaryOperator.identity(), List.of(ring.keyIds().getFirst(), next.keyId()));
+    }
+    distribute();
+    return describe();
   }
 
-  Future<ClusterKeyState> confirm(ConfirmKeyCopy request) {
+  ClusterKeyState confirm(ConfirmKeyCopy request) {
     var pendingId = pendingKeyId();
     var expectedId = pendingId == null ? keyId() : pendingId;
     if (pendingId != null && !pendingId.equals(request.keyId())) {
@@ -153,153 +141,132 @@ final class KeyRotation {
           "The copy is not this store's cluster key, whose id is %s. Copy %s again."
               .formatted(expectedId, settings.keyFile()));
     }
-    return env.bus()
-        .request(
-            CatalogPolicyContract.SAVE_POLICY_ROW, new SavePolicyRow(copyRow(expectedId), "{}", 0))
-        .compose(_ -> pendingId == null ? Future.succeededFuture() : dropOldKey(pendingId))
-        .compose(_ -> describe());
+    var copy = new SavePolicyRow(copyRow(expectedId), "{}", 0);
+    env.bus().call(CatalogPolicyContract.SAVE_POLICY_ROW, copy);
+    if (pendingId != null) {
+      dropOldKey(pendingId);
+    }
+    return describe();
   }
 
   /// The new generation is created only now, because the old key opens everything until then.
-  private Future<Void> dropOldKey(String newKeyId) {
-    return distribute()
-        .compose(lagging ->
-            listOrigins()
-                .map(origins ->
-                    origins.isEmpty()
-                        || origins.stream()
-                            .anyMatch(origin -> !lagging.contains("origin " + origin.id()))))
-        .compose(stored -> {
-          if (!stored) {
-            throw conflict("No origin has the new key yet. Bring one back, and confirm again.");
-          }
-          return loadRing();
-        })
-        .compose(ring ->
-            newKeyId.equals(pendingKeyId())
-                ? change(
-                    ring,
-                    old -> old.with(ClusterKey.generate(random)),
-                    List.of(ring.keyIds().getLast()))
-                : Future.succeededFuture())
-        .compose(_ -> activate());
+  private void dropOldKey(String newKeyId) {
+    var lagging = distribute();
+    var origins = listOrigins();
+    if (!origins.isEmpty()
+        && origins.stream().allMatch(origin -> lagging.contains("origin " + origin.id()))) {
+      throw conflict("No origin has the new key yet. Bring one back, and confirm again.");
+    }
+    var ring = loadRing();
+    if (newKeyId.equals(pendingKeyId())) {
+      change(ring, old -> old.with(ClusterKey.generate(random)), List.of(ring.keyIds().getLast()));
+    }
+    activate();
   }
 
   /// Uses the newest generation for new data, after the nodes and origins have been sent it.
-  Future<Void> activate() {
-    return distribute()
-        .compose(_ -> update(KeyGenerations::withNewestActive))
-        .compose(_ -> distribute())
-        .mapEmpty();
+  void activate() {
+    distribute();
+    update(KeyGenerations::withNewestActive);
+    distribute();
   }
 
-  Future<ClusterKeyState> retire() {
-    return loadRing()
-        .compose(ring -> {
-          if (ring.pendingKeyId() != null) {
-            throw conflict(
-                "A rotation is not finished. Run 'kintsugi cluster-key confirm COPY' first.");
-          }
-          if (keys.generations().keys().size() == 1) {
-            throw conflict(
-                "There is no old key generation. Run 'kintsugi cluster-key rotate' first.");
-          }
-          return activate();
-        })
-        .compose(_ -> update(KeyGenerations::trustingOnlyActive))
-        .compose(_ -> distribute())
-        .compose(_ -> describe());
+  ClusterKeyState retire() {
+    if (loadRing().pendingKeyId() != null) {
+      throw conflict("A rotation is not finished. Run 'kintsugi cluster-key confirm COPY' first.");
+    }
+    if (keys.generations().keys().size() == 1) {
+      throw conflict("There is no old key generation. Run 'kintsugi cluster-key rotate' first.");
+    }
+    activate();
+    update(KeyGenerations::trustingOnlyActive);
+    distribute();
+    return describe();
   }
 
   /// Changes the generations under the same cluster keys.
-  Future<Void> update(UnaryOperator<KeyGenerations> change) {
-    return loadRing().compose(ring -> change(ring, change, ring.keyIds()));
+  void update(UnaryOperator<KeyGenerations> change) {
+    var ring = loadRing();
+    change(ring, change, ring.keyIds());
   }
 
-  private Future<SealedKeyRing> loadRing() {
-    return new JournaledWriter(env.bus())
-        .requireUnfenced()
-        .compose(_ -> env.bus().request(KeyRingContract.SYNC_KEYS, new SyncKeys()))
-        .map(_ -> Objects.requireNonNull(keys.sealed()));
+  private SealedKeyRing loadRing() {
+    new JournaledWriter(env.bus()).requireUnfenced().await();
+    env.bus().call(KeyRingContract.SYNC_KEYS, new SyncKeys());
+    return Objects.requireNonNull(keys.sealed());
   }
 
   /// Succeeds as well if another caller has made the same change.
-  private Future<Void> change(
+  private void change(
       SealedKeyRing ring, UnaryOperator<KeyGenerations> change, List<Integer> keyIds) {
     var before = keys.open(ring);
     var after = before == null ? null : change.apply(before);
     if (after != null && after.equals(before) && keyIds.equals(ring.keyIds())) {
-      return Future.succeededFuture();
+      return;
     }
     var clusterKeys = keyIds.stream().map(keys::findClusterKey).filter(Objects::nonNull).toList();
     if (after == null || clusterKeys.size() < keyIds.size()) {
       throw conflict("This node lacks a cluster key. Run 'kintsugi cluster-key rotate' again.");
     }
     var next = ring.next(after, clusterKeys);
-    return env.bus()
-        .request(KeyRingContract.SWAP_KEY_RING, new SwapKeyRing(ring.toString(), next.toString()))
-        .compose(stored -> {
-          if (!next.toString().equals(stored.text())) {
-            throw conflict("The keys were changed at the same time. Try again.");
-          }
-          CrashPoint.KEYS_SWAPPED.hit();
-          LOG.info(
-              "Key ring changed version={} activeGeneration={} generations={}",
-              next.version(),
-              after.active(),
-              after.keys().size());
-          return env.bus().request(KeyRingContract.SYNC_KEYS, new SyncKeys()).mapEmpty();
-        });
+    var swap = new SwapKeyRing(ring.toString(), next.toString());
+    var stored = env.bus().call(KeyRingContract.SWAP_KEY_RING, swap);
+    if (!next.toString().equals(stored.text())) {
+      throw conflict("The keys were changed at the same time. Try again.");
+    }
+    CrashPoint.KEYS_SWAPPED.hit();
+    LOG.info(
+        "Key ring changed version={} activeGeneration={} generations={}",
+        next.version(),
+        after.active(),
+        after.keys().size());
+    env.bus().call(KeyRingContract.SYNC_KEYS, new SyncKeys());
   }
 
   /// Sends the ring to the running nodes, and then to the origins. Returns those that lack it.
-  Future<List<String>> distribute() {
+  List<String> distribute() {
     var bus = env.bus();
     var lagging = new ArrayList<String>();
-    return bus.request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows())
-        .compose(nodes ->
-            Future.join(
-                nodes.rows().stream()
-                    .filter(NodeRow::live)
-                    .map(node ->
-                        bus.request(KeyRingContract.SYNC_KEYS.onNode(node.name()), new SyncKeys())
-                            .onFailure(_ -> lagging.add("node " + node.name()))
-                            .otherwiseEmpty())
-                    .toList()))
-        .compose(_ -> listOrigins())
-        .compose(origins ->
-            Future.all(
-                origins.stream()
-                    .map(origin ->
-                        updateMarker(origin)
-                            // The first call may have joined a probe that began before the change.
-                            .compose(
-                                done -> done ? Future.succeededFuture(true) : updateMarker(origin))
-                            .onSuccess(done ->
-                                lagging.addAll(
-                                    done ? List.of() : List.of("origin " + origin.id()))))
-                    .toList()))
-        .map(lagging);
+    var updates = new ArrayList<Future<?>>();
+    for (var node : bus.call(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows()).rows()) {
+      if (node.live()) {
+        updates.add(
+            bus.request(KeyRingContract.SYNC_KEYS.onNode(node.name()), new SyncKeys())
+                .onFailure(_ -> lagging.add("node " + node.name()))
+                .otherwiseEmpty());
+      }
+    }
+    Future.all(updates).await();
+    for (var origin : listOrigins()) {
+      updates.add(
+          async(() -> {
+            boolean updated = updateMarker(origin);
+            // The first call may have joined a probe that began before the change.
+            if (!updated && !updateMarker(origin)) {
+              lagging.add("origin " + origin.id());
+            }
+          }));
+    }
+    Future.all(updates).await();
+    return lagging;
   }
 
-  private Future<Boolean> updateMarker(OriginState origin) {
-    return !origin.online()
-        ? Future.succeededFuture(false)
-        : env.bus()
-            .request(
-                OriginContract.CHECK_ORIGIN.at(origin.id()),
-                new CheckOrigin(origin.id()),
-                PROBE_TIMEOUT_MILLIS)
+  private boolean updateMarker(OriginState origin) {
+    var check = new CheckOrigin(origin.id());
+    return origin.online()
+        && env.bus()
+            .request(OriginContract.CHECK_ORIGIN.at(origin.id()), check, PROBE_TIMEOUT_MILLIS)
             .map(OriginState::hasCurrentKeys)
-            .otherwise(false);
+            .otherwise(false)
+            .await();
   }
 
-  private Future<List<OriginState>> listOrigins() {
-    return env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()).map(Origins::origins);
+  private List<OriginState> listOrigins() {
+    return env.bus().call(OriginContract.LIST_ORIGINS, new ListOrigins()).origins();
   }
 
-  private static List<String> outdated(List<OriginState> origins) {
-    return origins.stream()
+  private List<String> listOutdatedOrigins() {
+    return listOrigins().stream()
         .filter(origin -> !origin.hasCurrentKeys())
         .map(OriginState::id)
         .toList();

@@ -9,11 +9,9 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionPolicy;
-import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.kintsugi.metadata.backup.BackupArchive.TableDump;
-import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -142,39 +140,34 @@ final class PolicyBackup {
     }
   }
 
-  static Future<Void> restore(RuntimeEnvironment env, List<ChangedPolicy> policies) {
-    return SequentialFutures.forEach(policies, policy -> restore(env, policy));
-  }
-
-  private static Future<?> restore(RuntimeEnvironment env, ChangedPolicy policy) {
+  static void restore(MessageBus bus, ChangedPolicy policy) {
     if (policy.kind().equals(BUCKET_POLICY)) {
-      return env.bus()
-          .request(
-              CatalogAttributeContract.SET_BUCKET_DOCUMENT,
-              new SetBucketDocument(policy.bucket(), BucketDocumentKind.POLICY, policy.content()));
+      bus.call(
+          CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+          new SetBucketDocument(policy.bucket(), BucketDocumentKind.POLICY, policy.content()));
+      return;
     }
     var json = new JsonObject(Objects.requireNonNull(policy.content()));
     if (!policy.kind().equals("pool")) {
       json.put("version", policy.currentVersion() + 1);
     }
     if (!policy.kind().equals(RETENTION)) {
-      return env.bus()
-          .request(
-              CatalogPolicyContract.SAVE_POLICY_ROW,
-              new SavePolicyRow(policy.kind(), json.encode(), policy.currentVersion()));
+      bus.call(
+          CatalogPolicyContract.SAVE_POLICY_ROW,
+          new SavePolicyRow(policy.kind(), json.encode(), policy.currentVersion()));
+      return;
     }
     var saved = StoredPolicyCodec.decodeRetentionPolicy(json.encode());
-    return env.bus()
-        .request(
-            RetentionContract.CHANGE_RETENTION_POLICY,
-            new ChangeRetentionPolicy(
-                policy.bucket().isEmpty() ? null : policy.bucket(),
-                null,
-                saved.rules(),
-                saved.tasksMillis(),
-                saved.alertsMillis(),
-                saved.auditMillis(),
-                saved.metricsMillis(),
-                saved.document()));
+    bus.call(
+        RetentionContract.CHANGE_RETENTION_POLICY,
+        new ChangeRetentionPolicy(
+            policy.bucket().isEmpty() ? null : policy.bucket(),
+            null,
+            saved.rules(),
+            saved.tasksMillis(),
+            saved.alertsMillis(),
+            saved.auditMillis(),
+            saved.metricsMillis(),
+            saved.document()));
   }
 }

@@ -74,7 +74,11 @@ class BackupVerticleIT {
     var settings =
         new BackupVerticle.Settings(
             database, data.resolve("key"), data.resolve("key.new"), data.resolve("key.rotated"));
-    vertx.deployVerticle(new BackupVerticle().configure(TestVerticles.PROCESS, settings)).await();
+    vertx
+        .deployVerticle(
+            new BackupVerticle().configure(TestVerticles.PROCESS, settings),
+            TestVerticles.onVirtualThreads())
+        .await();
   }
 
   @AfterEach
