@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.settings;
 
+import static io.kintsugi.core.VirtualThreads.async;
+
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
@@ -10,7 +12,6 @@ import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
-import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
@@ -23,12 +24,12 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -38,70 +39,79 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Holds the current policies. Updates run one at a time: each is validated, saved to the catalog
-/// and then published on the bus. Confined to the policy event loop.
+/// and then published on the bus.
 final class RuntimeSettingsManager {
   private static final Logger LOG = LoggerFactory.getLogger(RuntimeSettingsManager.class);
 
   private static final Duration CONCURRENT_START_DELAY = Duration.ofSeconds(2);
 
   private final RuntimeEnvironment env;
+  private final KeyedSerialExecutor updates = new KeyedSerialExecutor();
   private @Nullable Policies policies;
   private boolean refreshQueued;
-  private Future<?> lastUpdate = Future.succeededFuture();
 
   RuntimeSettingsManager(RuntimeEnvironment env) {
     this.env = env;
   }
 
   /// Loads the policies from the catalog and saves defaults for any that are missing.
-  Future<Void> load() {
-    return loadRows()
-        // A node that is starting at the same time may have saved the defaults first.
-        .recover(cause -> env.bus().isClustered() ? loadAfterDelay() : Future.failedFuture(cause))
-        .compose(_ -> remapHealPriorities())
-        .recover(RuntimeSettingsManager::ignoreIfFenced);
+  void load() {
+    try {
+      loadRowsWithRetry();
+      remapHealPriorities();
+    } catch (KintsugiException e) {
+      // A fenced catalog rejects writes; the defaults apply until the fence is lifted.
+      if (!e.is(FailureReason.CATALOG)) {
+        throw e;
+      }
+    }
   }
 
-  private Future<Void> loadAfterDelay() {
-    var elapsed = Promise.<Void>promise();
-    env.after(CONCURRENT_START_DELAY, elapsed::complete);
-    return elapsed.future().compose(_ -> loadRows());
-  }
-
-  private Future<Void> loadRows() {
-    var bus = env.bus();
-    return bus.request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
-        .compose(cluster ->
-            bus.request(CatalogPolicyContract.LIST_POLICY_ROWS, new ListPolicyRows())
-                .compose(rows -> applyRows("ahm-" + cluster.clusterId().substring(0, 8), rows)));
+  /// A node that is starting at the same time may have saved the defaults first.
+  private void loadRowsWithRetry() {
+    try {
+      loadRows();
+    } catch (KintsugiException e) {
+      if (!env.bus().isClustered()) {
+        throw e;
+      }
+      Future.future(elapsed -> env.after(CONCURRENT_START_DELAY, elapsed::complete)).await();
+      loadRows();
+    }
   }
 
   /// Picks up changes by other nodes, after the updates that are already queued.
   void scheduleRefresh() {
     if (!refreshQueued) {
       refreshQueued = true;
-      lastUpdate =
-          lastUpdate.transform(_ -> {
-            refreshQueued = false;
-            return refresh();
-          });
+      updates.submit(() -> {
+        refreshQueued = false;
+        return async(this::refresh);
+      });
     }
   }
 
-  private Future<Void> refresh() {
+  private void refresh() {
     if (!env.bus().isClustered()) {
-      return Future.succeededFuture();
+      return;
     }
     var before = policies;
-    return loadRows()
-        .onSuccess(_ -> {
-          if (!policies().equals(before)) {
-            publish();
-          }
-        });
+    try {
+      loadRows();
+    } catch (RuntimeException e) {
+      // The next refresh tries again, and the catalog rejects an update of an outdated policy.
+      LOG.debug("Failed to refresh policies", e);
+      return;
+    }
+    if (!policies().equals(before)) {
+      publish();
+    }
   }
 
-  private Future<Void> applyRows(String systemId, PolicyRows rows) {
+  private void loadRows() {
+    var cluster = env.bus().call(CatalogOriginContract.GET_CLUSTER, new GetCluster());
+    var rows = env.bus().call(CatalogPolicyContract.LIST_POLICY_ROWS, new ListPolicyRows());
+    var systemId = "ahm-" + cluster.clusterId().substring(0, 8);
     var defaults = RuntimeSettingsValidator.defaults(systemId, env.clock().instant());
     var byName = new TreeMap<String, CatalogPolicyContract.PolicyRow>();
     rows.rows().forEach(row -> byName.put(row.name(), row));
@@ -116,38 +126,31 @@ final class RuntimeSettingsManager {
                 ? defaults.system()
                 : StoredPolicyCodec.decodeSystemState(system.json()));
     policies = loaded;
-    return (scan == null
-            ? save("scan", StoredPolicyCodec.encode(loaded.scan()), 0)
-            : Future.<Void>succeededFuture())
-        .compose(_ ->
-            heal == null
-                ? save("heal", StoredPolicyCodec.encode(loaded.heal()), 0)
-                : Future.succeededFuture())
-        .compose(_ ->
-            system == null
-                ? save("system", StoredPolicyCodec.encode(loaded.system()), 0)
-                : Future.succeededFuture());
+    if (scan == null) {
+      save("scan", StoredPolicyCodec.encode(loaded.scan()), 0);
+    }
+    if (heal == null) {
+      save("heal", StoredPolicyCodec.encode(loaded.heal()), 0);
+    }
+    if (system == null) {
+      save("system", StoredPolicyCodec.encode(loaded.system()), 0);
+    }
   }
 
   /// Reloads when the catalog fence is lifted, replacing the defaults used in the meantime.
   void onFenceChanged(FenceState fence) {
     if (fence.isUnfenced()) {
-      reload();
+      async(this::reload);
     }
   }
 
   void reload() {
-    load()
-        .onSuccess(_ -> publish())
-        .onFailure(cause ->
-            LOG.warn("Failed to load policies error={}", KintsugiException.from(cause).text()));
-  }
-
-  /// A fenced catalog rejects writes; the defaults apply until the fence is lifted.
-  private static Future<Void> ignoreIfFenced(Throwable cause) {
-    return KintsugiException.from(cause).is(FailureReason.CATALOG)
-        ? Future.succeededFuture()
-        : Future.failedFuture(cause);
+    try {
+      load();
+      publish();
+    } catch (RuntimeException e) {
+      LOG.warn("Failed to load policies error={}", KintsugiException.from(e).text());
+    }
   }
 
   private Policies policies() {
@@ -171,29 +174,27 @@ final class RuntimeSettingsManager {
       requireVersion("scan", change.expectedVersion(), current.scan().version());
       var scan = RuntimeSettingsValidator.applyChange(current.scan(), change);
       requireValid(RuntimeSettingsValidator.validate(scan));
-      var addedBuckets =
-          scan.maxVerificationAgeMillis().keySet().stream()
-              .filter(bucket -> !current.scan().maxVerificationAgeMillis().containsKey(bucket))
-              .toList();
-      return SequentialFutures.forEach(addedBuckets, this::requireBucket)
-          .compose(_ -> save("scan", StoredPolicyCodec.encode(scan), current.scan().version()))
-          .compose(_ -> applyAndPublish(new Policies(scan, current.heal(), current.system())));
+      scan.maxVerificationAgeMillis().keySet().stream()
+          .filter(bucket -> !current.scan().maxVerificationAgeMillis().containsKey(bucket))
+          .forEach(this::requireBucket);
+      save("scan", StoredPolicyCodec.encode(scan), current.scan().version());
+      return applyAndPublish(new Policies(scan, current.heal(), current.system()));
     });
   }
 
   /// A maximum age for a misspelled bucket would never be enforced.
-  private Future<?> requireBucket(String bucket) {
-    return env.bus()
-        .request(CatalogContract.GET_BUCKET, new GetBucket(bucket))
-        .recover(cause -> {
-          requireValid(
-              KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
-                  ? List.of(
-                      new RuntimeSettingsValidator.Violation(
-                          "max_verification_age." + bucket, "names no erasure-coded bucket"))
-                  : List.of());
-          return Future.failedFuture(cause);
-        });
+  private void requireBucket(String bucket) {
+    try {
+      env.bus().call(CatalogContract.GET_BUCKET, new GetBucket(bucket));
+    } catch (KintsugiException e) {
+      if (e.is(FailureCode.NOT_FOUND)) {
+        var field = "max_verification_age." + bucket;
+        requireValid(
+            List.of(
+                new RuntimeSettingsValidator.Violation(field, "names no erasure-coded bucket")));
+      }
+      throw e;
+    }
   }
 
   Future<Policies> changeHeal(ChangeHealPolicy change) {
@@ -202,9 +203,10 @@ final class RuntimeSettingsManager {
       requireVersion("heal", change.expectedVersion(), current.heal().version());
       var heal = RuntimeSettingsValidator.applyChange(current.heal(), change);
       requireValid(RuntimeSettingsValidator.validate(heal));
-      return save("heal", StoredPolicyCodec.encode(heal), current.heal().version())
-          .compose(_ -> applyAndPublish(new Policies(current.scan(), heal, current.system())))
-          .compose(next -> remapHealPriorities().map(next));
+      save("heal", StoredPolicyCodec.encode(heal), current.heal().version());
+      var next = applyAndPublish(new Policies(current.scan(), heal, current.system()));
+      remapHealPriorities();
+      return next;
     });
   }
 
@@ -215,20 +217,18 @@ final class RuntimeSettingsManager {
       var heal = RuntimeSettingsValidator.applyStart(current.heal(), start);
       var system =
           RuntimeSettingsValidator.applyStart(current.system(), start, env.clock().instant());
-      var violations = new java.util.ArrayList<>(RuntimeSettingsValidator.validate(scan));
+      var violations = new ArrayList<>(RuntimeSettingsValidator.validate(scan));
       violations.addAll(RuntimeSettingsValidator.validate(heal));
       violations.addAll(RuntimeSettingsValidator.validate(system));
       requireValid(violations);
-      return (scan.equals(current.scan())
-              ? Future.<Void>succeededFuture()
-              : save("scan", StoredPolicyCodec.encode(scan), current.scan().version()))
-          .compose(_ ->
-              heal.equals(current.heal())
-                  ? Future.succeededFuture()
-                  : save("heal", StoredPolicyCodec.encode(heal), current.heal().version()))
-          .compose(
-              _ -> save("system", StoredPolicyCodec.encode(system), current.system().version()))
-          .compose(_ -> applyAndPublish(new Policies(scan, heal, system)));
+      if (!scan.equals(current.scan())) {
+        save("scan", StoredPolicyCodec.encode(scan), current.scan().version());
+      }
+      if (!heal.equals(current.heal())) {
+        save("heal", StoredPolicyCodec.encode(heal), current.heal().version());
+      }
+      save("system", StoredPolicyCodec.encode(system), current.system().version());
+      return applyAndPublish(new Policies(scan, heal, system));
     });
   }
 
@@ -236,39 +236,30 @@ final class RuntimeSettingsManager {
     return enqueueUpdate(() -> {
       var current = policies();
       var system = RuntimeSettingsValidator.applyStop(current.system());
-      return save("system", StoredPolicyCodec.encode(system), current.system().version())
-          .compose(_ -> applyAndPublish(new Policies(current.scan(), current.heal(), system)));
+      save("system", StoredPolicyCodec.encode(system), current.system().version());
+      return applyAndPublish(new Policies(current.scan(), current.heal(), system));
     });
   }
 
-  /// Runs an update after the previous one. If it may have been partly saved, the policies are
-  /// reloaded from the catalog.
-  private Future<Policies> enqueueUpdate(Supplier<Future<Policies>> change) {
-    var update =
-        lastUpdate
-            .transform(_ -> refresh())
-            .transform(_ -> runCatching(change))
-            .recover(cause -> reloadAfterFailure(KintsugiException.from(cause)));
-    lastUpdate = update;
-    return update;
+  private Future<Policies> enqueueUpdate(Supplier<Policies> change) {
+    return updates.submit(() -> async(() -> update(change)));
   }
 
-  private static Future<Policies> runCatching(Supplier<Future<Policies>> change) {
+  /// If the change may have been partly saved, the policies are reloaded from the catalog.
+  private Policies update(Supplier<Policies> change) {
+    refresh();
     try {
       return change.get();
-    } catch (KintsugiException failure) {
-      return Future.failedFuture(failure);
+    } catch (RuntimeException e) {
+      switch (KintsugiException.from(e).code()) {
+        case INVALID_REQUEST, VALIDATION_ERROR, PRECONDITION_FAILED -> {}
+        default -> reload();
+      }
+      throw e;
     }
   }
 
-  private Future<Policies> reloadAfterFailure(KintsugiException failure) {
-    return switch (failure.code()) {
-      case INVALID_REQUEST, VALIDATION_ERROR, PRECONDITION_FAILED -> Future.failedFuture(failure);
-      default -> load().onSuccess(_ -> publish()).transform(_ -> Future.failedFuture(failure));
-    };
-  }
-
-  private Future<Policies> applyAndPublish(Policies next) {
+  private Policies applyAndPublish(Policies next) {
     policies = next;
     LOG.info(
         "Policies changed scanVersion={} healVersion={} system={}",
@@ -277,26 +268,23 @@ final class RuntimeSettingsManager {
         next.system().status());
     env.bus().publish(RuntimeSettingsContract.POLICIES_SAVED, new EmptyResponse());
     publish();
-    return Future.succeededFuture(next);
+    return next;
   }
 
-  private Future<Void> save(String name, String json, long expectedVersion) {
-    return env.bus()
-        .request(
-            CatalogPolicyContract.SAVE_POLICY_ROW, new SavePolicyRow(name, json, expectedVersion))
-        .mapEmpty();
+  private void save(String name, String json, long expectedVersion) {
+    env.bus()
+        .call(
+            CatalogPolicyContract.SAVE_POLICY_ROW, new SavePolicyRow(name, json, expectedVersion));
   }
 
-  private Future<Void> remapHealPriorities() {
+  private void remapHealPriorities() {
     var mapping = policies().heal().priorityMapping();
-    return env.bus()
-        .request(
-            CatalogHealContract.REMAP_PRIORITIES,
-            new RemapPriorities(
-                mapping.getOrDefault("critical_buckets", Priority.EMERGENCY),
-                mapping.getOrDefault("important_buckets", Priority.HIGH),
-                mapping.getOrDefault("standard_buckets", Priority.NORMAL)))
-        .mapEmpty();
+    var request =
+        new RemapPriorities(
+            mapping.getOrDefault("critical_buckets", Priority.EMERGENCY),
+            mapping.getOrDefault("important_buckets", Priority.HIGH),
+            mapping.getOrDefault("standard_buckets", Priority.NORMAL));
+    env.bus().call(CatalogHealContract.REMAP_PRIORITIES, request);
   }
 
   private static void requireVersion(String name, @Nullable Long expectedVersion, long version) {

@@ -1,9 +1,12 @@
 package io.kintsugi.metadata.settings;
 
+import static io.kintsugi.core.VirtualThreads.async;
+
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.metadata.BackupContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
+import io.kintsugi.core.VirtualThreads;
 import io.vertx.core.Future;
 import java.time.Duration;
 
@@ -14,14 +17,14 @@ public final class RuntimeSettingsVerticle extends FeatureVerticle<FeatureVertic
 
   @Override
   public Future<?> start() {
+    VirtualThreads.requireContext();
     var env = createEnvironment();
     var manager = new RuntimeSettingsManager(env);
-    return manager
-        .load()
+    return async(manager::load)
         .compose(_ -> {
           var bus = env.bus();
           bus.subscribe(CatalogJournalContract.FENCE_CHANGED, manager::onFenceChanged);
-          bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> manager.reload());
+          bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> async(manager::reload));
           if (bus.isClustered()) {
             bus.subscribe(RuntimeSettingsContract.POLICIES_SAVED, _ -> manager.scheduleRefresh());
             env.every(REFRESH_INTERVAL, manager::scheduleRefresh);

@@ -98,7 +98,8 @@ class RuntimeSettingsVerticleTest {
     return vertx
         .deployVerticle(
             new RuntimeSettingsVerticle()
-                .configure(TestVerticles.PROCESS, new FeatureVerticle.NoSettings()))
+                .configure(TestVerticles.PROCESS, new FeatureVerticle.NoSettings()),
+            TestVerticles.onVirtualThreads())
         .await();
   }
 
