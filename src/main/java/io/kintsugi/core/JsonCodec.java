@@ -2,7 +2,6 @@ package io.kintsugi.core;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
@@ -92,10 +91,5 @@ public final class JsonCodec {
   private static IllegalArgumentException decodingError(IOException cause, Class<?> type) {
     return new IllegalArgumentException(
         "Cannot decode " + type.getSimpleName() + ": " + cause.getMessage(), cause);
-  }
-
-  /// Converts a record to a JSON tree, for gateways that rename or omit fields.
-  public static JsonNode toTree(Record value) {
-    return MAPPER.valueToTree(value);
   }
 }

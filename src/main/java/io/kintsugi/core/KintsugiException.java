@@ -38,6 +38,46 @@ public final class KintsugiException extends RuntimeException {
     return new KintsugiException(code, message, Map.of(name, value));
   }
 
+  public static KintsugiException invalid(String message) {
+    return of(FailureCode.INVALID_REQUEST, message);
+  }
+
+  public static KintsugiException invalid(String message, FailureReason reason) {
+    return of(FailureCode.INVALID_REQUEST, message, reason);
+  }
+
+  public static KintsugiException notFound(String message) {
+    return of(FailureCode.NOT_FOUND, message);
+  }
+
+  public static KintsugiException notFound(String message, FailureReason reason) {
+    return of(FailureCode.NOT_FOUND, message, reason);
+  }
+
+  public static KintsugiException conflict(String message) {
+    return of(FailureCode.CONFLICT, message);
+  }
+
+  public static KintsugiException conflict(String message, FailureReason reason) {
+    return of(FailureCode.CONFLICT, message, reason);
+  }
+
+  public static KintsugiException unavailable(String message) {
+    return of(FailureCode.UNAVAILABLE, message);
+  }
+
+  public static KintsugiException unavailable(String message, FailureReason reason) {
+    return of(FailureCode.UNAVAILABLE, message, reason);
+  }
+
+  public static KintsugiException forbidden(String message) {
+    return of(FailureCode.FORBIDDEN, message);
+  }
+
+  public static KintsugiException cancelled(String message) {
+    return of(FailureCode.CANCELLED, message);
+  }
+
   /// Returns the first `KintsugiException` in the cause chain, or else an `INTERNAL_ERROR` that
   /// does not expose the original message.
   public static KintsugiException from(Throwable cause) {

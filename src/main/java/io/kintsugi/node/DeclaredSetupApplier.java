@@ -80,7 +80,7 @@ final class DeclaredSetupApplier {
           if (code != FenceCode.CHECKING) {
             mayProceed.tryComplete();
           }
-          throw KintsugiException.of(FailureCode.UNAVAILABLE, "the catalog is " + code);
+          throw KintsugiException.unavailable("the catalog is " + code);
         })
         .onSuccess(_ -> {
           reportProblem.accept(null);

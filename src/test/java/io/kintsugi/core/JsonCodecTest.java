@@ -23,7 +23,6 @@ class JsonCodecTest {
     assertThat(JsonCodec.decode(JsonCodec.encodeToString(THING), Thing.class)).isEqualTo(THING);
     assertThat(JsonCodec.decode(JsonCodec.encodeToString(new Empty()), Empty.class))
         .isEqualTo(new Empty());
-    assertThat(JsonCodec.toTree(THING).get("sizeBytes").asLong()).isEqualTo(Long.MAX_VALUE);
   }
 
   @Test

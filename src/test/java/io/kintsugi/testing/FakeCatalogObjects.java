@@ -378,7 +378,7 @@ public final class FakeCatalogObjects {
         if (failure.is(FailureCode.NOT_FOUND)) {
           throw failure;
         }
-        outcomes.add(new DeletedKey(delete.key(), true, failure.code().name()));
+        outcomes.add(new DeletedKey(delete.key(), true, failure.code().name(), null, null));
       }
     }
     return new DeleteResult(outcomes);
@@ -443,7 +443,9 @@ public final class FakeCatalogObjects {
                 stored.marker(),
                 stored.info().sizeBytes(),
                 stored.info().etag(),
-                stored.info().created()));
+                stored.info().created(),
+                null,
+                null));
       }
     }
     return new VersionPage(found, List.copyOf(prefixes), null, null);
@@ -473,7 +475,13 @@ public final class FakeCatalogObjects {
           var info = requireNonNull(stored).info();
           found.add(
               new ListedObject(
-                  key, stored.versionId(), info.sizeBytes(), info.etag(), info.created()));
+                  key,
+                  stored.versionId(),
+                  info.sizeBytes(),
+                  info.etag(),
+                  info.created(),
+                  null,
+                  null));
         } else {
           prefixes.add(commonPrefix);
         }
@@ -520,7 +528,12 @@ public final class FakeCatalogObjects {
         replace(
             request.key(),
             new ObjectEntry(
-                bucket, request.key(), request.versionId(), request.info(), request.segments()));
+                bucket,
+                request.key(),
+                request.versionId(),
+                request.info(),
+                request.segments(),
+                null));
     return new CommitResult(
         stored.versionId(), ++versions, stored.info(), publicId(bucket, stored));
   }

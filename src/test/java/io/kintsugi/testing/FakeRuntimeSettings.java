@@ -18,8 +18,18 @@ import java.util.Map;
 public final class FakeRuntimeSettings {
   public volatile ScanPolicy scan =
       new ScanPolicy(
-          1, ScanMode.NORMAL, Duration.ofDays(100_000).toMillis(), 0, 0, 4, true, List.of());
-  public volatile HealPolicy heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100);
+          1,
+          ScanMode.NORMAL,
+          Duration.ofDays(100_000).toMillis(),
+          0,
+          0,
+          4,
+          true,
+          List.of(),
+          List.of(),
+          Map.of());
+  public volatile HealPolicy heal =
+      new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, null, null);
   public volatile RunState status = RunState.RUNNING;
 
   public volatile int eventBufferSize = 1000;

@@ -205,7 +205,7 @@ public final class InMemoryCatalog {
   public void register(MessageBus bus) {
     bus.handle(
         CatalogOriginContract.GET_CLUSTER,
-        _ -> Future.succeededFuture(new Cluster("c".repeat(32), created, false)));
+        _ -> Future.succeededFuture(new Cluster("c".repeat(32), created, false, null)));
     bus.handle(
         CatalogContract.GET_DURABILITY,
         _ -> Future.succeededFuture(new DurabilityReport(List.of(), 0, 0, Instant.EPOCH)));

@@ -97,7 +97,12 @@ public final class InMemoryDisk {
         Instant.EPOCH,
         null,
         null,
-        budgetExhausted ? List.of(OriginState.BUDGET_EXHAUSTED) : flags());
+        budgetExhausted ? List.of(OriginState.BUDGET_EXHAUSTED) : flags(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   private List<String> flags() {
@@ -169,15 +174,19 @@ public final class InMemoryDisk {
     var parsed = StoragePaths.parse(name).orElseThrow();
     var checkerDepth = ShardChecker.Depth.valueOf(depth.name());
     var expected = ShardChecker.ExpectedShard.of(parsed);
-    var report = ShardChecker.check(checkerDepth, expected, KEYS, file);
+    var report = ShardChecks.check(checkerDepth, expected, KEYS, file);
     if (report.header() == null && checkerDepth.readsBlocks()) {
       report =
-          ShardChecker.check(
-              checkerDepth, expected.withHeaderFromFooter(footer(file), KEYS), KEYS, file);
+          ShardChecks.check(
+              checkerDepth,
+              ShardChecks.withHeaderFromFooter(expected, footer(file), KEYS),
+              KEYS,
+              file);
     }
     var status =
         reportsAllHealthy ? ShardStatus.HEALTHY : ShardStatus.valueOf(report.status().name());
-    boolean manifestOnly = status == ShardStatus.CORRUPT && report.isMetadataOnlyDamage();
+    boolean manifestOnly =
+        status == ShardStatus.CORRUPT && ShardChecks.isMetadataOnlyDamage(report);
     return new ShardFinding(
         name,
         file.length,

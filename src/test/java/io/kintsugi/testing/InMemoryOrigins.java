@@ -202,7 +202,8 @@ public final class InMemoryOrigins {
             .limit(request.count())
             .map(disk -> new OriginRef(disk.id, disk.incarnation))
             .toList();
-    return Future.succeededFuture(new Placement(candidates, disks.size(), null, minCopies));
+    return Future.succeededFuture(
+        new Placement(candidates, disks.size(), null, minCopies, null, null));
   }
 
   private Future<EmptyResponse> verifyPartition(

@@ -66,7 +66,12 @@ public final class TestPools {
         Instant.EPOCH,
         null,
         null,
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   public static ErasureLayout layout(String text) {

@@ -37,7 +37,12 @@ public final class TopologyFixture {
         Instant.EPOCH,
         null,
         null,
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   /// Returns the disks `a1`, `a2`, ... `b1`, ... of the nodes `a`, `b`, ...

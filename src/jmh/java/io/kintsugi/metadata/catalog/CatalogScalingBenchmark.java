@@ -234,7 +234,7 @@ public final class CatalogScalingBenchmark {
     measure(
         "heal claim",
         CatalogHealContract.CLAIM_HEALS,
-        () -> new ClaimHeals(session, 4, 60_000, false, List.of(), null, null));
+        () -> new ClaimHeals(session, 4, 60_000, false, List.of(), null, null, null));
     measure("scan start", CatalogScanContract.LIST_PARTITIONS, ListPartitions::new);
     var partitions =
         catalog.call(CatalogScanContract.LIST_PARTITIONS, new ListPartitions()).partitions();
@@ -428,7 +428,7 @@ public final class CatalogScalingBenchmark {
     measureOnce(
         "restripes",
         CatalogRestripeContract.ENQUEUE_RESTRIPES,
-        new EnqueueRestripes(null, 5_000, candidates));
+        new EnqueueRestripes(null, 5_000, candidates, false));
     measureOnce(
         "drain moves",
         CatalogRegistryContract.ENQUEUE_MOVES,

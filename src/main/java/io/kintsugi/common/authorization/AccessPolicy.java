@@ -82,8 +82,7 @@ public final class AccessPolicy {
   /// owner could otherwise remove the quota by creating the bucket again.
   public static void requireNoQuotaToDrop(String bucket, BucketQuota quota) {
     if (quota.hasLimit()) {
-      throw KintsugiException.of(
-          FailureCode.FORBIDDEN,
+      throw KintsugiException.forbidden(
           "Cannot delete bucket "
               + bucket
               + ": it has a quota. Ask an administrator to delete it or to remove the quota.");
@@ -112,8 +111,7 @@ public final class AccessPolicy {
   /// Throws UNAVAILABLE if the credential may have been revoked.
   public static void requireConfirmed(Principal principal) {
     if (principal.unconfirmed()) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
+      throw KintsugiException.unavailable(
           "The catalog is fenced, so a stored token can only read the status and start a plain"
               + " rebuild. Use the configured token or the temporary one in the node's output.",
           FailureReason.CATALOG);

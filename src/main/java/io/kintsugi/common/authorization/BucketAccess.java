@@ -287,17 +287,16 @@ public final class BucketAccess {
   public KintsugiException denied(RequestedAction action, AccessDecision decision) {
     var subject = action.action().policyName() + " in " + bucket + ".";
     if (decision == AccessDecision.DENIED_BY_ACCESS_POLICY) {
-      return KintsugiException.of(FailureCode.FORBIDDEN, "An access policy denies " + subject);
+      return KintsugiException.forbidden("An access policy denies " + subject);
     }
     if (decision == AccessDecision.DENIED_BY_NARROWING) {
-      return KintsugiException.of(
-          FailureCode.FORBIDDEN, "The policy of this credential does not allow " + subject);
+      return KintsugiException.forbidden("The policy of this credential does not allow " + subject);
     }
     var level = action.action().level();
     if (AccessPolicy.allows(principal, level, bucket)
         || BucketAccessRules.isAllowedByAccessPolicy(toRequest(action))) {
       var policy = principal.hasPolicies() ? "A policy" : "The bucket policy";
-      return KintsugiException.of(FailureCode.FORBIDDEN, policy + " denies " + subject);
+      return KintsugiException.forbidden(policy + " denies " + subject);
     }
     return KintsugiException.of(
         FailureCode.FORBIDDEN,

@@ -2,7 +2,6 @@ package io.kintsugi.common.authorization;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.json.DecodeException;
 import io.vertx.core.json.JsonArray;
@@ -28,8 +27,8 @@ public final class BucketPolicyValidator {
     }
     var policy = BucketPolicyParser.parse(bucket, text);
     if (policy.isPublic() && rules.blocks(PublicAccessBlock.Flag.BLOCK_PUBLIC_POLICY)) {
-      throw KintsugiException.of(
-          FailureCode.FORBIDDEN, "Public policies are blocked by the BlockPublicPolicy setting.");
+      throw KintsugiException.forbidden(
+          "Public policies are blocked by the BlockPublicPolicy setting.");
     }
     return policy;
   }

@@ -1,7 +1,6 @@
 package io.kintsugi.common.authorization;
 
 import io.kintsugi.contract.retention.RetentionRule;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
@@ -24,8 +23,7 @@ public final class LifecycleAuthorization {
       for (var action : actionsOf(rule)) {
         var deletion = replacePolicy.withAction(action).withKey(rule.prefix());
         if (rule.enabled() && binding.mayDenyUnder(deletion)) {
-          throw KintsugiException.of(
-              FailureCode.FORBIDDEN,
+          throw KintsugiException.forbidden(
               "A policy denies %s for keys that the rule %s covers."
                   .formatted(action.policyName(), rule.id()));
         }

@@ -1,7 +1,6 @@
 package io.kintsugi.common.authorization;
 
 import io.kintsugi.contract.model.object.WritePrecondition;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.math.BigDecimal;
@@ -315,8 +314,8 @@ final class PolicyCondition {
 
   private boolean matches(String value, @Nullable String user, PolicyEvaluation evaluation) {
     if (value.length() > MAX_VALUE_LENGTH) {
-      throw KintsugiException.of(
-          FailureCode.FORBIDDEN, "The value of " + key + " is too long for the bucket policy");
+      throw KintsugiException.forbidden(
+          "The value of " + key + " is too long for the bucket policy");
     }
     evaluation.spend(value.length());
     return matcher.matchesAny(value, user, evaluation) != negated;

@@ -1,6 +1,5 @@
 package io.kintsugi.common.authorization;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.util.HashMap;
@@ -40,8 +39,7 @@ public final class PolicyEvaluation {
   void spend(long steps) {
     remainingSteps -= steps;
     if (remainingSteps < 0) {
-      throw KintsugiException.of(
-          FailureCode.FORBIDDEN,
+      throw KintsugiException.forbidden(
           "A policy is too costly to evaluate for this request. Use fewer patterns with"
               + " several wildcards in the policy, or a smaller request.");
     }

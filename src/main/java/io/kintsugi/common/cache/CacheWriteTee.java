@@ -1,6 +1,5 @@
 package io.kintsugi.common.cache;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
@@ -59,7 +58,7 @@ public final class CacheWriteTee {
   public void abort(String reason) {
     if (!closed) {
       closed = true;
-      sink.abort(KintsugiException.of(FailureCode.CANCELLED, reason));
+      sink.abort(KintsugiException.cancelled(reason));
     }
   }
 }

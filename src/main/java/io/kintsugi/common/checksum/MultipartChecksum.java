@@ -7,7 +7,6 @@ import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
 import io.kintsugi.contract.model.checksum.ChecksumType;
 import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.ChecksumScheme;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
@@ -44,7 +43,7 @@ public final class MultipartChecksum {
     for (var ref : request.parts()) {
       var part = storedParts.apply(ref.number());
       if (part == null || part.checksum().algorithm() != scheme.algorithm()) {
-        throw invalid(
+        throw KintsugiException.invalid(
             "Cannot compute the %s checksum of the object: part %d was uploaded without one."
                 .formatted(scheme.algorithm(), ref.number()));
       }
@@ -59,13 +58,12 @@ public final class MultipartChecksum {
       PartRef ref, @Nullable ChecksumScheme declared, @Nullable ObjectChecksum stored) {
     var claimed = ref.checksum();
     if (claimed != null && !claimed.equals(stored)) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "Part " + ref.number() + " was uploaded with a different checksum",
           FailureReason.INVALID_PART);
     }
     if (claimed == null && declared != null && declared.type() == ChecksumType.COMPOSITE) {
-      throw invalid(
+      throw KintsugiException.invalid(
           ("The upload was created with a composite %s checksum, so the request must include the"
                   + " checksum of each part. It is missing for part %d.")
               .formatted(declared.algorithm(), ref.number()));
@@ -134,11 +132,7 @@ public final class MultipartChecksum {
     return Base64.getEncoder().encodeToString(bytes);
   }
 
-  private static KintsugiException invalid(String text) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, text);
-  }
-
   private static KintsugiException mismatch(String text) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, text, FailureReason.CHECKSUM_MISMATCH);
+    return KintsugiException.invalid(text, FailureReason.CHECKSUM_MISMATCH);
   }
 }

@@ -1,6 +1,5 @@
 package io.kintsugi.common.document;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
@@ -100,8 +99,7 @@ public final class CompiledDocumentCache {
   }
 
   public KintsugiException overflow() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE,
+    return KintsugiException.unavailable(
         "The policies and rules of this owner's buckets exceed their share of the limit of "
             + budgetBytes
             + " bytes of memory. Retry later, or make them smaller.",

@@ -120,8 +120,7 @@ public final class DataKey {
       @Nullable CustomerKey customerKey, String bucket, String key, Map<String, String> headers) {
     boolean required = EncryptionMetadata.mode(headers) == EncryptionMode.SSE_C;
     if (required != (customerKey != null)) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           required
               ? "The object is encrypted with a customer-provided key (SSE-C). Use the S3 API and"
                   + " send that key with the request."
@@ -135,8 +134,7 @@ public final class DataKey {
       var secret = unwrap(decode(customerKey), wrappingContext(bucket, key), wrapped);
       return new DataKey(secret, EncryptionMode.SSE_C, wrapped);
     } catch (GeneralSecurityException e) {
-      throw KintsugiException.of(
-              FailureCode.FORBIDDEN,
+      throw KintsugiException.forbidden(
               "Requests specifying Server Side Encryption with Customer provided keys must provide"
                   + " the correct secret key.")
           .withCause(e);

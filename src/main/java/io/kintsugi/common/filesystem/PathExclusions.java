@@ -1,7 +1,6 @@
 package io.kintsugi.common.filesystem;
 
 import io.kintsugi.contract.tree.TreeContract.Tree;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
@@ -50,8 +49,7 @@ public final class PathExclusions {
   /// Fails with INVALID_REQUEST if the key is excluded.
   public static void requireIncluded(Tree tree, String key) {
     if (isExcluded(tree.exclude(), key)) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           ("Cannot change %s: tree %s excludes it, as a system folder or by a pattern. Use another"
                   + " key, or change the tree's exclude setting.")
               .formatted(key, tree.name()),

@@ -224,7 +224,7 @@ public final class HealthSurvey {
 
   /// Returns why the pool rejects all writes, if it does.
   private Future<OptionalResponse<String>> findWriteRejection() {
-    var request = new PlacementRequest(1, List.of(), null, 0, 0, null, null);
+    var request = new PlacementRequest(1, List.of(), null, 0, 0, null, null, null);
     return env.bus()
         .request(OriginRegistryContract.EXPLAIN_PLACEMENT, request, TIMEOUT_MILLIS)
         .map(explanation -> new OptionalResponse<String>(explanation.rejectionReason()))

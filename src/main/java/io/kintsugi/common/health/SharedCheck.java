@@ -1,6 +1,5 @@
 package io.kintsugi.common.health;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -46,7 +45,6 @@ public final class SharedCheck<T> {
     return previous != null && env.nanos() - previousNanos < MAX_AGE_NANOS
         ? previous
         : Future.failedFuture(
-            KintsugiException.of(
-                FailureCode.UNAVAILABLE, "Too many health checks are waiting. Retry later."));
+            KintsugiException.unavailable("Too many health checks are waiting. Retry later."));
   }
 }

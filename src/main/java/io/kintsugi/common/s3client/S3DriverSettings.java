@@ -6,13 +6,11 @@ import io.vertx.core.buffer.Buffer;
 import io.vertx.core.net.PemTrustOptions;
 import io.vertx.core.net.TrustOptions;
 import java.net.URI;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Settings for a bucket on another server. Start with [#of] and adjust with the `with` methods.
+/// Settings for a bucket on another server.
 ///
 /// @param endpoint scheme, host and port, without a path
 /// @param region the signing region, until the server reports another
@@ -24,9 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// @param multipartBytes streamed objects above this size use multipart uploads
 /// @param partBytes the size of a part that is buffered in memory
 /// @param quotaBytes the capacity of the prefix; 0 for unlimited
-/// @param readOnly true to reject all writes
 /// @param timeout applies to each step of an operation
-/// @param connections the maximum number of concurrent connections
 public record S3DriverSettings(
     URI endpoint,
     String region,
@@ -42,11 +38,16 @@ public record S3DriverSettings(
     long multipartBytes,
     int partBytes,
     long quotaBytes,
-    boolean readOnly,
-    Duration timeout,
-    int connections) {
+    Duration timeout) {
   /// The S3 minimum for every part except the last.
   public static final int MIN_PART_BYTES = 5 << 20;
+
+  public static final long DEFAULT_MULTIPART_BYTES = 64L << 20;
+  public static final int DEFAULT_PART_BYTES = 8 << 20;
+  public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(30);
+
+  /// The maximum number of concurrent connections of a client.
+  public static final int MAX_CONNECTIONS = 64;
 
   /// Whether large bodies are covered by the signature when TLS does not protect them.
   public enum PayloadSigning {
@@ -77,150 +78,16 @@ public record S3DriverSettings(
     require(multipartBytes >= partBytes, "multipartBytes must be at least partBytes");
     require(quotaBytes >= 0, "quotaBytes must not be negative");
     require(timeout.isPositive(), "timeout must be positive");
-    require(connections >= 8, "connections must be at least 8");
   }
 
-  /// Returns the defaults: path style, no quota and a 30-second timeout.
-  public static S3DriverSettings of(
-      URI endpoint, String bucket, String prefix, Secret accessKey, Secret secretKey) {
-    return new S3DriverSettings(
-        endpoint,
-        "us-east-1",
-        bucket,
-        prefix,
-        accessKey,
-        secretKey,
-        null,
-        true,
-        null,
-        PayloadSigning.UNSIGNED,
-        ChecksumMode.WHEN_REQUIRED,
-        64L << 20,
-        8 << 20,
-        0,
-        false,
-        Duration.ofSeconds(30),
-        64);
+  /// Trusts the certificate authorities in a PEM file.
+  public static TrustOptions trustFile(String pemFile) {
+    return new PemTrustOptions().addCertPath(pemFile);
   }
 
-  private static final class Builder {
-    private URI endpoint;
-    private String region;
-    private String bucket;
-    private String prefix;
-    private Secret accessKey;
-    private Secret secretKey;
-    private @Nullable Secret sessionToken;
-    private boolean pathStyle;
-    private @Nullable TrustOptions certificates;
-    private PayloadSigning payloads;
-    private ChecksumMode checksums;
-    private long multipartBytes;
-    private int partBytes;
-    private long quotaBytes;
-    private boolean readOnly;
-    private Duration timeout;
-    private int connections;
-
-    private Builder(S3DriverSettings from) {
-      endpoint = from.endpoint;
-      region = from.region;
-      bucket = from.bucket;
-      prefix = from.prefix;
-      accessKey = from.accessKey;
-      secretKey = from.secretKey;
-      sessionToken = from.sessionToken;
-      pathStyle = from.pathStyle;
-      certificates = from.certificates;
-      payloads = from.payloads;
-      checksums = from.checksums;
-      multipartBytes = from.multipartBytes;
-      partBytes = from.partBytes;
-      quotaBytes = from.quotaBytes;
-      readOnly = from.readOnly;
-      timeout = from.timeout;
-      connections = from.connections;
-    }
-  }
-
-  private S3DriverSettings with(Consumer<Builder> change) {
-    var builder = new Builder(this);
-    change.accept(builder);
-    return new S3DriverSettings(
-        builder.endpoint,
-        builder.region,
-        builder.bucket,
-        builder.prefix,
-        builder.accessKey,
-        builder.secretKey,
-        builder.sessionToken,
-        builder.pathStyle,
-        builder.certificates,
-        builder.payloads,
-        builder.checksums,
-        builder.multipartBytes,
-        builder.partBytes,
-        builder.quotaBytes,
-        builder.readOnly,
-        builder.timeout,
-        builder.connections);
-  }
-
-  public S3DriverSettings withRegion(String value) {
-    return with(builder -> builder.region = value);
-  }
-
-  public S3DriverSettings withSessionToken(@Nullable Secret value) {
-    return with(builder -> builder.sessionToken = value);
-  }
-
-  public S3DriverSettings withPathStyle(boolean value) {
-    return with(builder -> builder.pathStyle = value);
-  }
-
-  public S3DriverSettings withCertificates(@Nullable Path pemFile) {
-    var trust = pemFile == null ? null : new PemTrustOptions().addCertPath(pemFile.toString());
-    return with(builder -> builder.certificates = trust);
-  }
-
-  public S3DriverSettings withCertificateText(String pem) {
-    var trust = new PemTrustOptions().addCertValue(Buffer.buffer(pem));
-    return with(builder -> builder.certificates = trust);
-  }
-
-  public S3DriverSettings withPayloads(PayloadSigning value) {
-    return with(builder -> builder.payloads = value);
-  }
-
-  public S3DriverSettings withChecksums(ChecksumMode value) {
-    return with(builder -> builder.checksums = value);
-  }
-
-  public S3DriverSettings withQuotaBytes(long value) {
-    return with(builder -> builder.quotaBytes = value);
-  }
-
-  public S3DriverSettings withReadOnly(boolean value) {
-    return with(builder -> builder.readOnly = value);
-  }
-
-  public S3DriverSettings withTimeout(Duration value) {
-    return with(builder -> builder.timeout = value);
-  }
-
-  public S3DriverSettings withParts(long thresholdBytes, int bytesPerPart) {
-    return with(builder -> {
-      builder.multipartBytes = thresholdBytes;
-      builder.partBytes = bytesPerPart;
-    });
-  }
-
-  S3DriverSettings withSecretKey(Secret value) {
-    return with(builder -> builder.secretKey = value);
-  }
-
-  S3DriverSettings withBucket(String value) {
-    return with(builder -> builder.bucket = value);
+  /// Trusts the certificate authorities in a PEM text.
+  public static TrustOptions trustText(String pem) {
+    return new PemTrustOptions().addCertValue(Buffer.buffer(pem));
   }
 
   boolean isTls() {

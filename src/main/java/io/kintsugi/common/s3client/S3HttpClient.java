@@ -109,7 +109,7 @@ public final class S3HttpClient {
     signer = new SigV4Signer(settings.accessKey(), settings.secretKey(), settings.sessionToken());
     target = configured;
     region = settings.region();
-    http = vertx.createHttpClient(options(settings), poolOptions(settings));
+    http = vertx.createHttpClient(options(settings), poolOptions());
   }
 
   /// Uses a new thread to obtain a separate context, keeping S3 traffic off the calling verticle's.
@@ -139,8 +139,8 @@ public final class S3HttpClient {
     return options;
   }
 
-  private static PoolOptions poolOptions(S3DriverSettings settings) {
-    return new PoolOptions().setHttp1MaxSize(settings.connections());
+  private static PoolOptions poolOptions() {
+    return new PoolOptions().setHttp1MaxSize(S3DriverSettings.MAX_CONNECTIONS);
   }
 
   public void reportTrafficTo(TrafficCounter listener) {
@@ -150,10 +150,6 @@ public final class S3HttpClient {
   /// Counts the bytes of a stored object, whose requests have been counted as they were sent.
   public void recordUpload(long bytes) {
     traffic.onTraffic(0, 0, bytes);
-  }
-
-  Duration timeout() {
-    return settings.timeout();
   }
 
   public boolean isClosed() {

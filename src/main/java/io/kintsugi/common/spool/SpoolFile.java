@@ -6,7 +6,6 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.vertx.core.Future;
@@ -174,8 +173,7 @@ public final class SpoolFile {
 
   private <T> Future<T> runBlocking(Callable<T> operation) {
     if (closed) {
-      return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "The upload has ended"));
+      return Future.failedFuture(KintsugiException.cancelled("The upload has ended"));
     }
     var result = vertx.executeBlocking(operation, false);
     lastOperation = result;

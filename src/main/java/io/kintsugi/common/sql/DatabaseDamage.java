@@ -1,6 +1,5 @@
 package io.kintsugi.common.sql;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.pgclient.PgException;
@@ -34,8 +33,7 @@ public final class DatabaseDamage {
 
   /// Returns the failure for a database whose tables were dropped or truncated.
   public static KintsugiException tablesLost() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE,
+    return KintsugiException.unavailable(
         "The database has lost its tables or their rows. Unless it is being restored, restart all nodes with a new, empty database and run 'kintsugi rebuild-catalog'.",
         FailureReason.CATALOG_BEHIND);
   }

@@ -2,7 +2,6 @@ package io.kintsugi.common.sql;
 
 import io.kintsugi.contract.node.DatabaseContract;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseDamaged;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
@@ -99,8 +98,7 @@ public final class FeatureDatabase {
             };
     return Future.failedFuture(
         unavailable
-            ? KintsugiException.of(FailureCode.UNAVAILABLE, "The database is unavailable")
-                .withCause(cause)
+            ? KintsugiException.unavailable("The database is unavailable").withCause(cause)
             : cause);
   }
 }

@@ -1,6 +1,5 @@
 package io.kintsugi.common.throttle;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -42,8 +41,7 @@ public final class TenantTaskQueue {
 
   private static <T> Future<T> slowDown() {
     return Future.failedFuture(
-        KintsugiException.of(
-            FailureCode.UNAVAILABLE,
+        KintsugiException.unavailable(
             "At most %d requests may wait for the settings of one owner's buckets, for %d seconds."
                 .formatted(MAX_TASKS, MAX_WAIT.toSeconds()),
             FailureReason.SLOW_DOWN));

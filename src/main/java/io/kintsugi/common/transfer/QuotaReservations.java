@@ -2,7 +2,6 @@ package io.kintsugi.common.transfer;
 
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChecked;
 import io.kintsugi.contract.model.bucket.QuotaUsage;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Vertx;
@@ -63,8 +62,7 @@ public final class QuotaReservations implements Shareable {
       throw quota.exceeded("bytes", maxBytes, usedBytes + reserved.addedBytes(), advice);
     }
     if (sizeBytes > Math.max(0, Math.max(maxBytes, usedBytes) - reserved.sizeBytes())) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
+      throw KintsugiException.unavailable(
           "Cannot write: %s has %s bytes of uploads in progress and a quota of %s bytes. Retry when they have ended."
               .formatted(quota.holder(), reserved.sizeBytes(), maxBytes),
           FailureReason.SLOW_DOWN);

@@ -1,6 +1,5 @@
 package io.kintsugi.common.transfer;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
@@ -38,6 +37,6 @@ public final class StreamContentReader implements ContentReader {
 
   @Override
   public void close() {
-    source.cancel(KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
+    source.cancel(KintsugiException.cancelled("The read was cancelled"));
   }
 }

@@ -1,6 +1,5 @@
 package io.kintsugi.common.transfer;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -156,8 +155,7 @@ public final class TransferMemoryLimiter {
     admitWaiting();
     return new Acquisition(
         waiter.granted().future().onComplete(_ -> timer.cancel()),
-        () ->
-            withdraw.accept(KintsugiException.of(FailureCode.CANCELLED, "The transfer has ended")));
+        () -> withdraw.accept(KintsugiException.cancelled("The transfer has ended")));
   }
 
   /// A request for a permit.
@@ -168,8 +166,7 @@ public final class TransferMemoryLimiter {
   private record Waiter(Use use, long costBytes, Promise<Permit> granted) {}
 
   private static KintsugiException slowDown() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE,
+    return KintsugiException.unavailable(
         "The memory budget for transfers is exhausted. Reduce the request rate.",
         FailureReason.SLOW_DOWN);
   }

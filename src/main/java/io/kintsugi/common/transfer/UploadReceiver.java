@@ -1,7 +1,6 @@
 package io.kintsugi.common.transfer;
 
 import io.kintsugi.common.spool.SpoolFile;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -104,10 +103,8 @@ public final class UploadReceiver {
   }
 
   public static KintsugiException bodyTooLong() {
-    return KintsugiException.of(
-        FailureCode.INVALID_REQUEST,
-        "The body is longer than its declared size",
-        FailureReason.INCOMPLETE_BODY);
+    return KintsugiException.invalid(
+        "The body is longer than its declared size", FailureReason.INCOMPLETE_BODY);
   }
 
   /// Returns the text that the stream ended with.

@@ -2,7 +2,6 @@ package io.kintsugi.common.transfer;
 
 import io.kintsugi.common.transfer.TransferMemoryLimiter.Permit;
 import io.kintsugi.common.transfer.TransferMemoryLimiter.Use;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -58,8 +57,7 @@ public final class WriteMemory {
 
   private Future<Void> acquire(Use use, long bytes, Duration maxWait) {
     if (closed) {
-      return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "The write has ended"));
+      return Future.failedFuture(KintsugiException.cancelled("The write has ended"));
     }
     acquisition = limiter.acquire(use, bytes, caller, maxWait);
     return acquisition.permit().mapEmpty();

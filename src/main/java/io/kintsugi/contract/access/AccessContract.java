@@ -255,16 +255,6 @@ public final class AccessContract {
       permissions = permissions == null ? null : List.copyOf(permissions);
       grants = Map.copyOf(grants);
     }
-
-    public CreateCredential(
-        CredentialKind kind,
-        String user,
-        String description,
-        @Nullable List<Permission> permissions,
-        Map<String, GrantLevel> grants,
-        @Nullable Instant expires) {
-      this(kind, user, description, permissions, grants, expires, null, null);
-    }
   }
 
   /// The parts of a new S3 key that its creator chooses. A null part is generated.

@@ -111,32 +111,6 @@ public final class CatalogContract {
     public RemoteWritePolicy remoteWritePolicy() {
       return remoteWrites == null ? RemoteWritePolicy.DEFAULT : remoteWrites;
     }
-
-    public Bucket(
-        String name,
-        ErasureLayout layout,
-        String bucketClass,
-        PlacementStrategy strategy,
-        String onShortage,
-        @Nullable String warning,
-        Instant created,
-        long version) {
-      this(
-          name,
-          layout,
-          bucketClass,
-          strategy,
-          onShortage,
-          warning,
-          created,
-          version,
-          null,
-          BucketQuota.NONE,
-          BucketUsage.ZERO,
-          null,
-          LayoutMode.FIXED,
-          null);
-    }
   }
 
   /// Creates a bucket. Fails with CONFLICT (`what=bucket`) if the name is taken, and with
@@ -199,28 +173,6 @@ public final class CatalogContract {
       @Nullable RemoteWritesChange remoteWrites,
       @Nullable LayoutMode layoutMode,
       @Nullable Boolean confirmLowerProtection) {
-    public UpdateBucket(
-        String name,
-        @Nullable ErasureLayout layout,
-        @Nullable String bucketClass,
-        @Nullable PlacementStrategy strategy,
-        @Nullable String onShortage,
-        @Nullable Long ifVersion,
-        @Nullable String versioning,
-        @Nullable QuotaChange quota) {
-      this(
-          name,
-          layout,
-          bucketClass,
-          strategy,
-          onShortage,
-          ifVersion,
-          versioning,
-          quota,
-          null,
-          null,
-          null);
-    }
 
     /// Returns this update with a layout that is not the operator's choice.
     ///
@@ -249,17 +201,18 @@ public final class CatalogContract {
         @Nullable String onShortage,
         @Nullable Long ifVersion,
         @Nullable String versioning) {
-      this(name, layout, bucketClass, strategy, onShortage, ifVersion, versioning, null);
-    }
-
-    public UpdateBucket(
-        String name,
-        @Nullable ErasureLayout layout,
-        @Nullable String bucketClass,
-        @Nullable PlacementStrategy strategy,
-        @Nullable String onShortage,
-        @Nullable Long ifVersion) {
-      this(name, layout, bucketClass, strategy, onShortage, ifVersion, null);
+      this(
+          name,
+          layout,
+          bucketClass,
+          strategy,
+          onShortage,
+          ifVersion,
+          versioning,
+          null,
+          null,
+          null,
+          null);
     }
   }
 
@@ -302,11 +255,7 @@ public final class CatalogContract {
   /// @param processInstanceId a random id chosen at process start. Sessions of the holder's earlier
   ///   processes are closed and their heal claims released. If null, those sessions are left to
   ///   expire.
-  public record OpenSession(String holder, @Nullable String processInstanceId) {
-    public OpenSession(String holder) {
-      this(holder, null);
-    }
-  }
+  public record OpenSession(String holder, @Nullable String processInstanceId) {}
 
   /// A lease that allows one process to commit writes. Write ids and attempt ids consist of the
   /// session id and a counter.
@@ -368,29 +317,6 @@ public final class CatalogContract {
     public CommitObject {
       segments = List.copyOf(segments);
     }
-
-    public CommitObject(
-        String sessionId,
-        String bucket,
-        String key,
-        String versionId,
-        ObjectInfo info,
-        List<Segment> segments,
-        WritePrecondition condition,
-        long ageMillis) {
-      this(sessionId, bucket, key, versionId, info, segments, condition, ageMillis, null);
-    }
-
-    public CommitObject(
-        String sessionId,
-        String bucket,
-        String key,
-        String versionId,
-        ObjectInfo info,
-        List<Segment> segments,
-        WritePrecondition condition) {
-      this(sessionId, bucket, key, versionId, info, segments, condition, 0);
-    }
   }
 
   /// A committed version, now visible to all readers.
@@ -398,11 +324,7 @@ public final class CatalogContract {
   /// @param seq the sequence number of the commit in the change log
   /// @param publicId see [ObjectHead]
   public record CommitResult(
-      String versionId, long seq, ObjectInfo info, @Nullable String publicId) {
-    public CommitResult(String versionId, long seq, ObjectInfo info) {
-      this(versionId, seq, info, null);
-    }
-  }
+      String versionId, long seq, ObjectInfo info, @Nullable String publicId) {}
 
   /// Deletes up to 1000 keys in one transaction. Not idempotent: a retry may delete a newer object.
   /// Fails with NOT_FOUND (`what=bucket`).
@@ -453,11 +375,7 @@ public final class CatalogContract {
       boolean existed,
       @Nullable String failedCode,
       @Nullable String versionId,
-      @Nullable String markerId) {
-    public DeletedKey(String key, boolean existed, @Nullable String failedCode) {
-      this(key, existed, failedCode, null, null);
-    }
-  }
+      @Nullable String markerId) {}
 
   /// Looks up an object version with its segments. Fails with NOT_FOUND, where `what` is `bucket`,
   /// `key`, `version` or `delete-marker`. If the lookup hits a delete marker, the details `marker`
@@ -486,11 +404,6 @@ public final class CatalogContract {
       @Nullable String publicId) {
     public ObjectEntry {
       segments = List.copyOf(segments);
-    }
-
-    public ObjectEntry(
-        String bucket, String key, String versionId, ObjectInfo info, List<Segment> segments) {
-      this(bucket, key, versionId, info, segments, null);
     }
   }
 
@@ -541,12 +454,7 @@ public final class CatalogContract {
       String etag,
       Instant created,
       @Nullable String storageClass,
-      @Nullable String owner) {
-    public ListedObject(
-        String key, String versionId, long sizeBytes, String etag, Instant created) {
-      this(key, versionId, sizeBytes, etag, created, null, null);
-    }
-  }
+      @Nullable String owner) {}
 
   /// Lists versions and delete markers by key, newest first within a key.
   ///
@@ -592,18 +500,7 @@ public final class CatalogContract {
       String etag,
       Instant created,
       @Nullable String storageClass,
-      @Nullable String owner) {
-    public ListedVersion(
-        String key,
-        String publicId,
-        boolean latest,
-        boolean deleteMarker,
-        long sizeBytes,
-        String etag,
-        Instant created) {
-      this(key, publicId, latest, deleteMarker, sizeBytes, etag, created, null, null);
-    }
-  }
+      @Nullable String owner) {}
 
   /// Reports the remaining redundancy of each bucket. Every version counts as an object.
   public record GetDurability() {}

@@ -198,19 +198,7 @@ public final class CatalogHealContract {
         long leaseMillis,
         boolean onDemandOnly,
         @Nullable List<Long> heldTaskIds) {
-      this(owner, max, leaseMillis, onDemandOnly, heldTaskIds, null, null);
-    }
-
-    /// Claims no uploads.
-    public ClaimHeals(
-        String owner,
-        int max,
-        long leaseMillis,
-        boolean onDemandOnly,
-        @Nullable List<Long> heldTaskIds,
-        @Nullable Integer maxPacked,
-        @Nullable Long absentAfterMillis) {
-      this(owner, max, leaseMillis, onDemandOnly, heldTaskIds, maxPacked, absentAfterMillis, null);
+      this(owner, max, leaseMillis, onDemandOnly, heldTaskIds, null, null, null);
     }
   }
 

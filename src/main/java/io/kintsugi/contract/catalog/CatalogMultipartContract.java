@@ -81,18 +81,6 @@ public final class CatalogMultipartContract {
     public CommitPart {
       segments = List.copyOf(segments);
     }
-
-    public CommitPart(
-        String sessionId,
-        String bucket,
-        String key,
-        String uploadId,
-        int number,
-        long sizeBytes,
-        String etag,
-        List<Segment> segments) {
-      this(sessionId, bucket, key, uploadId, number, sizeBytes, etag, segments, null);
-    }
   }
 
   public record Part(
@@ -152,27 +140,6 @@ public final class CatalogMultipartContract {
       @Nullable Boolean byImport) {
     public CompleteUpload {
       parts = List.copyOf(parts);
-    }
-
-    public CompleteUpload(
-        String bucket,
-        String key,
-        String uploadId,
-        List<PartRef> parts,
-        WritePrecondition condition,
-        @Nullable Long sizeBytes,
-        @Nullable ObjectChecksum checksum,
-        @Nullable ChecksumType checksumType) {
-      this(bucket, key, uploadId, parts, condition, sizeBytes, checksum, checksumType, null);
-    }
-
-    public CompleteUpload(
-        String bucket,
-        String key,
-        String uploadId,
-        List<PartRef> parts,
-        WritePrecondition condition) {
-      this(bucket, key, uploadId, parts, condition, null, null, null);
     }
   }
 

@@ -26,11 +26,7 @@ public final class CatalogOriginContract {
   /// @param empty whether no object data was ever committed; if so, non-empty origins are rejected
   /// @param fenceCode why the catalog is fenced, or null. No origin is admitted while it is fenced.
   public record Cluster(
-      String clusterId, Instant created, boolean empty, @Nullable String fenceCode) {
-    public Cluster(String clusterId, Instant created, boolean empty) {
-      this(clusterId, created, empty, null);
-    }
-  }
+      String clusterId, Instant created, boolean empty, @Nullable String fenceCode) {}
 
   public record ListOriginRows() {}
 
@@ -54,17 +50,7 @@ public final class CatalogOriginContract {
       String incarnation,
       Instant created,
       @Nullable String safeModeReason,
-      boolean encrypted) {
-    public OriginRow(
-        String originId,
-        OriginKind kind,
-        String path,
-        OriginLifecycle state,
-        String incarnation,
-        Instant created) {
-      this(originId, kind, path, state, incarnation, created, null, false);
-    }
-  }
+      boolean encrypted) {}
 
   /// Inserts or updates an origin. Idempotent by origin, incarnation and state. Fails with CONFLICT
   /// (`what=origin`) on a concurrent update, or if a new incarnation would lose data.
@@ -77,17 +63,7 @@ public final class CatalogOriginContract {
       OriginLifecycle state,
       String incarnation,
       @Nullable String expectedIncarnation,
-      boolean encrypted) {
-    public SaveOriginRow(
-        String originId,
-        OriginKind kind,
-        String path,
-        OriginLifecycle state,
-        String incarnation,
-        @Nullable String expectedIncarnation) {
-      this(originId, kind, path, state, incarnation, expectedIncarnation, false);
-    }
-  }
+      boolean encrypted) {}
 
   private CatalogOriginContract() {}
 }

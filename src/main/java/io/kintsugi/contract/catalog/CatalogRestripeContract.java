@@ -27,9 +27,6 @@ public final class CatalogRestripeContract {
   /// @param paused if true, the segments are only counted, and their waiting restripes are dequeued
   public record EnqueueRestripes(
       @Nullable String after, int max, List<CandidateOrigin> candidates, boolean paused) {
-    public EnqueueRestripes(@Nullable String after, int max, List<CandidateOrigin> candidates) {
-      this(after, max, candidates, false);
-    }
 
     public EnqueueRestripes {
       candidates = List.copyOf(candidates);

@@ -85,29 +85,6 @@ public final class RuntimeSettingsContract {
       scanWindows = List.copyOf(scanWindows);
       maxVerificationAgeMillis = Map.copyOf(maxVerificationAgeMillis);
     }
-
-    /// Creates a policy without windows and maximum ages.
-    public ScanPolicy(
-        long version,
-        ScanMode defaultScanMode,
-        long defaultScanIntervalMillis,
-        double deepScanProbability,
-        long bandwidthLimitMbps,
-        int concurrentScanners,
-        boolean skipSystemObjects,
-        List<String> priorityBuckets) {
-      this(
-          version,
-          defaultScanMode,
-          defaultScanIntervalMillis,
-          deepScanProbability,
-          bandwidthLimitMbps,
-          concurrentScanners,
-          skipSystemObjects,
-          priorityBuckets,
-          List.of(),
-          Map.of());
-    }
   }
 
   /// Heal settings.
@@ -142,30 +119,6 @@ public final class RuntimeSettingsContract {
 
     public HealPolicy {
       priorityMapping = Map.copyOf(priorityMapping);
-    }
-
-    /// Creates a policy with the default rebuild delay and throttle.
-    public HealPolicy(
-        long version,
-        int maxConcurrentHeals,
-        long emergencyHealTimeoutMillis,
-        boolean autoHealEnabled,
-        boolean healVerificationRequired,
-        Map<String, Priority> priorityMapping,
-        int maxWorkers,
-        int queueCapacity) {
-      this(
-          version,
-          maxConcurrentHeals,
-          emergencyHealTimeoutMillis,
-          autoHealEnabled,
-          healVerificationRequired,
-          priorityMapping,
-          maxWorkers,
-          queueCapacity,
-          null,
-          null,
-          null);
     }
 
     public boolean pausesRestripes() {
@@ -211,30 +164,7 @@ public final class RuntimeSettingsContract {
       @Nullable Boolean skipSystemObjects,
       @Nullable List<String> priorityBuckets,
       @Nullable List<String> scanWindows,
-      @Nullable Map<String, Long> maxVerificationAgeMillis) {
-    /// Creates a change that keeps the windows and maximum ages.
-    public ChangeScanPolicy(
-        @Nullable Long expectedVersion,
-        @Nullable ScanMode defaultScanMode,
-        @Nullable Long defaultScanIntervalMillis,
-        @Nullable Double deepScanProbability,
-        @Nullable Long bandwidthLimitMbps,
-        @Nullable Integer concurrentScanners,
-        @Nullable Boolean skipSystemObjects,
-        @Nullable List<String> priorityBuckets) {
-      this(
-          expectedVersion,
-          defaultScanMode,
-          defaultScanIntervalMillis,
-          deepScanProbability,
-          bandwidthLimitMbps,
-          concurrentScanners,
-          skipSystemObjects,
-          priorityBuckets,
-          null,
-          null);
-    }
-  }
+      @Nullable Map<String, Long> maxVerificationAgeMillis) {}
 
   /// Updates the heal policy, with the same semantics as [ChangeScanPolicy].
   public record ChangeHealPolicy(
@@ -246,27 +176,7 @@ public final class RuntimeSettingsContract {
       @Nullable Map<String, Priority> priorityMapping,
       @Nullable Long rebuildAfterMillis,
       @Nullable Long throttleMbps,
-      @Nullable Boolean restripePaused) {
-    /// Creates a change that keeps the rebuild delay.
-    public ChangeHealPolicy(
-        @Nullable Long expectedVersion,
-        @Nullable Integer maxConcurrentHeals,
-        @Nullable Long emergencyHealTimeoutMillis,
-        @Nullable Boolean autoHealEnabled,
-        @Nullable Boolean healVerificationRequired,
-        @Nullable Map<String, Priority> priorityMapping) {
-      this(
-          expectedVersion,
-          maxConcurrentHeals,
-          emergencyHealTimeoutMillis,
-          autoHealEnabled,
-          healVerificationRequired,
-          priorityMapping,
-          null,
-          null,
-          null);
-    }
-  }
+      @Nullable Boolean restripePaused) {}
 
   /// Starts scanning and healing. Null fields keep their value. If the system is already running,
   /// the fields are applied and `startedAt` is unchanged.

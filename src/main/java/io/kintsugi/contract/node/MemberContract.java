@@ -53,14 +53,6 @@ public final class MemberContract {
       verticles = List.copyOf(verticles);
       ports = Map.copyOf(ports);
     }
-
-    public DeploymentState(
-        boolean ready,
-        boolean stopping,
-        List<VerticleState> verticles,
-        Map<String, Integer> ports) {
-      this(ready, stopping, verticles, ports, null);
-    }
   }
 
   /// The current problem of a service.
@@ -99,17 +91,6 @@ public final class MemberContract {
       peers = List.copyOf(peers);
       verticles = List.copyOf(verticles);
       ports = Map.copyOf(ports);
-    }
-
-    public NodeInfo(
-        String node,
-        String version,
-        Instant startedAt,
-        boolean ready,
-        boolean stopping,
-        List<VerticleState> verticles,
-        Map<String, Integer> ports) {
-      this(node, version, startedAt, ready, stopping, verticles, ports, null, null, List.of());
     }
   }
 

@@ -1,7 +1,6 @@
 package io.kintsugi.contract.notification;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -107,8 +106,7 @@ public final class CatalogNotificationContract {
   }
 
   public static KintsugiException targetNotFound(String name) {
-    return KintsugiException.of(
-        FailureCode.NOT_FOUND, "No notification target is named '" + name + "'");
+    return KintsugiException.notFound("No notification target is named '" + name + "'");
   }
 
   /// Creates or replaces a target, and deletes the rules of users that it no longer lists. Fails

@@ -103,12 +103,7 @@ public final class ObjectContract {
       Segment segment,
       long taskId,
       int attempt,
-      @Nullable Integer omittedShards) {
-    public RestripeSegment(
-        String bucket, String key, String versionId, Segment segment, long taskId, int attempt) {
-      this(bucket, key, versionId, segment, taskId, attempt, null);
-    }
-  }
+      @Nullable Integer omittedShards) {}
 
   public record RestripeResult(Outcome outcome) {
     public enum Outcome {
@@ -143,56 +138,6 @@ public final class ObjectContract {
       headers = Map.copyOf(headers);
       metadata = Map.copyOf(metadata);
       attributes = Map.copyOf(attributes);
-    }
-
-    public PutObject(
-        String bucket,
-        String key,
-        long sizeBytes,
-        @Nullable String contentType,
-        Map<String, String> headers,
-        Map<String, String> metadata,
-        WritePrecondition condition,
-        StreamOffer body,
-        Map<String, String> attributes,
-        @Nullable EncryptionRequest encryption,
-        @Nullable String caller) {
-      this(
-          bucket,
-          key,
-          sizeBytes,
-          contentType,
-          headers,
-          metadata,
-          condition,
-          body,
-          attributes,
-          encryption,
-          caller,
-          null);
-    }
-
-    public PutObject(
-        String bucket,
-        String key,
-        long sizeBytes,
-        @Nullable String contentType,
-        Map<String, String> headers,
-        Map<String, String> metadata,
-        WritePrecondition condition,
-        StreamOffer body) {
-      this(
-          bucket,
-          key,
-          sizeBytes,
-          contentType,
-          headers,
-          metadata,
-          condition,
-          body,
-          Map.of(),
-          null,
-          null);
     }
   }
 
@@ -245,17 +190,7 @@ public final class ObjectContract {
       long offset,
       long lengthBytes,
       @Nullable String publicId,
-      @Nullable Instant cachedAt) {
-    /// Describes a read that is served from shards.
-    public ObjectOpened(
-        String versionId,
-        ObjectInfo info,
-        long offset,
-        long lengthBytes,
-        @Nullable String publicId) {
-      this(versionId, info, offset, lengthBytes, publicId, null);
-    }
-  }
+      @Nullable Instant cachedAt) {}
 
   public record PutPart(
       String bucket,
@@ -265,12 +200,7 @@ public final class ObjectContract {
       long sizeBytes,
       StreamOffer body,
       @Nullable CustomerKey customerKey,
-      @Nullable String caller) {
-    public PutPart(
-        String bucket, String key, String uploadId, int number, long sizeBytes, StreamOffer body) {
-      this(bucket, key, uploadId, number, sizeBytes, body, null, null);
-    }
-  }
+      @Nullable String caller) {}
 
   /// A committed part.
   ///
@@ -307,34 +237,6 @@ public final class ObjectContract {
     public CopyObject {
       attributes = Map.copyOf(attributes);
       inheritedAttributes = List.copyOf(inheritedAttributes);
-    }
-
-    public CopyObject(
-        String sourceBucket,
-        String sourceKey,
-        @Nullable String sourceVersionId,
-        @Nullable WritePrecondition sourceCondition,
-        String bucket,
-        String key,
-        @Nullable ObjectInfo info,
-        WritePrecondition condition,
-        @Nullable String requestId) {
-      this(
-          sourceBucket,
-          sourceKey,
-          sourceVersionId,
-          sourceCondition,
-          bucket,
-          key,
-          info,
-          condition,
-          requestId,
-          Map.of(),
-          List.of(),
-          CopyOptions.NONE,
-          null,
-          null,
-          null);
     }
 
     /// Returns the metadata of the copy. Its size, ETag and creation time are set by the write.

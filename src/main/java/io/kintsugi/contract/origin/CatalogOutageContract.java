@@ -88,13 +88,9 @@ public final class CatalogOutageContract {
       boolean writable,
       @Nullable Long availableBytes,
       @Nullable String group) {
-    public CandidateOrigin(
-        String originId, String domain, boolean writable, @Nullable Long availableBytes) {
-      this(originId, domain, writable, availableBytes, null);
-    }
 
     public CandidateOrigin(String originId, String domain, boolean writable) {
-      this(originId, domain, writable, null);
+      this(originId, domain, writable, null, null);
     }
   }
 
@@ -148,11 +144,7 @@ public final class CatalogOutageContract {
   /// @param copies for a replicated segment, how many usable replicas of any index must remain; if
   ///   null, the kept copy must have the same index
   public record ShardTrim(
-      int shardIndex, String attemptId, String keptAttemptId, @Nullable Integer copies) {
-    public ShardTrim(int shardIndex, String attemptId, String keptAttemptId) {
-      this(shardIndex, attemptId, keptAttemptId, null);
-    }
-  }
+      int shardIndex, String attemptId, String keptAttemptId, @Nullable Integer copies) {}
 
   /// The attempt ids of the removed copies.
   public record ShardsTrimmed(List<String> attemptIds) {

@@ -211,11 +211,6 @@ public final class CatalogRegistryContract {
       sourceOriginIds = List.copyOf(sourceOriginIds);
       candidates = List.copyOf(candidates);
     }
-
-    public EnqueueMoves(
-        HealCause cause, List<String> sourceOriginIds, List<CandidateOrigin> candidates, int max) {
-      this(cause, sourceOriginIds, candidates, max, null);
-    }
   }
 
   /// The result of [EnqueueMoves].

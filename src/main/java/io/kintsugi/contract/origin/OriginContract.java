@@ -234,53 +234,6 @@ public final class OriginContract {
       }
     }
 
-    public OriginState(
-        String id,
-        OriginKind kind,
-        String path,
-        String domain,
-        int priority,
-        HealthStatus health,
-        MarkerState marker,
-        @Nullable String incarnation,
-        boolean writable,
-        long totalBytes,
-        long freeBytes,
-        long freeInodes,
-        double latencyP50Millis,
-        double latencyP99Millis,
-        int consecutiveFailures,
-        Instant lastCheck,
-        @Nullable String reason,
-        @Nullable String safeModeReason,
-        List<String> flags) {
-      this(
-          id,
-          kind,
-          path,
-          domain,
-          priority,
-          health,
-          marker,
-          incarnation,
-          writable,
-          totalBytes,
-          freeBytes,
-          freeInodes,
-          latencyP50Millis,
-          latencyP99Millis,
-          consecutiveFailures,
-          lastCheck,
-          reason,
-          safeModeReason,
-          flags,
-          null,
-          null,
-          null,
-          null,
-          false);
-    }
-
     public OriginState withHost(@Nullable String newNode, @Nullable String newZone) {
       return new OriginState(
           id,
@@ -400,17 +353,6 @@ public final class OriginContract {
       avoid = List.copyOf(avoid);
     }
 
-    public PlacementRequest(
-        int count,
-        List<String> avoid,
-        @Nullable PlacementStrategy strategy,
-        long shardBytes,
-        long seed,
-        @Nullable Long sizeBytes,
-        @Nullable Boolean repair) {
-      this(count, avoid, strategy, shardBytes, seed, sizeBytes, repair, null);
-    }
-
     public PlacementRequest withGroupLimit(GroupLimit limit) {
       return new PlacementRequest(
           count, avoid, strategy, shardBytes, seed, sizeBytes, repair, limit);
@@ -423,7 +365,7 @@ public final class OriginContract {
         @Nullable PlacementStrategy strategy,
         long shardBytes,
         long seed) {
-      this(count, avoid, strategy, shardBytes, seed, null, null);
+      this(count, avoid, strategy, shardBytes, seed, null, null, null);
     }
   }
 
@@ -465,14 +407,6 @@ public final class OriginContract {
       withStalled = withStalled == null ? null : List.copyOf(withStalled);
       fullOrigins = fullOrigins == null ? null : List.copyOf(fullOrigins);
     }
-
-    public Placement(
-        List<OriginRef> origins,
-        int poolSize,
-        @Nullable Integer fullDomains,
-        @Nullable Integer requiredAcks) {
-      this(origins, poolSize, fullDomains, requiredAcks, null, null);
-    }
   }
 
   /// A chosen origin.
@@ -481,12 +415,9 @@ public final class OriginContract {
   /// @param remote whether the origin is slow or metered; null means false
   public record OriginRef(
       String originId, String incarnation, @Nullable String group, @Nullable Boolean remote) {
-    public OriginRef(String originId, String incarnation, @Nullable String group) {
-      this(originId, incarnation, group, null);
-    }
 
     public OriginRef(String originId, String incarnation) {
-      this(originId, incarnation, null);
+      this(originId, incarnation, null, null);
     }
   }
 
@@ -633,10 +564,6 @@ public final class OriginContract {
     public VerifyShard(
         String name, String incarnation, VerifyDepth depth, @Nullable PackLocation packLocation) {
       this(name, incarnation, depth, packLocation, false);
-    }
-
-    public VerifyShard(String name, String incarnation, VerifyDepth depth) {
-      this(name, incarnation, depth, null);
     }
   }
 

@@ -91,29 +91,11 @@ public record OriginDefinition(
         null);
   }
 
-  public OriginDefinition withRole(OriginRole newRole) {
-    return toBuilder().role(newRole).build();
-  }
-
   /// Returns this definition under another id. A default failure domain follows the id.
   public OriginDefinition withId(String newId) {
-    return new OriginDefinition(
-        newId,
-        kind,
-        settings,
-        priority,
-        domain.equals(id) ? newId : domain,
-        enabled,
-        readEnabled,
-        writeEnabled,
-        reserveBytes,
-        capacityBytes,
-        costPerGb,
-        sizeThresholdBytes,
-        weight,
-        role,
-        remoteOverride,
-        limits);
+    var builder = toBuilder().domain(domain.equals(id) ? newId : domain);
+    builder.id = newId;
+    return builder.build();
   }
 
   public Builder toBuilder() {
@@ -122,7 +104,7 @@ public record OriginDefinition(
 
   /// Builds a modified definition. Passing null to a setter keeps the current value.
   public static final class Builder {
-    private final String id;
+    private String id;
     private final OriginKind kind;
     private Map<String, String> settings;
     private int priority;

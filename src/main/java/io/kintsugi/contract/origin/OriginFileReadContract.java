@@ -82,16 +82,7 @@ public final class OriginFileReadContract {
       String requiredDirectory,
       boolean describeDirectories,
       @Nullable Long timeoutMillis,
-      List<String> exclude) {
-    public ListFiles(
-        String directory, String after, int max, boolean recursive, String requiredDirectory) {
-      this(directory, after, max, recursive, requiredDirectory, false, null, List.of());
-    }
-
-    public ListFiles(String directory, String after, int max, boolean recursive) {
-      this(directory, after, max, recursive, "");
-    }
-  }
+      List<String> exclude) {}
 
   /// One page of a listing, in ascending order.
   ///
@@ -110,13 +101,8 @@ public final class OriginFileReadContract {
       skipped = List.copyOf(skipped);
     }
 
-    public FilePage(
-        List<ListedFile> files, @Nullable String next, List<UnreadablePath> unreadable) {
-      this(files, next, unreadable, List.of());
-    }
-
     public FilePage(List<ListedFile> files, @Nullable String next) {
-      this(files, next, List.of());
+      this(files, next, List.of(), List.of());
     }
   }
 

@@ -75,12 +75,7 @@ public final class OriginFileSyncContract {
       @Nullable Fingerprint fingerprint,
       String requiredDirectory,
       boolean quarantine,
-      boolean corrupt) {
-    public ExpectedTarget(
-        @Nullable Fingerprint fingerprint, String requiredDirectory, boolean quarantine) {
-      this(fingerprint, requiredDirectory, quarantine, false);
-    }
-  }
+      boolean corrupt) {}
 
   /// A progress report.
   ///

@@ -83,11 +83,7 @@ public final class OriginFileWriteContract {
       long sizeBytes,
       @Nullable Instant modified,
       String requiredDirectory,
-      PathAttributes counterpart) {
-    public BeginFile(String path, long sizeBytes) {
-      this(path, sizeBytes, null, "", PathAttributes.NONE);
-    }
-  }
+      PathAttributes counterpart) {}
 
   /// Identifies a staged file and the stream that receives its data.
   public record StagingHandle(String stagingId, StreamTicket ticket) {}

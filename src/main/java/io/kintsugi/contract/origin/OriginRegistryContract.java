@@ -160,16 +160,6 @@ public final class OriginRegistryContract {
       long movedSegments,
       long movedBytes,
       @Nullable String blockedReason) {
-    public DrainView(
-        String originId,
-        DrainState state,
-        @Nullable Instant startedAt,
-        long segmentsLeft,
-        long bytesLeft,
-        long movedSegments,
-        long movedBytes) {
-      this(originId, state, startedAt, segmentsLeft, bytesLeft, movedSegments, movedBytes, null);
-    }
 
     /// Returns this drain as blocked, or unchanged if it is not running or the reason is null.
     public DrainView withBlockedReason(@Nullable String reason) {
@@ -233,17 +223,6 @@ public final class OriginRegistryContract {
     public OriginView {
       checks = List.copyOf(checks);
       credentials = List.copyOf(credentials);
-    }
-
-    public OriginView(
-        OriginDefinition definition,
-        OriginState state,
-        String source,
-        List<String> credentials,
-        IoCounters ioCounters,
-        SpaceUsage usage,
-        @Nullable DrainView drain) {
-      this(definition, state, source, credentials, ioCounters, usage, drain, List.of());
     }
 
     /// Adds what was found when the origin was added.

@@ -34,29 +34,6 @@ public record RetentionRule(
     filter = RetentionFilter.NONE.equals(filter) ? null : filter;
   }
 
-  public RetentionRule(
-      String id,
-      boolean enabled,
-      String prefix,
-      @Nullable Long expireAfterMillis,
-      @Nullable Long noncurrentAfterMillis,
-      int keepNoncurrent,
-      boolean removeDeleteMarkers,
-      @Nullable Long abortUploadsAfterMillis) {
-    this(
-        id,
-        enabled,
-        prefix,
-        expireAfterMillis,
-        noncurrentAfterMillis,
-        keepNoncurrent,
-        removeDeleteMarkers,
-        abortUploadsAfterMillis,
-        null,
-        null,
-        false);
-  }
-
   public boolean selects(String key, long sizeBytes, Map<String, String> attributes) {
     return key.startsWith(prefix) && (filter == null || filter.matches(sizeBytes, attributes));
   }

@@ -117,12 +117,6 @@ public final class TreeContract {
       sources = List.copyOf(sources);
       exclude = List.copyOf(exclude);
     }
-
-    /// Describes a read-only tree with the default maintenance policy.
-    public PutTree(
-        String name, List<Source> sources, ConflictPolicy conflicts, @Nullable Long ifVersion) {
-      this(name, sources, conflicts, ifVersion, false, null, null, false, List.of());
-    }
   }
 
   public record GetTree(String name) {}
@@ -165,15 +159,6 @@ public final class TreeContract {
       unreachable = List.copyOf(unreachable);
       skipped = List.copyOf(skipped);
     }
-
-    public EntryPage(
-        List<Entry> entries,
-        List<String> commonPrefixes,
-        @Nullable String next,
-        boolean complete,
-        List<UnreachableOrigin> unreachable) {
-      this(entries, commonPrefixes, next, complete, unreachable, null, List.of());
-    }
   }
 
   /// An origin that could not serve a request.
@@ -204,16 +189,6 @@ public final class TreeContract {
     public Entry {
       copies = List.copyOf(copies);
     }
-
-    public Entry(
-        String key,
-        Fingerprint fingerprint,
-        String etag,
-        String originId,
-        @Nullable String conflictOf,
-        List<Copy> copies) {
-      this(key, fingerprint, etag, originId, conflictOf, copies, null);
-    }
   }
 
   /// One replica of a key.
@@ -229,17 +204,7 @@ public final class TreeContract {
       ReplicaRelation relation,
       @Nullable String sha256,
       @Nullable Instant verified,
-      @Nullable String linkedKey) {
-    public Copy(
-        String originId,
-        String path,
-        Fingerprint fingerprint,
-        ReplicaRelation relation,
-        @Nullable String sha256,
-        @Nullable Instant verified) {
-      this(originId, path, fingerprint, relation, sha256, verified, null);
-    }
-  }
+      @Nullable String linkedKey) {}
 
   public record FindEntry(String bucket, String key) {}
 
@@ -251,10 +216,6 @@ public final class TreeContract {
       Entry entry, boolean complete, List<UnreachableOrigin> unreachable, @Nullable Instant asOf) {
     public FoundEntry {
       unreachable = List.copyOf(unreachable);
-    }
-
-    public FoundEntry(Entry entry, boolean complete, List<UnreachableOrigin> unreachable) {
-      this(entry, complete, unreachable, null);
     }
   }
 
@@ -280,16 +241,6 @@ public final class TreeContract {
 
     public OpenedEntry {
       unreachable = List.copyOf(unreachable);
-    }
-
-    public OpenedEntry(
-        Entry entry,
-        long offset,
-        long lengthBytes,
-        String servedFrom,
-        boolean complete,
-        List<UnreachableOrigin> unreachable) {
-      this(entry, offset, lengthBytes, servedFrom, complete, unreachable, null);
     }
   }
 

@@ -19,8 +19,6 @@ public final class TreeMaintenanceContract {
       new Topic<>("tree.event.corruption-found.v1", CorruptionFound.class);
   public static final Topic<ReplicaRepaired> REPLICA_REPAIRED =
       new Topic<>("tree.event.replica-repaired.v1", ReplicaRepaired.class);
-  public static final Topic<Verification> TREE_VERIFIED =
-      new Topic<>("tree.event.tree-verified.v1", Verification.class);
 
   /// Starts verifying a tree now, and starts a mirror pass if its policy enables mirroring. A
   /// running verification continues. Responds without waiting for completion.
@@ -126,11 +124,6 @@ public final class TreeMaintenanceContract {
       sources = List.copyOf(sources);
     }
 
-    public Verification(
-        String bucket, Instant started, @Nullable Instant ended, List<SourceProgress> sources) {
-      this(bucket, started, ended, sources, null);
-    }
-
     /// Returns whether the run has ended without having been cancelled.
     public boolean hasCompleted() {
       return ended != null && sources.stream().allMatch(SourceProgress::ended);
@@ -186,32 +179,6 @@ public final class TreeMaintenanceContract {
     public SourceProgress {
       ioErrorPaths = List.copyOf(ioErrorPaths);
       unreadablePaths = List.copyOf(unreadablePaths);
-    }
-
-    public SourceProgress(
-        String originId,
-        String path,
-        String after,
-        boolean ended,
-        long files,
-        long bytes,
-        long readBytes,
-        long unreadable,
-        long corrupt,
-        @Nullable String error) {
-      this(
-          originId,
-          path,
-          after,
-          ended,
-          files,
-          bytes,
-          readBytes,
-          unreadable,
-          corrupt,
-          error,
-          List.of(),
-          List.of());
     }
   }
 

@@ -68,24 +68,9 @@ public final class TreeWriteContract {
       StreamOffer body,
       @Nullable String caller,
       @Nullable BucketEventType event) {
-    public PutEntry(
-        String bucket,
-        String key,
-        long sizeBytes,
-        WritePrecondition condition,
-        @Nullable ObjectInfo info,
-        StreamOffer body,
-        @Nullable String caller) {
-      this(bucket, key, sizeBytes, condition, info, body, caller, null);
-    }
 
     public BucketEventType eventOrPut() {
       return event == null ? BucketEventType.PUT : event;
-    }
-
-    public PutEntry(
-        String bucket, String key, long sizeBytes, WritePrecondition condition, StreamOffer body) {
-      this(bucket, key, sizeBytes, condition, null, body, null);
     }
   }
 

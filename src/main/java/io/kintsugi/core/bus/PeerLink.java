@@ -109,8 +109,7 @@ final class PeerLink {
     }
     if (otherBytes > MAX_IN_FLIGHT_BYTES) {
       response.tryFail(
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE,
+          KintsugiException.unavailable(
               "Too many requests are waiting for node " + node() + ". Retry shortly."));
       return false;
     }
@@ -123,6 +122,6 @@ final class PeerLink {
   }
 
   static KintsugiException unreachable(String node) {
-    return KintsugiException.of(FailureCode.UNAVAILABLE, "Node " + node + " is unreachable");
+    return KintsugiException.unavailable("Node " + node + " is unreachable");
   }
 }

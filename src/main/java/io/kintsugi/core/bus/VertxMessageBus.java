@@ -332,8 +332,7 @@ public final class VertxMessageBus implements MessageBus {
   }
 
   private static KintsugiException noHandler(RpcMethod<?, ?> method) {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "No handler is registered for " + method.address());
+    return KintsugiException.unavailable("No handler is registered for " + method.address());
   }
 
   private static KintsugiException parseFailure(ReplyException reply) {

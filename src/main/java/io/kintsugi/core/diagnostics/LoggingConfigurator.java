@@ -6,7 +6,6 @@ import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import java.util.List;
 import java.util.Locale;
@@ -78,12 +77,10 @@ public final class LoggingConfigurator {
   public static void requireValidLevel(String name, String level) {
     var levelName = level.toLowerCase(Locale.ROOT);
     if (!LEVELS.contains(levelName)) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "level must be one of " + LEVELS + ", not " + level);
+      throw KintsugiException.invalid("level must be one of " + LEVELS + ", not " + level);
     }
     if (loggers(name).isEmpty()) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "Unknown feature "
               + name
               + ". Use root, a group such as storage, or a feature as log lines name it, such as scan or importer.");

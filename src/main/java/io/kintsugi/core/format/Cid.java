@@ -2,8 +2,6 @@ package io.kintsugi.core.format;
 
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Locale;
@@ -33,13 +31,9 @@ public record Cid(String sha256) {
 
   /// Computes the CID of the buffer's remaining bytes without changing its position.
   public static Cid of(ByteBuffer block) {
-    try {
-      var digest = MessageDigest.getInstance("SHA-256");
-      digest.update(block.duplicate());
-      return new Cid(HexFormat.of().formatHex(digest.digest()));
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
-    }
+    var digest = ShardDigest.newSha256();
+    digest.update(block.duplicate());
+    return new Cid(HexFormat.of().formatHex(digest.digest()));
   }
 
   /// Parses a CID in any supported base.

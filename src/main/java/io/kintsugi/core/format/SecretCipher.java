@@ -3,7 +3,6 @@ package io.kintsugi.core.format;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
-import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.Base64;
@@ -122,10 +121,6 @@ public final class SecretCipher {
   }
 
   static byte[] sha256(String text) {
-    try {
-      return MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
-    } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
-    }
+    return ShardDigest.newSha256().digest(text.getBytes(StandardCharsets.UTF_8));
   }
 }

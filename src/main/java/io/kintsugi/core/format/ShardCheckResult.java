@@ -28,13 +28,6 @@ public record ShardCheckResult(
     defects = List.copyOf(defects);
   }
 
-  /// Returns whether only the header or footer is damaged, so no block needs reconstruction.
-  public boolean isMetadataOnlyDamage() {
-    return status == ShardCheckStatus.CORRUPT
-        && blocksIntact
-        && defects.stream().allMatch(defect -> defect.reason().isMetadataOnly());
-  }
-
   /// Adds the digest of a footer that the caller located without the header.
   public ShardCheckResult withFooterSha256(String sha256) {
     return new ShardCheckResult(
@@ -59,13 +52,5 @@ public record ShardCheckResult(
     String location = first.block() == ShardDefect.NO_BLOCK ? "" : " (block " + first.block() + ")";
     String more = defectCount == 1 ? "" : ", " + (defectCount - 1) + " more";
     return first.reason().description() + " at " + first.offset() + location + more;
-  }
-
-  /// Returns whether a deeper check might classify this as an intact shard of another write.
-  public boolean mayBeStale() {
-    return status == ShardCheckStatus.CORRUPT
-        && !depth.readsBlocks()
-        && defects.stream().anyMatch(defect -> defect.reason() == ShardDefect.Reason.OTHER_WRITE)
-        && defects.stream().allMatch(defect -> defect.reason().kind() == ShardDefect.Kind.IDENTITY);
   }
 }

@@ -2,19 +2,14 @@ package io.kintsugi.core.format;
 
 import java.util.Set;
 
-/// The state of a shard as determined by a check. Only [#MISSING], [#CORRUPT] and [#STALE] justify
-/// a repair.
+/// The state of a shard that was read. Only [#CORRUPT] and [#STALE] justify a repair.
 public enum ShardCheckStatus {
   /// No defect was found at the depth that was checked.
   HEALTHY,
-  /// The file does not exist, and the origin's marker was verified after the failed open.
-  MISSING,
   /// The shard was read and failed verification.
   CORRUPT,
   /// The shard is fully intact but belongs to another write.
   STALE,
-  /// The shard could not be read, so nothing is known about it.
-  UNREACHABLE,
   /// The shard uses an unknown key or a newer format. It counts as neither healthy nor damaged.
   UNKNOWN;
 

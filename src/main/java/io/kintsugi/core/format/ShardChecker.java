@@ -67,20 +67,6 @@ public final class ShardChecker {
     public static ExpectedShard of(ShardHeader header) {
       return new ExpectedShard(header.writeId(), header.index(), header);
     }
-
-    /// Derives the expected header from an intact footer of the same write; otherwise returns this
-    /// instance.
-    ///
-    /// This allows checking blocks behind a damaged header without the catalog.
-    /// [ShardFooter#lengthFromTrailer] locates the footer.
-    public ExpectedShard withHeaderFromFooter(byte[] footer, KeyRing keys) {
-      if (ShardFooter.decode(footer, keys) instanceof ShardFooter.Decoded.Ok(var manifest)
-          && manifest.draft().writeId().equals(writeId)
-          && index < manifest.draft().geometry().n()) {
-        return of(manifest.draft().header(index));
-      }
-      return this;
-    }
   }
 
   public ShardChecker(Depth depth, ExpectedShard expected, KeyRing keys, long fileBytes) {
@@ -165,17 +151,6 @@ public final class ShardChecker {
         shardSha256,
         blocksIntact,
         footerMissing());
-  }
-
-  /// Checks a whole file that is in memory.
-  public static ShardCheckResult check(
-      Depth depth, ExpectedShard expected, KeyRing keys, byte[] file) {
-    var checker = new ShardChecker(depth, expected, keys, file.length);
-    for (var range = checker.nextRange(); range != null; range = checker.nextRange()) {
-      int offset = (int) Math.min(range.offset(), file.length);
-      checker.accept(file, offset, Math.min(range.length(), file.length - offset));
-    }
-    return checker.result();
   }
 
   private void checkHeader(byte[] source, int offset, int length) {

@@ -57,25 +57,6 @@ public record ShardDefect(Reason reason, long offset, int block) {
       return kind;
     }
 
-    /// Returns whether rewriting header and footer fixes this, provided all blocks are intact.
-    boolean isMetadataOnly() {
-      return switch (this) {
-        case TRUNCATED, WRONG_SIZE -> true;
-        case HEADER_MAGIC, HEADER_CHECKSUM, HEADER_FIELDS, HEADER_PADDING -> true;
-        case FOOTER_CHECKSUM, FOOTER_MAC, FOOTER_MALFORMED, FOOTER_MISMATCH -> true;
-        case HEADER_MISMATCH, HEADER_FORMAT_UNKNOWN, FOOTER_KEY_UNKNOWN, FOOTER_FORMAT_UNKNOWN ->
-            false;
-        case BLOCK_MAGIC,
-            BLOCK_CHECKSUM,
-            BLOCK_MISPLACED,
-            BLOCK_FIELDS,
-            BLOCK_TAG,
-            DIGEST_MISMATCH ->
-            false;
-        case OTHER_WRITE, OTHER_INDEX -> false;
-      };
-    }
-
     String description() {
       return name().toLowerCase(Locale.ROOT).replace('_', ' ');
     }

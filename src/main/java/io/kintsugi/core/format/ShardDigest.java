@@ -42,7 +42,7 @@ public final class ShardDigest {
     return HexFormat.of().formatHex(sha256.digest());
   }
 
-  private static MessageDigest newSha256() {
+  static MessageDigest newSha256() {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {

@@ -122,7 +122,7 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
     var failure = failure();
     return failure != null
         ? failure
-        : KintsugiException.of(FailureCode.CANCELLED, "Cannot write to a stream that has ended");
+        : KintsugiException.cancelled("Cannot write to a stream that has ended");
   }
 
   @Override

@@ -101,8 +101,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
       return true;
     }
     var failure =
-        KintsugiException.of(
-            FailureCode.UNAVAILABLE,
+        KintsugiException.unavailable(
             "Stream frame " + nextSequence + " was lost; received frame " + frame.number());
     fail(failure, true);
     return false;

@@ -85,9 +85,7 @@ abstract class StreamEndpoint {
       setPeer(frame.from());
     } else if (peer == null || !peer.address().equals(frame.from())) {
       multiplexer.reject(
-          frame,
-          KintsugiException.of(
-              FailureCode.CONFLICT, "The stream is already connected to another peer"));
+          frame, KintsugiException.conflict("The stream is already connected to another peer"));
       return;
     }
     lastReceivedNanos = System.nanoTime();
@@ -118,7 +116,7 @@ abstract class StreamEndpoint {
   }
 
   private static KintsugiException unreachable() {
-    return KintsugiException.of(FailureCode.UNAVAILABLE, "The stream peer is unreachable");
+    return KintsugiException.unavailable("The stream peer is unreachable");
   }
 
   final void finish() {
@@ -148,7 +146,7 @@ abstract class StreamEndpoint {
   private void checkTimeouts(long nowNanos) {
     var limits = multiplexer.timeouts();
     if (nowNanos - lastReceivedNanos > limits.peerTimeoutMillis() * NANOS_PER_MILLI) {
-      fail(KintsugiException.of(FailureCode.UNAVAILABLE, "The stream peer is unresponsive"), true);
+      fail(KintsugiException.unavailable("The stream peer is unresponsive"), true);
     } else if (nowNanos - lastProgressNanos > limits.stallMillis() * NANOS_PER_MILLI) {
       fail(
           KintsugiException.of(

@@ -1,6 +1,5 @@
 package io.kintsugi.core.stream;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.ClusterRouter;
 import io.kintsugi.core.bus.PeerEvent;
@@ -137,7 +136,8 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     streams.put(endpoint.streamId, endpoint);
     scheduleTick();
     if (closed) {
-      context.runOnContext(_ -> endpoint.fail(unavailable("The stream peer was shut down"), true));
+      context.runOnContext(
+          _ -> endpoint.fail(KintsugiException.unavailable("The stream peer was shut down"), true));
     }
   }
 
@@ -175,7 +175,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
       reject(
           frame,
           earlyFailures.getOrDefault(
-              frame.streamId(), unavailable("The stream peer no longer exists")));
+              frame.streamId(), KintsugiException.unavailable("The stream peer no longer exists")));
     }
   }
 
@@ -226,12 +226,9 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     context.runOnContext(_ -> {
       closed = true;
       new ArrayList<>(streams.values())
-          .forEach(endpoint -> endpoint.fail(unavailable("The stream peer was shut down"), true));
+          .forEach(endpoint ->
+              endpoint.fail(KintsugiException.unavailable("The stream peer was shut down"), true));
       completion.succeed();
     });
-  }
-
-  private static KintsugiException unavailable(String text) {
-    return KintsugiException.of(FailureCode.UNAVAILABLE, text);
   }
 }

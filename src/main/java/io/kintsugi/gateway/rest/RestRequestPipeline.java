@@ -513,10 +513,7 @@ final class RestRequestPipeline {
     var response = context.response();
     if (reply instanceof RestResponse.Upgraded || response.ended() || response.closed()) {
       if (reply instanceof RestResponse.Stream stream) {
-        stream
-            .window()
-            .source()
-            .cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
+        stream.window().source().cancel(KintsugiException.cancelled("The client disconnected"));
       }
       return;
     }
@@ -549,9 +546,7 @@ final class RestRequestPipeline {
                     TokenRedactor.redact(context.request().path()),
                     KintsugiException.from(cause).text());
               }
-              window
-                  .source()
-                  .cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
+              window.source().cancel(KintsugiException.cancelled("The client disconnected"));
               abort(context.request());
             });
       }

@@ -6,7 +6,6 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.kintsugi.common.config.S3ProtocolConfig;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.core.BuildVersion;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -134,46 +133,46 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
 
   private List<RestRoute> routes(RuntimeEnvironment env, StaticPageResource pages) {
     var routes = new ArrayList<RestRoute>();
-    routes.addAll(new SystemResource(env).routes());
+    routes.addAll(new SystemResource(env.bus()).routes());
     var health = new HealthResource(env, BuildVersion.TEXT);
     routes.addAll(health.routes());
     routes.addAll(new ScanResource(env).routes());
-    routes.addAll(new HealResource(env).routes());
-    routes.addAll(new PolicyResource(env).routes());
+    routes.addAll(new HealResource(env.bus()).routes());
+    routes.addAll(new PolicyResource(env.bus()).routes());
     routes.addAll(new RetentionResource(env).routes());
     routes.addAll(new ImportResource(env).routes());
     routes.addAll(new MetricsResource(env, health).routes());
     routes.addAll(new BucketResource(env).routes());
     routes.addAll(new BucketSettingsResource(env).routes());
-    routes.addAll(new CapacityResource(env).routes());
+    routes.addAll(new CapacityResource(env.bus()).routes());
     routes.addAll(new ObjectResource(env).routes());
     routes.addAll(new ObjectVersionResource(env).routes());
-    routes.addAll(new ObjectDeletionResource(env).routes());
+    routes.addAll(new ObjectDeletionResource(env.bus()).routes());
     routes.addAll(new TreeResource(env).routes());
-    routes.addAll(new TreeMaintenanceResource(env).routes());
+    routes.addAll(new TreeMaintenanceResource(env.bus()).routes());
     routes.addAll(new TreeContentResource(env).routes());
     routes.addAll(UploadResource.ofBuckets(env).routes());
     routes.addAll(UploadResource.ofTrees(env).routes());
     routes.addAll(new BlockResource(env).routes());
     routes.addAll(new OriginResource(env).routes());
     routes.addAll(new OriginRegistryResource(env).routes());
-    routes.addAll(new GcResource(env).routes());
+    routes.addAll(new GcResource(env.bus()).routes());
     routes.addAll(new TaskResource(env).routes());
-    routes.addAll(new AlertResource(env).routes());
-    routes.addAll(new AlertRuleResource(env).routes());
-    routes.addAll(new AlertChannelResource(env).routes());
-    routes.addAll(new NotificationResource(env).routes());
-    routes.addAll(new SeriesResource(env).routes());
+    routes.addAll(new AlertResource(env.bus()).routes());
+    routes.addAll(new AlertRuleResource(env.bus()).routes());
+    routes.addAll(new AlertChannelResource(env.bus()).routes());
+    routes.addAll(new NotificationResource(env.bus()).routes());
+    routes.addAll(new SeriesResource(env.bus()).routes());
     routes.addAll(new MetricHistoryResource(env).routes());
     routes.addAll(analyticsRoutes(env, false));
-    routes.addAll(new NodeResource(env).routes());
-    routes.addAll(new ClusterResource(env).routes());
+    routes.addAll(new NodeResource(env.bus()).routes());
+    routes.addAll(new ClusterResource(env.bus()).routes());
     routes.addAll(new CatalogResource(env).routes());
     routes.addAll(
         new AccessResource(env, settings().declaredUsers(), settings().declaredKeys()).routes());
     routes.addAll(s3Endpoint().routes());
-    routes.addAll(new IdentityResource(env).routes());
-    routes.addAll(new BackupResource(env).routes());
+    routes.addAll(new IdentityResource(env.bus()).routes());
+    routes.addAll(new BackupResource(env.bus()).routes());
     routes.addAll(pages.routes());
     return routes;
   }
@@ -192,8 +191,7 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
               path, _ -> MetricsResource.withAnalytics(env, ProcessMeters.scrape(vertx))));
     }
     var served = routes.stream().map(route -> route.method() + route.path()).toList();
-    var refusal =
-        KintsugiException.of(FailureCode.NOT_FOUND, "This process serves only the analytics API");
+    var refusal = KintsugiException.notFound("This process serves only the analytics API");
     for (var route : all) {
       if (route.path().matches("/docs.*|/openapi.json|/livez")) {
         routes.add(route);

@@ -40,7 +40,6 @@ import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.http.S3RequestMetrics;
 import io.kintsugi.gateway.s3.http.UnauthorizedBody;
 import io.kintsugi.gateway.s3.notification.NotificationHandlers;
-import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
 import io.kintsugi.gateway.s3.protocol.S3OperationParser;
@@ -240,8 +239,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
       return UnauthorizedBody.holdDuring(exchange, probeHandlers.handle(exchange, probe));
     }
     if (hostBucket == null && isForRestPort(head) && servers.ports().containsKey("rest")) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST,
+      throw S3GatewayException.invalidRequest(
           "This is the S3 port. The dashboard and the REST API are on port %d of this node."
               .formatted(servers.ports().get("rest")));
     }

@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.web;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
@@ -140,8 +139,7 @@ public final class GatewayMemoryLimiter {
     if (usedBytes.addAndGet(bytes) > limitBytes - leftToOthers) {
       usedBytes.addAndGet(-bytes);
       throw heavy
-          ? KintsugiException.of(
-              FailureCode.UNAVAILABLE,
+          ? KintsugiException.unavailable(
               "This user's share of the memory for request and response bodies is exhausted. Reduce the request rate.")
           : slowDown();
     }
@@ -195,8 +193,7 @@ public final class GatewayMemoryLimiter {
   }
 
   private static KintsugiException slowDown() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE,
+    return KintsugiException.unavailable(
         "The memory budget for request and response bodies is exhausted. Reduce the request rate.",
         FailureReason.SLOW_DOWN);
   }

@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.web;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.gateway.web.connection.ConnectionLimiter;
 import io.netty.buffer.Unpooled;
@@ -90,8 +89,7 @@ public final class HttpListeners {
         chosen ->
             servers.isEmpty()
                 ? Future.failedFuture(
-                    KintsugiException.of(
-                        FailureCode.UNAVAILABLE,
+                    KintsugiException.unavailable(
                         "Cannot listen: this machine has none of the addresses " + hosts))
                 : Future.succeededFuture(chosen).onSuccess(_ -> register(servers)),
         cause -> close(servers).transform(_ -> retryIfPortInUse(port, attemptsLeft, cause)));
@@ -110,8 +108,7 @@ public final class HttpListeners {
     }
     var subject = port < 0 ? "every free port tried" : "port " + port;
     return Future.failedFuture(
-        KintsugiException.of(
-                FailureCode.UNAVAILABLE,
+        KintsugiException.unavailable(
                 subject + " is in use by another process; choose another with " + portOption)
             .withCause(cause));
   }
@@ -143,8 +140,7 @@ public final class HttpListeners {
         .recover(cause -> {
           if (!isIpv6Unavailable(host, cause)) {
             return Future.failedFuture(
-                KintsugiException.of(
-                        FailureCode.UNAVAILABLE,
+                KintsugiException.unavailable(
                         "Cannot listen on %s port %d: %s"
                             .formatted(host, Math.max(port, 0), cause.getMessage()))
                     .withCause(cause));

@@ -2,7 +2,6 @@ package io.kintsugi.gateway.web;
 
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.web.TenantScheduler.Lane;
@@ -126,12 +125,11 @@ public final class RequestTurns {
   }
 
   private static KintsugiException cancelled() {
-    return KintsugiException.of(FailureCode.CANCELLED, "The client disconnected");
+    return KintsugiException.cancelled("The client disconnected");
   }
 
   private static KintsugiException waitedTooLong(Lane lane) {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE,
+    return KintsugiException.unavailable(
         "The request waited %d s behind others of the same user, of which at most %d run at once. Reduce the request rate."
             .formatted(MAX_WAIT.toSeconds(), lane.turns()));
   }

@@ -170,13 +170,12 @@ public final class TreeUploadStaging {
         .recover(cause ->
             Future.failedFuture(
                 KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
-                    ? KintsugiException.of(
-                        FailureCode.NOT_FOUND, "The upload has ended", FailureReason.UPLOAD)
+                    ? KintsugiException.notFound("The upload has ended", FailureReason.UPLOAD)
                     : cause))
         .map(opened -> {
           if (!opened.versionId().equals(staged.versionId())) {
-            throw KintsugiException.of(
-                FailureCode.CONFLICT, "Another upload to the same key has completed meanwhile");
+            throw KintsugiException.conflict(
+                "Another upload to the same key has completed meanwhile");
           }
           return opened;
         });

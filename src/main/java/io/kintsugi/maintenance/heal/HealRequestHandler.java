@@ -98,8 +98,7 @@ final class HealRequestHandler {
     var policies = scheduler.policies();
     if (policies == null) {
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE,
+          KintsugiException.unavailable(
               "Cannot queue the heal: the heal policy has not been loaded yet. Retry shortly."));
     }
     var priority = mode == HealMode.EMERGENCY ? Priority.EMERGENCY : request.priority();

@@ -17,7 +17,6 @@ import io.kintsugi.contract.access.IdentityContract.ChangeUser;
 import io.kintsugi.contract.access.LoginContract.RevokeTemporaryKeys;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
@@ -73,8 +72,7 @@ final class AccessRequestHandler {
         .get(user)
         .compose(_ ->
             Future.failedFuture(
-                KintsugiException.of(
-                    FailureCode.CONFLICT,
+                KintsugiException.conflict(
                     "Cannot create the key: its access key is in use. Remove that key first.")));
   }
 

@@ -2,7 +2,6 @@ package io.kintsugi.metadata.access;
 
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -53,8 +52,7 @@ final class CredentialIndex {
     if (latest != null && !latest.result().isComplete()) {
       // Guesses must not pile up behind a database that hangs.
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE, "Cannot verify the credential: the database is slow"));
+          KintsugiException.unavailable("Cannot verify the credential: the database is slow"));
     }
     return load();
   }

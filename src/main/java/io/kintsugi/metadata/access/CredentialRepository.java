@@ -13,7 +13,6 @@ import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
 import io.kintsugi.contract.model.LabeledEnum;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
@@ -215,8 +214,7 @@ final class CredentialRepository {
 
   /// Omits the id, because the caller may have passed the secret by mistake.
   static KintsugiException notFound(CredentialKind kind) {
-    return KintsugiException.of(
-        FailureCode.NOT_FOUND,
+    return KintsugiException.notFound(
         kind == CredentialKind.TOKEN
             ? "No token has this id. List the tokens to find their ids."
             : "No S3 key has this access key");

@@ -10,7 +10,6 @@ import io.kintsugi.contract.access.IdentityContract.DeclaredKey;
 import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
 import io.kintsugi.contract.access.IdentityContract.NameChanges;
 import io.kintsugi.contract.access.Principal;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
@@ -75,7 +74,7 @@ final class DeclaredUserWriter {
           boolean declaredBefore = row.getValue("declared") != null;
           if (name.equals(UserRepository.ANONYMOUS_USER_ID)
               || (!found && row.getBoolean("used") && !declaredBefore)) {
-            throw conflict(
+            throw KintsugiException.conflict(
                 "The name of user %s is reserved or has belonged to a removed user. Choose another."
                     .formatted(name));
           }
@@ -112,7 +111,7 @@ final class DeclaredUserWriter {
           if (current != null
               && (current.kind() != CredentialKind.S3_KEY
                   || !(current.user().equals(user) || current.description().equals(DESCRIPTION)))) {
-            throw conflict(
+            throw KintsugiException.conflict(
                 "The access key %s of user %s belongs to user %s. Choose another, or remove that key."
                     .formatted(key.accessKey(), user, current.user()));
           }
@@ -168,9 +167,5 @@ final class DeclaredUserWriter {
                         ? !exists
                         : issuer.hasSecret(
                             new StoredCredential(key.credential(), row.getString(0)), secret)));
-  }
-
-  private static KintsugiException conflict(String message) {
-    return KintsugiException.of(FailureCode.CONFLICT, message);
   }
 }

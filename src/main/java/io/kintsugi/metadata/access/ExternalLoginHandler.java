@@ -10,7 +10,6 @@ import io.kintsugi.contract.access.LoginContract.OidcLogin;
 import io.kintsugi.contract.access.LoginContract.SignedIn;
 import io.kintsugi.contract.access.LoginContract.StartOidcLogin;
 import io.kintsugi.contract.access.Principal;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -94,8 +93,7 @@ final class ExternalLoginHandler {
         .map(rows -> {
           var groups = rows.stream().map(row -> row.getString(0)).toList();
           if (String.join("\",\"", groups).length() > MAX_GROUP_CHARS) {
-            throw KintsugiException.of(
-                FailureCode.FORBIDDEN,
+            throw KintsugiException.forbidden(
                 claimed.user() + " has too many groups. Map fewer of them in [oidc.groups].");
           }
           return new ExternalIdentity(claimed.issuer(), claimed.subject(), claimed.user(), groups);
@@ -107,8 +105,7 @@ final class ExternalLoginHandler {
         identity.groups().isEmpty()
             ? "no value of the claim \"%s\" is mapped to a group. An administrator must map one in [oidc.groups] (KINTSUGI_OIDC_GROUPS)."
             : "the claim \"%s\" leads to no enabled group with a policy or permission.";
-    return KintsugiException.of(
-        FailureCode.FORBIDDEN,
+    return KintsugiException.forbidden(
         identity.user()
             + " has no rights: "
             + reason.formatted(requireClient().settings().groupsClaim()));
@@ -116,8 +113,7 @@ final class ExternalLoginHandler {
 
   private OidcClient requireClient() {
     if (client == null) {
-      throw KintsugiException.of(
-          FailureCode.NOT_FOUND,
+      throw KintsugiException.notFound(
           "No identity provider is configured. Add [oidc] to the node's configuration.",
           FailureReason.PROVIDER);
     }

@@ -3,7 +3,6 @@ package io.kintsugi.metadata.access;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.FenceCode;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import java.time.Duration;
@@ -82,10 +81,8 @@ final class FencedAccess {
   /// Also refuses unknown keys with UNAVAILABLE, so that applications retry until the rebuild.
   void requireS3KeysUsable() {
     if (mayBeOutdated()) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
-          "Cannot verify the S3 key: the catalog is fenced (" + fence + ")",
-          FailureReason.CATALOG);
+      throw KintsugiException.unavailable(
+          "Cannot verify the S3 key: the catalog is fenced (" + fence + ")", FailureReason.CATALOG);
     }
   }
 }

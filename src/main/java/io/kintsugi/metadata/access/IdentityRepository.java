@@ -16,7 +16,6 @@ import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
 import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
 import io.kintsugi.contract.access.IdentityContract.UserIdentity;
 import io.kintsugi.contract.access.Principal;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
@@ -152,8 +151,7 @@ final class IdentityRepository {
             getPolicy(tx, name)
                 .compose(policy -> {
                   if (!policy.users().isEmpty() || !policy.groups().isEmpty()) {
-                    throw KintsugiException.of(
-                        FailureCode.CONFLICT,
+                    throw KintsugiException.conflict(
                         "Cannot remove policy %s: it is attached to %d users and %d groups. Detach it first."
                             .formatted(name, policy.users().size(), policy.groups().size()));
                   }
@@ -172,8 +170,7 @@ final class IdentityRepository {
 
   private static String requireCustomPolicy(String name) {
     if (BuiltInPolicies.DOCUMENTS.containsKey(name)) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
+      throw KintsugiException.conflict(
           "Cannot change the built-in policy " + name + ". Choose another name.",
           FailureReason.NAME_RESERVED);
     }
@@ -192,8 +189,7 @@ final class IdentityRepository {
             tx.query(SELECT_GROUPS, name)
                 .compose(rows -> {
                   if (rows.size() > 0) {
-                    throw KintsugiException.of(
-                        FailureCode.CONFLICT, "Group " + name + " already exists");
+                    throw KintsugiException.conflict("Group " + name + " already exists");
                   }
                   return change(
                       tx, new Group(name, false, List.of(), List.of(), List.of()), request);
@@ -259,8 +255,7 @@ final class IdentityRepository {
     var name = request.name();
     AccessValidator.requireUserName("user", name);
     if (name.equals(Principal.ADMIN_USER)) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
+      throw KintsugiException.conflict(
           "The built-in user admin cannot be disabled or have groups or policies, and its permissions are fixed. Use another user.");
     }
     return tx.requirePolicies(request.policies().add())

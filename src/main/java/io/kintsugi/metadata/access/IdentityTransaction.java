@@ -3,7 +3,6 @@ package io.kintsugi.metadata.access;
 import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.contract.access.IdentityContract.UserIdentity;
 import io.kintsugi.contract.access.Permission;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -43,8 +42,7 @@ record IdentityTransaction(SqlConnection connection) {
             rows.rowCount() == 1
                 ? Future.succeededFuture()
                 : Future.failedFuture(
-                    KintsugiException.of(
-                        FailureCode.CONFLICT,
+                    KintsugiException.conflict(
                         "A user or key of the same name was created meanwhile. Try again.")));
   }
 
@@ -115,7 +113,7 @@ record IdentityTransaction(SqlConnection connection) {
   }
 
   static KintsugiException notFound(String kind, String name) {
-    return KintsugiException.of(FailureCode.NOT_FOUND, kind + " " + name + " does not exist");
+    return KintsugiException.notFound(kind + " " + name + " does not exist");
   }
 
   private static void requireAtMost(int limit, List<String> names, String field) {

@@ -82,7 +82,7 @@ final class InitialCredentialIssuer {
       boolean needed, CredentialKind kind, Map<String, GrantLevel> grants) {
     var request =
         new CreateCredential(
-            kind, Principal.ADMIN_USER, "Created at first start", null, grants, null);
+            kind, Principal.ADMIN_USER, "Created at first start", null, grants, null, null, null);
     return needed
         ? Optional.of(issuer.generate(request, List.of(Permission.ADMIN)))
         : Optional.empty();

@@ -14,7 +14,6 @@ import io.kintsugi.contract.access.IdentityContract.PutKeyUser;
 import io.kintsugi.contract.access.IdentityContract.ReplaceKey;
 import io.kintsugi.contract.access.IdentityContract.UserIdentity;
 import io.kintsugi.contract.access.Principal;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import java.util.List;
@@ -102,8 +101,8 @@ final class KeyWriter {
       IdentityTransaction tx, StoredCredential stored, StoredCredential next, ChosenKey key) {
     var old = stored.credential();
     if (!old.namesItsUser() || old.policy() != null) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT, "The access key is in use as a key of user " + old.user() + ".");
+      throw KintsugiException.conflict(
+          "The access key is in use as a key of user " + old.user() + ".");
     }
     return issuer.hasSecret(stored, requireNonNull(key.secretKey()))
         ? Future.succeededFuture()
@@ -119,8 +118,7 @@ final class KeyWriter {
             name)
         .compose(rows -> {
           if (rows.size() > 0 && rows.iterator().next().getBoolean(0)) {
-            throw KintsugiException.of(
-                FailureCode.CONFLICT,
+            throw KintsugiException.conflict(
                 "User " + name + " exists, with other keys than this one. Choose another name.");
           }
           if (rows.size() > 0 && !reusesName) {

@@ -7,7 +7,6 @@ import com.fasterxml.jackson.core.exc.StreamConstraintsException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -146,8 +145,7 @@ record MinioIamArchive(
   }
 
   static KintsugiException invalid(String reason) {
-    return KintsugiException.of(
-        FailureCode.INVALID_REQUEST,
+    return KintsugiException.invalid(
         "Cannot import the archive: %s. Create it with 'mc admin cluster iam export'."
             .formatted(reason));
   }

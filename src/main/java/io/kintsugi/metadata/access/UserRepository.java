@@ -7,7 +7,6 @@ import io.kintsugi.contract.access.AccessContract.UserList;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.LabeledEnum;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -55,7 +54,7 @@ final class UserRepository {
         .compose(rows ->
             Future.failedFuture(
                 rows.size() > 0
-                    ? KintsugiException.of(FailureCode.CONFLICT, "User " + name + " already exists")
+                    ? KintsugiException.conflict("User " + name + " already exists")
                     : nameOfRemovedUser(name)));
   }
 
@@ -65,8 +64,7 @@ final class UserRepository {
   }
 
   private static KintsugiException unavailableName(String name, String reason) {
-    return KintsugiException.of(
-        FailureCode.CONFLICT,
+    return KintsugiException.conflict(
         "Cannot create user %s: %s. Choose another name.".formatted(name, reason),
         FailureReason.NAME_RESERVED);
   }
@@ -84,8 +82,7 @@ final class UserRepository {
   Future<User> remove(String name) {
     AccessValidator.requireUserName("name", name);
     if (name.equals(Principal.ADMIN_USER)) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
+      throw KintsugiException.conflict(
           "Cannot remove the built-in user admin. Remove its tokens and keys instead.");
     }
     return db.query(
@@ -109,7 +106,7 @@ final class UserRepository {
   }
 
   static KintsugiException notFound(String name) {
-    return KintsugiException.of(FailureCode.NOT_FOUND, "User " + name + " does not exist");
+    return KintsugiException.notFound("User " + name + " does not exist");
   }
 
   static User toUser(Row row) {

@@ -5,8 +5,8 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -69,13 +69,13 @@ final class PolicyRepository {
             request.expectedVersion() + 1)
         .map(rows -> {
           if (rows.size() == 0) {
-            throw CatalogErrors.conflict(
-                FailureReason.POLICY,
+            throw KintsugiException.conflict(
                 "Cannot save policy "
                     + request.name()
                     + ": expected version "
                     + request.expectedVersion()
-                    + ", but it was modified concurrently");
+                    + ", but it was modified concurrently",
+                FailureReason.POLICY);
           }
           return toPolicy(rows.iterator().next());
         });

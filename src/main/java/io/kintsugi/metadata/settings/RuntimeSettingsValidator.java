@@ -47,7 +47,16 @@ final class RuntimeSettingsValidator {
   static Policies defaults(String systemId, Instant now) {
     return new Policies(
         new ScanPolicy(
-            1, ScanMode.NORMAL, Duration.ofHours(24).toMillis(), 0.1, 0, 4, false, List.of()),
+            1,
+            ScanMode.NORMAL,
+            Duration.ofHours(24).toMillis(),
+            0.1,
+            0,
+            4,
+            false,
+            List.of(),
+            List.of(),
+            Map.of()),
         new HealPolicy(
             1,
             8,
@@ -59,7 +68,10 @@ final class RuntimeSettingsValidator {
                 "important_buckets", Priority.HIGH,
                 "standard_buckets", Priority.NORMAL),
             16,
-            50_000),
+            50_000,
+            null,
+            null,
+            null),
         new SystemState(1, systemId, RunState.RUNNING, now, 10_000, 1_000));
   }
 
@@ -110,6 +122,8 @@ final class RuntimeSettingsValidator {
             null,
             start.defaultScanMode(),
             start.scanIntervalMillis(),
+            null,
+            null,
             null,
             null,
             null,

@@ -11,7 +11,6 @@ import io.kintsugi.contract.node.MemberContract.NodeInfo;
 import io.kintsugi.contract.node.MemberContract.ServiceProblem;
 import io.kintsugi.contract.node.MemberContract.SetLogLevel;
 import io.kintsugi.contract.node.MemberContract.VerticleState;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
@@ -40,7 +39,7 @@ final class LocalNodeInfo {
   private final Instant startedAt;
   private final HostConditionMonitor host;
   private final Map<String, ServiceProblem> problems = new HashMap<>();
-  private DeploymentState deployment = new DeploymentState(false, false, List.of(), Map.of());
+  private DeploymentState deployment = new DeploymentState(false, false, List.of(), Map.of(), null);
   private long deploymentChangedNanos;
   private long workerSeenNanos;
 
@@ -119,8 +118,7 @@ final class LocalNodeInfo {
       return Future.failedFuture(failure);
     } catch (IllegalArgumentException e) {
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "Unknown log level: " + request.level()));
+          KintsugiException.invalid("Unknown log level: " + request.level()));
     }
     LOG.info("Log level changed feature={} level={}", request.feature(), request.level());
     return getLogLevels(new GetLogLevels());

@@ -27,7 +27,6 @@ import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginRemoved;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -142,10 +141,8 @@ final class NodeAdministration {
                 .filter(node -> node.row().name().equals(name))
                 .findFirst()
                 .orElseThrow(() ->
-                    KintsugiException.of(
-                        FailureCode.NOT_FOUND,
-                        "Node " + name + " does not exist",
-                        FailureReason.NODE)));
+                    KintsugiException.notFound(
+                        "Node " + name + " does not exist", FailureReason.NODE)));
   }
 
   private Future<List<OriginState>> listDisks(String node) {
@@ -176,8 +173,7 @@ final class NodeAdministration {
     return find(name)
         .compose(node -> {
           if (node.state() != NodeState.DOWN) {
-            throw KintsugiException.of(
-                FailureCode.CONFLICT,
+            throw KintsugiException.conflict(
                 "Cannot remove node " + name + ": it is running. Drain and stop it first.",
                 FailureReason.NODE);
           }

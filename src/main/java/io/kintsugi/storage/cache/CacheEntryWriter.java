@@ -1,6 +1,5 @@
 package io.kintsugi.storage.cache;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.vertx.core.Future;
@@ -63,9 +62,7 @@ final class CacheEntryWriter {
     source.pause();
     receivedBytes += bytes.length();
     if (receivedBytes > sizeBytes) {
-      abort(
-          KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "The body is longer than its declared size"));
+      abort(KintsugiException.invalid("The body is longer than its declared size"));
       return;
     }
     cache
@@ -97,9 +94,7 @@ final class CacheEntryWriter {
       return;
     }
     if (receivedBytes != sizeBytes) {
-      abort(
-          KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "The body is shorter than its declared size"));
+      abort(KintsugiException.invalid("The body is shorter than its declared size"));
       return;
     }
     closed = true;

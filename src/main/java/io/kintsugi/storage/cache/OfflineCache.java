@@ -113,8 +113,7 @@ final class OfflineCache {
   AdmissionResult checkAdmission(CheckAdmission request) {
     var version = request.versionId();
     if (!CacheDirectory.isVersionId(version) || request.sizeBytes() < 0) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Invalid version id or size for version " + version);
+      throw KintsugiException.invalid("Invalid version id or size for version " + version);
     }
     var decision =
         CacheAdmissionPolicy.decide(
@@ -132,8 +131,7 @@ final class OfflineCache {
     var admission = checkAdmission(new CheckAdmission(version, request.sizeBytes(), true));
     if (admission.decision() != AdmissionDecision.ADMITTED) {
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.CONFLICT,
+          KintsugiException.conflict(
               "The cache did not admit the version: " + admission.decision()));
     }
     lockedVersions.add(version);
@@ -187,10 +185,8 @@ final class OfflineCache {
     if (entry == null) {
       misses++;
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.NOT_FOUND,
-              "Version " + version + " is not cached",
-              FailureReason.CACHE_ENTRY));
+          KintsugiException.notFound(
+              "Version " + version + " is not cached", FailureReason.CACHE_ENTRY));
     }
     touch(version, entry);
     return CacheEntryReader.start(this, request, entry.storedAt())
@@ -219,8 +215,7 @@ final class OfflineCache {
       LOG.warn("Failed to read cache entry version={} error={}", version, cause.toString());
       return Future.succeededFuture(
           cause instanceof IOException
-              ? KintsugiException.of(
-                      FailureCode.UNAVAILABLE, "Cannot read the cache entry: " + cause.getMessage())
+              ? KintsugiException.unavailable("Cannot read the cache entry: " + cause.getMessage())
                   .withCause(cause)
               : KintsugiException.from(cause));
     }

@@ -218,7 +218,7 @@ public final class DirectoryWalker {
         level.page.addAll(page.entries());
         level.nextCursor = page.next();
       } catch (DriverException e) {
-        boolean missing = e.error() instanceof DriverError.NotFound;
+        boolean missing = e.isNotFound();
         if (level.prefix.equals(startPrefix)
             || !(missing || (skipUnreadable && isPathSpecific(e.error())))) {
           throw e;

@@ -14,7 +14,16 @@ public final class DriverException extends Exception {
     this.error = error;
   }
 
+  public static DriverException io(String name, String message) {
+    return new DriverException(new DriverError.Io(name, message));
+  }
+
   public DriverError error() {
     return error;
+  }
+
+  /// Returns whether the file or directory does not exist.
+  public boolean isNotFound() {
+    return error instanceof DriverError.NotFound;
   }
 }

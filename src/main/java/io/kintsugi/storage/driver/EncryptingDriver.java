@@ -47,7 +47,7 @@ public final class EncryptingDriver implements StorageDriver {
   }
 
   private static DriverException cannotEncrypt(String name) {
-    return new DriverException(new DriverError.Io(name, "this node has no key for the file"));
+    return DriverException.io(name, "this node has no key for the file");
   }
 
   private static boolean isMembership(String name) {
@@ -222,7 +222,7 @@ public final class EncryptingDriver implements StorageDriver {
   }
 
   private static DriverException unaligned(String name) {
-    return new DriverException(new DriverError.Io(name, "cannot encrypt a part of a block"));
+    return DriverException.io(name, "cannot encrypt a part of a block");
   }
 
   private static final class SequentialWriter implements WriteHandle {

@@ -290,8 +290,7 @@ public interface StorageDriver extends AutoCloseable {
   /// @param base the file to copy from, often the one being replaced; null if nothing is copied
   default AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
-    throw new DriverException(
-        new DriverError.Io(name, "this origin type does not support range copies"));
+    throw DriverException.io(name, "this origin type does not support range copies");
   }
 
   /// Returns whether a file has further hard links and may be [overwritten][#overwrite]. Replacing
@@ -307,12 +306,12 @@ public interface StorageDriver extends AutoCloseable {
   /// @param expected the call fails unless the file still has this size and modification time
   default void overwrite(String name, Entry expected, long position, ByteBuffer bytes)
       throws DriverException {
-    throw new DriverException(new DriverError.Io(name, "this origin type cannot overwrite files"));
+    throw DriverException.io(name, "this origin type cannot overwrite files");
   }
 
   /// Durably sets the modification time after an interrupted [#overwrite].
   default void restoreModifiedTime(String name, Instant modified) throws DriverException {
-    throw new DriverException(new DriverError.Io(name, "this origin type cannot overwrite files"));
+    throw DriverException.io(name, "this origin type cannot overwrite files");
   }
 
   /// Returns the interval within which two writes may get the same modification time. Zero if the
@@ -353,7 +352,7 @@ public interface StorageDriver extends AutoCloseable {
       sizeOf(directory);
       return true;
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return false;
       }
       throw e;

@@ -102,19 +102,23 @@ final class SourceConnector {
       throw invalid("a bucket name must not start with a dot");
     }
     try {
-      var settings =
-          S3DriverSettings.of(
-                  parseEndpoint(source.endpoint()),
-                  bucket,
-                  "",
-                  new Secret(credentials.accessKey()),
-                  new Secret(credentials.secretKey()))
-              .withRegion(source.region())
-              .withSessionToken(token == null ? null : new Secret(token))
-              .withPathStyle(source.pathStyle())
-              .withTimeout(timeout);
       var certificates = source.caCertificates();
-      return certificates == null ? settings : settings.withCertificateText(certificates);
+      return new S3DriverSettings(
+          parseEndpoint(source.endpoint()),
+          source.region(),
+          bucket,
+          "",
+          new Secret(credentials.accessKey()),
+          new Secret(credentials.secretKey()),
+          token == null ? null : new Secret(token),
+          source.pathStyle(),
+          certificates == null ? null : S3DriverSettings.trustText(certificates),
+          S3DriverSettings.PayloadSigning.UNSIGNED,
+          S3DriverSettings.ChecksumMode.WHEN_REQUIRED,
+          S3DriverSettings.DEFAULT_MULTIPART_BYTES,
+          S3DriverSettings.DEFAULT_PART_BYTES,
+          /* quotaBytes= */ 0,
+          timeout);
     } catch (IllegalArgumentException e) {
       throw invalid(String.valueOf(e.getMessage())).withCause(e);
     }

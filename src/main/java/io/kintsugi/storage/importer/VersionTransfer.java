@@ -115,7 +115,8 @@ final class VersionTransfer {
             sink.offer(),
             attributes(identity, metadata, whole && metadata.hasDigestEtag(version)),
             encryption(metadata),
-            CALLER);
+            CALLER,
+            null);
     var given = metadata.checksum();
     // MinIO gives the single-part copy of a multipart object the composite checksum of the
     // original.

@@ -116,8 +116,7 @@ final class CopyObjectHandler {
                   return attemptsLeft > 1
                       ? replaceMetadata(request, attemptsLeft - 1)
                       : Future.failedFuture(
-                          KintsugiException.of(
-                              FailureCode.CONFLICT,
+                          KintsugiException.conflict(
                               "Cannot copy the object onto itself because it is being modified"
                                   + " concurrently. Retry the request."));
                 }));

@@ -172,8 +172,7 @@ final class RestripeHandler {
             switch (WriteLayoutDecision.decide(targetLayout, REFUSE, placement)) {
               case WriteLayoutDecision.Refuse(String reason) ->
                   Future.failedFuture(
-                      KintsugiException.of(
-                          FailureCode.UNAVAILABLE, reason, FailureReason.TOO_FEW_ORIGINS));
+                      KintsugiException.unavailable(reason, FailureReason.TOO_FEW_ORIGINS));
               case WriteLayoutDecision.Write write ->
                   isUnneeded(request, redundancy.bucket(), write.layout())
                       ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
@@ -267,7 +266,7 @@ final class RestripeHandler {
     var segment = request.segment();
     var info = new ObjectInfo(segment.sizeBytes(), "", null, Map.of(), Map.of(), Instant.EPOCH);
     return new ObjectEntry(
-        request.bucket(), request.key(), request.versionId(), info, List.of(segment));
+        request.bucket(), request.key(), request.versionId(), info, List.of(segment), null);
   }
 
   /// Packed segments are placed again when they are sent, which can narrow their layout.
@@ -275,8 +274,7 @@ final class RestripeHandler {
       RestripeSegment request, Bucket bucket, Segment rewritten) {
     return isUnneeded(request, bucket, rewritten.layout())
         ? Future.failedFuture(
-            KintsugiException.of(
-                FailureCode.UNAVAILABLE,
+            KintsugiException.unavailable(
                 "Cannot widen the segment: origins became unwritable during the restripe",
                 FailureReason.TOO_FEW_ORIGINS))
         : Future.succeededFuture(rewritten);
@@ -383,8 +381,7 @@ final class RestripeHandler {
                     && segment.footerSha256().equals(finding.footerSha256())
                 ? Future.succeededFuture()
                 : Future.failedFuture(
-                    KintsugiException.of(
-                        FailureCode.UNAVAILABLE,
+                    KintsugiException.unavailable(
                         "Read-back verification failed on origin "
                             + location.originId()
                             + ": "

@@ -257,8 +257,7 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
     return loadKeys(file)
         .recover(cause ->
             Future.failedFuture(
-                KintsugiException.of(
-                        FailureCode.INVALID_REQUEST,
+                KintsugiException.invalid(
                         (cause instanceof IOException
                                 ? "Cannot read the cluster key: "
                                 : "Invalid cluster key: ")
@@ -344,10 +343,8 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
       RuntimeEnvironment env, RpcMethod<Q, A> method, String originId, Q request) {
     if (!states.containsKey(originId)) {
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.NOT_FOUND,
-              "Origin " + originId + " does not exist",
-              FailureReason.ORIGIN));
+          KintsugiException.notFound(
+              "Origin " + originId + " does not exist", FailureReason.ORIGIN));
     }
     return env.bus().request(method.at(originId), request);
   }

@@ -25,7 +25,6 @@ import io.kintsugi.contract.origin.OriginContract.VerifyPartition;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.contract.origin.OriginJournalContract;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -281,8 +280,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyPartition request) {
     origin.requireOwned(request.incarnation());
     if (!StoragePaths.isPartition(request.partition())) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Invalid partition " + request.partition());
+      throw KintsugiException.invalid("Invalid partition " + request.partition());
     }
     new PartitionVerifier(origin, request, origin.env().streams().connect(request.ticket()))
         .start();

@@ -1,5 +1,6 @@
 package io.kintsugi.tool.extract;
 
+import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.VersionAttributes;
@@ -7,8 +8,6 @@ import io.kintsugi.core.format.PartialManifest;
 import io.kintsugi.core.format.SegmentManifest;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -317,11 +316,6 @@ final class FooterImporter {
   }
 
   private static String md5(String hex) {
-    try {
-      return HexFormat.of()
-          .formatHex(MessageDigest.getInstance("MD5").digest(HexFormat.of().parseHex(hex)));
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("MD5 is not available in this JDK", e);
-    }
+    return HexFormat.of().formatHex(Digests.newDigest("MD5").digest(HexFormat.of().parseHex(hex)));
   }
 }

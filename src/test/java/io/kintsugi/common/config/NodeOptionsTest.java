@@ -298,8 +298,9 @@ class NodeOptionsTest {
         .containsExactly("nas", "disk-1", "disk-2");
     assertThat(filesOnly.origins().getFirst())
         .isEqualTo(
-            OriginDefinition.of("nas", OriginKind.LOCAL, Map.of("path", "/mnt/nas"))
-                .withRole(OriginRole.FILES));
+            OriginDefinition.of("nas", OriginKind.LOCAL, Map.of("path", "/mnt/nas")).toBuilder()
+                .role(OriginRole.FILES)
+                .build());
     assertThat(filesOnly.shardOrigins()).hasSize(2);
     var both = files + "[[origins]]\nid = \"attic\"\nrole = \"shards\"\npath = \"/mnt/attic\"\n";
     assertThat(resolve(env(both)).shardOrigins())

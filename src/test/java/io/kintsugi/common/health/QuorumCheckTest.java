@@ -8,6 +8,9 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
@@ -49,9 +52,23 @@ class QuorumCheckTest {
       String onShortage, int writable, boolean expected) {
     var bucket =
         new Bucket(
-            "b", LAYOUT, "", PlacementStrategy.ROUND_ROBIN, onShortage, null, Instant.EPOCH, 1);
+            "b",
+            LAYOUT,
+            "",
+            PlacementStrategy.ROUND_ROBIN,
+            onShortage,
+            null,
+            Instant.EPOCH,
+            1,
+            null,
+            BucketQuota.NONE,
+            BucketUsage.ZERO,
+            null,
+            LayoutMode.FIXED,
+            null);
     var placement =
-        new Placement(Collections.nCopies(writable, new OriginRef("a", "0")), 8, 0, null);
+        new Placement(
+            Collections.nCopies(writable, new OriginRef("a", "0")), 8, 0, null, null, null);
     env.bus()
         .handle(
             CatalogContract.LIST_BUCKETS,
@@ -85,7 +102,12 @@ class QuorumCheckTest {
             Instant.EPOCH,
             null,
             null,
-            List.of());
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            false);
     var bucket =
         new BucketDurability(
             "b",

@@ -55,7 +55,10 @@ class ReadinessCheckTest {
                     true,
                     stopping,
                     List.of(new VerticleState("origin", "", 1, "", true, "deployed", diskProblem)),
-                    Map.of())));
+                    Map.of(),
+                    null,
+                    null,
+                    List.of())));
     bus.handle(
         CatalogOriginContract.GET_CLUSTER,
         _ ->
@@ -100,7 +103,12 @@ class ReadinessCheckTest {
         Instant.EPOCH,
         null,
         null,
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   private String probe() {

@@ -40,7 +40,9 @@ class JobCollectorTest {
         Stream.of(services)
             .map(service -> new VerticleState(service, "", 1, "", false, "deployed", null))
             .toList();
-    var info = new NodeInfo(name, "", Instant.EPOCH, true, false, verticles, Map.of());
+    var info =
+        new NodeInfo(
+            name, "", Instant.EPOCH, true, false, verticles, Map.of(), null, null, List.of());
     env.bus().handle(MemberContract.GET_NODE, _ -> Future.succeededFuture(info));
     return env;
   }

@@ -42,7 +42,12 @@ class OriginRouterTest {
             Instant.EPOCH,
             null,
             null,
-            flags));
+            flags,
+            null,
+            null,
+            null,
+            null,
+            false));
   }
 
   private List<String> order() {

@@ -12,6 +12,7 @@ import io.kintsugi.storage.driver.FakeS3;
 import io.kintsugi.storage.driver.FaultyTcpProxy;
 import io.kintsugi.storage.driver.FaultyTcpProxy.FaultMode;
 import io.kintsugi.storage.driver.s3.S3Driver;
+import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -91,7 +92,9 @@ class S3DriverFaultsIT {
   }
 
   private S3DriverSettings settings() {
-    return ExternalS3Server.settings(proxy.endpoint(), root + "/").withTimeout(TIMEOUT);
+    return new S3SettingsBuilder(ExternalS3Server.settings(proxy.endpoint(), root + "/"))
+        .withTimeout(TIMEOUT)
+        .build();
   }
 
   private static byte[] content(int length) {
@@ -196,8 +199,9 @@ class S3DriverFaultsIT {
   @Test
   void wrongSecretIsRefusedWithoutLeak() {
     var wrong =
-        ExternalS3Server.settings(server.endpoint(), root + "/")
-            .withSecretKey(new Secret("NOTTHATKEY"));
+        new S3SettingsBuilder(ExternalS3Server.settings(server.endpoint(), root + "/"))
+            .withSecretKey(new Secret("NOTTHATKEY"))
+            .build();
     var unauthorized = new S3Driver(vertx, wrong);
     try {
       var error = errorWithinLimit(unauthorized::identity);
@@ -210,7 +214,10 @@ class S3DriverFaultsIT {
 
   @Test
   void missingBucketIsMisconfiguration() {
-    var other = new S3Driver(vertx, server.settings(root + "/").withBucket("nosuchbucket"));
+    var other =
+        new S3Driver(
+            vertx,
+            new S3SettingsBuilder(server.settings(root + "/")).withBucket("nosuchbucket").build());
     try {
       assertThat(errorWithinLimit(other::identity)).isInstanceOf(DriverError.Misconfigured.class);
       assertThat(errorWithinLimit(other::createRoot)).isInstanceOf(DriverError.Misconfigured.class);
@@ -243,11 +250,16 @@ class S3DriverFaultsIT {
 
   @Test
   void multipartUploadsRoundTrip() throws Exception {
-    var inParts = new S3Driver(vertx, server.settings(root + "/").withParts(5 << 20, 5 << 20));
+    var inParts =
+        new S3Driver(
+            vertx,
+            new S3SettingsBuilder(server.settings(root + "/")).withParts(5 << 20, 5 << 20).build());
     var signed =
         new S3Driver(
             vertx,
-            server.settings(root + "/").withPayloads(S3DriverSettings.PayloadSigning.SIGNED));
+            new S3SettingsBuilder(server.settings(root + "/"))
+                .withPayloads(S3DriverSettings.PayloadSigning.SIGNED)
+                .build());
     try {
       for (var variant : new S3Driver[] {inParts, signed}) {
         for (int declaredSize : new int[] {CONTENT.length, -1}) {

@@ -14,6 +14,7 @@ import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.FakeS3;
 import io.kintsugi.storage.driver.s3.S3Driver;
+import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClosedException;
@@ -165,7 +166,7 @@ class S3HttpClientTest {
   @Test
   void rejectsRedirectFromTlsToPlaintext() {
     var settings =
-        S3DriverSettings.of(
+        S3SettingsBuilder.defaults(
             URI.create("https://s3.test"), "b", "", new Secret("a"), new Secret("s"));
     var target = S3Endpoint.of(settings);
     assertThat(target.resolveRedirect(settings, "http://evil.test/b", "")).isNull();
@@ -180,7 +181,7 @@ class S3HttpClientTest {
   @Test
   void followsRedirectOnlyBetweenRegionsOfAws() {
     var settings =
-        S3DriverSettings.of(
+        S3SettingsBuilder.defaults(
             URI.create("https://s3.us-east-1.amazonaws.com"),
             "b",
             "",
@@ -396,7 +397,10 @@ class S3HttpClientTest {
   @Tag("slow")
   void unresponsiveServerTimesOut() throws Exception {
     write("objects/0a1/x", SMALL);
-    var shortTimeout = new S3Driver(vertx, server.settings().withTimeout(Duration.ofSeconds(2)));
+    var shortTimeout =
+        new S3Driver(
+            vertx,
+            new S3SettingsBuilder(server.settings()).withTimeout(Duration.ofSeconds(2)).build());
     shortTimeout.identity();
     server.interceptor =
         request -> {
@@ -486,7 +490,9 @@ class S3HttpClientTest {
   @Test
   void tracksQuotaUsage() throws Exception {
     server.objects.put("p/objects/old", Buffer.buffer(new byte[1000]));
-    var counting = new S3Driver(vertx, server.settings().withQuotaBytes(10_000));
+    var counting =
+        new S3Driver(
+            vertx, new S3SettingsBuilder(server.settings()).withQuotaBytes(10_000).build());
     try {
       assertThat(counting.space().totalBytes()).isEqualTo(10_000);
       while (counting.space().freeBytes() != 10_000 - 1000 - "root".length()) {
@@ -541,30 +547,17 @@ class S3HttpClientTest {
   void rejectsInvalidSettings() {
     var key = new Secret("k");
     for (var endpoint : new String[] {"ftp://h", "http://h/path", "http://u:p@h", "h"}) {
-      assertThatThrownBy(() -> S3DriverSettings.of(URI.create(endpoint), "b", "", key, key))
+      assertThatThrownBy(() -> S3SettingsBuilder.defaults(URI.create(endpoint), "b", "", key, key))
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("endpoint");
     }
     var endpoint = URI.create("http://h");
     for (var prefix : new String[] {"a", "/a/", "a//b/"}) {
-      assertThatThrownBy(() -> S3DriverSettings.of(endpoint, "b", prefix, key, key))
+      assertThatThrownBy(() -> S3SettingsBuilder.defaults(endpoint, "b", prefix, key, key))
           .isInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("prefix");
     }
-    assertThatThrownBy(() -> S3DriverSettings.of(endpoint, "b/c", "", key, key))
+    assertThatThrownBy(() -> S3SettingsBuilder.defaults(endpoint, "b/c", "", key, key))
         .isInstanceOf(IllegalArgumentException.class);
-  }
-
-  @Test
-  void readOnlyDriverRejectsWrites() {
-    var reader = new S3Driver(vertx, server.settings().withReadOnly(true));
-    try {
-      assertThat(errorOf(() -> reader.createNew("objects/0a1/x", 1)))
-          .isInstanceOf(DriverError.ReadOnly.class);
-      assertThat(errorOf(() -> reader.remove("objects/0a1/x")))
-          .isInstanceOf(DriverError.ReadOnly.class);
-    } finally {
-      reader.close();
-    }
   }
 }

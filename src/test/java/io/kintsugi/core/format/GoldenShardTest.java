@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.format.ShardChecker.Depth;
 import io.kintsugi.core.format.ShardChecker.ExpectedShard;
+import io.kintsugi.testing.ShardChecks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -29,7 +30,7 @@ final class GoldenShardTest {
     var golden = readGolden("%d-%d-%d.%02d".formatted(k, m, size, index));
     var geometry = new ErasureGeometry(k, m);
     var result =
-        ShardChecker.check(
+        ShardChecks.check(
             Depth.DEEP,
             new ExpectedShard(ShardSamples.WRITE, index, null),
             ShardSamples.KEYS,

@@ -9,6 +9,7 @@ import io.kintsugi.core.format.ShardChecker.Depth;
 import io.kintsugi.core.format.ShardChecker.ExpectedShard;
 import io.kintsugi.core.format.ShardDefect.Reason;
 import io.kintsugi.testing.BlockForgery;
+import io.kintsugi.testing.ShardChecks;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -35,7 +36,7 @@ final class ShardCheckerTest {
       ShardSamples.shardFiles(WRITE, WIDE, ShardSamples.data(LARGE_BYTES));
 
   private static ShardCheckResult check(Depth depth, ExpectedShard expected, byte[] file) {
-    return ShardChecker.check(depth, expected, KEYS, file);
+    return ShardChecks.check(depth, expected, KEYS, file);
   }
 
   private static ExpectedShard expectedByName(WriteId id, int index) {
@@ -155,10 +156,10 @@ final class ShardCheckerTest {
     var result = check(Depth.DEEP, expected, file);
     assertThat(reasons(result)).containsExactly(Reason.HEADER_CHECKSUM);
     assertThat(result.manifest()).isNotNull();
-    assertThat(result.isMetadataOnlyDamage()).isTrue();
-    assertThat(check(Depth.NORMAL, expected, file).isMetadataOnlyDamage()).isFalse();
+    assertThat(ShardChecks.isMetadataOnlyDamage(result)).isTrue();
+    assertThat(ShardChecks.isMetadataOnlyDamage(check(Depth.NORMAL, expected, file))).isFalse();
     file[4096 + 70] ^= 1;
-    assertThat(check(Depth.DEEP, expected, file).isMetadataOnlyDamage()).isFalse();
+    assertThat(ShardChecks.isMetadataOnlyDamage(check(Depth.DEEP, expected, file))).isFalse();
   }
 
   @Test
@@ -172,13 +173,18 @@ final class ShardCheckerTest {
     int length =
         ShardFooter.lengthFromTrailer(Arrays.copyOfRange(file, file.length - 48, file.length));
     var footer = Arrays.copyOfRange(file, file.length - length, file.length);
-    var recovered = byName.withHeaderFromFooter(footer, KEYS);
+    var recovered = ShardChecks.withHeaderFromFooter(byName, footer, KEYS);
     assertThat(recovered.header())
         .isEqualTo(ShardSamples.draft(WRITE, WIDE, LARGE_BYTES).header(2));
-    assertThat(check(Depth.DEEP, recovered, file).isMetadataOnlyDamage()).isTrue();
-    assertThat(expectedByName(OTHER_WRITE, 2).withHeaderFromFooter(footer, KEYS).header()).isNull();
-    assertThat(expectedByName(WRITE, 3).withHeaderFromFooter(footer, KEYS).header()).isNull();
-    assertThat(byName.withHeaderFromFooter(footer, KeyRing.of(ShardSamples.OTHER_KEY)).header())
+    assertThat(ShardChecks.isMetadataOnlyDamage(check(Depth.DEEP, recovered, file))).isTrue();
+    assertThat(
+            ShardChecks.withHeaderFromFooter(expectedByName(OTHER_WRITE, 2), footer, KEYS).header())
+        .isNull();
+    assertThat(ShardChecks.withHeaderFromFooter(expectedByName(WRITE, 3), footer, KEYS).header())
+        .isNull();
+    assertThat(
+            ShardChecks.withHeaderFromFooter(byName, footer, KeyRing.of(ShardSamples.OTHER_KEY))
+                .header())
         .isNull();
     assertThat(ShardFooter.lengthFromTrailer(new byte[48])).isEqualTo(-1);
     assertThat(ShardFooter.lengthFromTrailer(new byte[47])).isEqualTo(-1);
@@ -189,15 +195,15 @@ final class ShardCheckerTest {
     var damaged = SMALL.clone();
     damaged[SMALL.length - 5] ^= 1;
     var result = check(Depth.DEEP, SMALL_EXPECTED, damaged);
-    assertThat(result.isMetadataOnlyDamage()).isTrue();
+    assertThat(ShardChecks.isMetadataOnlyDamage(result)).isTrue();
     assertThat(result.footerMissing()).isFalse();
     assertThat(result.detail()).isEqualTo("footer mac at 4524");
     var truncated = check(Depth.DEEP, SMALL_EXPECTED, Arrays.copyOf(SMALL, 4096 + 428));
-    assertThat(truncated.isMetadataOnlyDamage()).isTrue();
+    assertThat(ShardChecks.isMetadataOnlyDamage(truncated)).isTrue();
     assertThat(truncated.footerMissing()).isTrue();
     assertThat(truncated.detail()).isEqualTo("wrong size at 4524, 1 more");
     var truncatedInBlock = check(Depth.DEEP, SMALL_EXPECTED, Arrays.copyOf(SMALL, 4096 + 427));
-    assertThat(truncatedInBlock.isMetadataOnlyDamage()).isFalse();
+    assertThat(ShardChecks.isMetadataOnlyDamage(truncatedInBlock)).isFalse();
     assertThat(truncatedInBlock.footerMissing()).isTrue();
     assertThat(check(Depth.DEEP, SMALL_EXPECTED, SMALL).detail()).isNull();
   }
@@ -208,7 +214,6 @@ final class ShardCheckerTest {
     assertThat(check(Depth.DEEP, expected, SMALL).status()).isEqualTo(ShardCheckStatus.STALE);
     var normal = check(Depth.NORMAL, expected, SMALL);
     assertThat(normal.status()).isEqualTo(ShardCheckStatus.CORRUPT);
-    assertThat(normal.mayBeStale()).isTrue();
     for (int pos = 0; pos < SMALL.length; pos += 3) {
       var file = SMALL.clone();
       file[pos] ^= 0x10;
@@ -222,14 +227,13 @@ final class ShardCheckerTest {
     var result = check(depth, expectedByName(WRITE, 2), SMALL);
     assertThat(result.status()).isEqualTo(ShardCheckStatus.CORRUPT);
     assertThat(reasons(result)).containsExactly(Reason.OTHER_INDEX);
-    assertThat(result.mayBeStale()).isFalse();
   }
 
   @ParameterizedTest
   @EnumSource(Depth.class)
   void unknownKeyYieldsUnknownStatus(Depth depth) {
     for (var expected : List.of(SMALL_EXPECTED, expectedByName(OTHER_WRITE, 1))) {
-      var result = ShardChecker.check(depth, expected, KeyRing.of(ShardSamples.OTHER_KEY), SMALL);
+      var result = ShardChecks.check(depth, expected, KeyRing.of(ShardSamples.OTHER_KEY), SMALL);
       assertThat(result.status()).isEqualTo(ShardCheckStatus.UNKNOWN);
       assertThat(result.manifest()).isNull();
     }
@@ -240,7 +244,7 @@ final class ShardCheckerTest {
     var file = SMALL.clone();
     file[4096 + 100] ^= 1;
     assertThat(
-            ShardChecker.check(Depth.DEEP, SMALL_EXPECTED, KeyRing.of(ShardSamples.OTHER_KEY), file)
+            ShardChecks.check(Depth.DEEP, SMALL_EXPECTED, KeyRing.of(ShardSamples.OTHER_KEY), file)
                 .status())
         .isEqualTo(ShardCheckStatus.CORRUPT);
   }
@@ -346,9 +350,9 @@ final class ShardCheckerTest {
     var expected = new ShardChecker.ExpectedShard(WRITE, 0, null);
 
     for (var bytes : List.of(file, Arrays.copyOf(file, file.length - 1))) {
-      var result = ShardChecker.check(Depth.DEEP, expected, ShardSamples.KEYS, bytes);
+      var result = ShardChecks.check(Depth.DEEP, expected, ShardSamples.KEYS, bytes);
       assertThat(reasons(result)).contains(Reason.BLOCK_TAG);
-      assertThat(result.isMetadataOnlyDamage()).isFalse();
+      assertThat(ShardChecks.isMetadataOnlyDamage(result)).isFalse();
     }
   }
 }

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.rest;
 
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
@@ -156,7 +157,7 @@ public final class RestBusStubs {
   static final Instant AT = Instant.parse("2024-01-15T10:30:00.250Z");
   public static final OriginState DISK = origin("disk-1", HealthStatus.HEALTHY, MarkerState.OURS);
   private static final DrainView DRAIN =
-      new DrainView("disk-1", DrainState.RUNNING, AT, 12, 3_400, 5, 600);
+      new DrainView("disk-1", DrainState.RUNNING, AT, 12, 3_400, 5, 600, null);
   private static final RebalanceView REBALANCE =
       new RebalanceView(DrainState.RUNNING, null, AT, 3, 900, Map.of("disk-1", 0.25));
   private static final OriginView VIEW =
@@ -167,7 +168,8 @@ public final class RestBusStubs {
           List.of("password"),
           new IoCounters(7, 3, 700, 300, 1),
           new SpaceUsage(250, 50, 4),
-          DRAIN);
+          DRAIN,
+          List.of());
   static final Tree TREE =
       new Tree(
           "photos",
@@ -277,7 +279,7 @@ public final class RestBusStubs {
         AccessContract.CREATE_INITIAL_CREDENTIALS.at("node-1"),
         _ -> new AccessContract.InitialCredentials("token", "key", "secret", null));
     stub(CatalogJournalContract.CHECK_FENCE, _ -> new EmptyResponse());
-    stub(CatalogOriginContract.GET_CLUSTER, _ -> new Cluster("ab".repeat(16), AT, false));
+    stub(CatalogOriginContract.GET_CLUSTER, _ -> new Cluster("ab".repeat(16), AT, false, null));
     var rest =
         new VerticleState(
             "rest",
@@ -290,7 +292,9 @@ public final class RestBusStubs {
     var ports = Map.of("rest", 9000, "s3", 9001);
     stub(
         MemberContract.GET_NODE,
-        _ -> new NodeInfo("node-1", "0.1.0", AT, true, false, List.of(rest), ports));
+        _ ->
+            new NodeInfo(
+                "node-1", "0.1.0", AT, true, false, List.of(rest), ports, null, null, List.of()));
     stub(
         CacheContract.GET_CACHE,
         _ -> new CacheContract.CacheView("remote", 10, 9, 8, 7, 6, 5, 4, 3));
@@ -355,7 +359,17 @@ public final class RestBusStubs {
 
   public static Policies policies(RunState status) {
     return new Policies(
-        new ScanPolicy(3, ScanMode.NORMAL, 43_200_000, 0.1, 100, 4, true, List.of("critical-data")),
+        new ScanPolicy(
+            3,
+            ScanMode.NORMAL,
+            43_200_000,
+            0.1,
+            100,
+            4,
+            true,
+            List.of("critical-data"),
+            List.of(),
+            Map.of()),
         new HealPolicy(
             5,
             8,
@@ -367,7 +381,10 @@ public final class RestBusStubs {
                 "important_buckets", Priority.HIGH,
                 "standard_buckets", Priority.NORMAL),
             16,
-            50_000),
+            50_000,
+            null,
+            null,
+            null),
         new SystemState(2, "ahm-001", status, AT, 10_000, 1_000));
   }
 
@@ -662,14 +679,17 @@ public final class RestBusStubs {
     var stamp = new Fingerprint(9, AT, "1-2");
     var copies =
         List.of(
-            new Copy("nas", "photos/a.jpg", stamp, ReplicaRelation.CHOSEN, "ab".repeat(32), AT),
-            new Copy("box", "a.jpg", stamp, ReplicaRelation.UNVERIFIED, null, null));
-    var entry = new Entry("a.jpg", stamp, "9-1-2", "nas", null, copies);
+            new Copy(
+                "nas", "photos/a.jpg", stamp, ReplicaRelation.CHOSEN, "ab".repeat(32), AT, null),
+            new Copy("box", "a.jpg", stamp, ReplicaRelation.UNVERIFIED, null, null, null));
+    var entry = new Entry("a.jpg", stamp, "9-1-2", "nas", null, copies, null);
     var unreachable = List.of(new UnreachableOrigin("box", "timed out"));
     stub(
         TreeContract.LIST_ENTRIES,
-        _ -> new EntryPage(List.of(entry), List.of("b/"), "b/", false, unreachable));
-    stub(TreeContract.FIND_ENTRY, _ -> new FoundEntry(entry, true, List.of()));
+        _ ->
+            new EntryPage(
+                List.of(entry), List.of("b/"), "b/", false, unreachable, null, List.of()));
+    stub(TreeContract.FIND_ENTRY, _ -> new FoundEntry(entry, true, List.of(), null));
     var location =
         new CatalogWriteIntentContract.PendingReplica("box", "a.jpg", false, null, false);
     stub(
@@ -760,6 +780,11 @@ public final class RestBusStubs {
         AT,
         null,
         null,
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 }

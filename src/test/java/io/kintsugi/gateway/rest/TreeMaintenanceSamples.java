@@ -35,7 +35,20 @@ final class TreeMaintenanceSamples {
                       null,
                       List.of(new UnreadablePath("lost+found/", "permission denied: lost+found")),
                       List.of()),
-                  new SourceProgress("box", "", "", false, 0, 0, 0, 0, 0, "does not answer"))),
+                  new SourceProgress(
+                      "box",
+                      "",
+                      "",
+                      false,
+                      0,
+                      0,
+                      0,
+                      0,
+                      0,
+                      "does not answer",
+                      List.of(),
+                      List.of())),
+              null),
           AT.plusSeconds(60),
           List.of(
               new CorruptReplica(

@@ -269,7 +269,8 @@ public final class S3FakeStorage extends VerticleBase {
             stored.info(),
             slice.offset(),
             slice.lengthBytes(),
-            catalog.publicId(request.bucket(), stored)));
+            catalog.publicId(request.bucket(), stored),
+            null));
   }
 
   private void send(ObjectContract.GetObject request, byte[] bytes, ByteRange.Slice slice) {

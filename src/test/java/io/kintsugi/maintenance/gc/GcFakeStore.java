@@ -82,7 +82,12 @@ final class GcFakeStore {
         Instant.EPOCH,
         null,
         originSafeModes.get(id),
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   private static void put(Map<String, String> map, String key, @Nullable String value) {

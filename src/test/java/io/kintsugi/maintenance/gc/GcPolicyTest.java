@@ -180,6 +180,11 @@ class GcPolicyTest {
         Instant.EPOCH,
         null,
         null,
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 }

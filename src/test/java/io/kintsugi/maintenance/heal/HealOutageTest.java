@@ -231,7 +231,14 @@ class HealOutageTest {
   void reportsUnconfiguredOrigin() throws Exception {
     var attic =
         new OriginRow(
-            "attic", OriginKind.LOCAL, "/attic", OriginLifecycle.READY, "1", Instant.EPOCH);
+            "attic",
+            OriginKind.LOCAL,
+            "/attic",
+            OriginLifecycle.READY,
+            "1",
+            Instant.EPOCH,
+            null,
+            false);
     // The rows are read once, at startup.
     await(vertx.undeploy(verticle.deploymentID()));
     services.catalog.outages.originRows.add(new OriginRows(List.of(attic)));

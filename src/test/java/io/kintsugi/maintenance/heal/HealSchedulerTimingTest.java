@@ -267,7 +267,8 @@ class HealSchedulerTimingTest {
       "A9: max_concurrent_heals, max_workers and max_concurrent_operations each limit heals")
   void obeysEachConcurrencyLimit(int maxHeals, int maxWorkers, int maxOperations) throws Exception {
     services.policy.heal =
-        new HealPolicy(1, maxHeals, 300_000, true, true, Map.of(), maxWorkers, 100);
+        new HealPolicy(
+            1, maxHeals, 300_000, true, true, Map.of(), maxWorkers, 100, null, null, null);
     services.policy.maxConcurrentOperations = maxOperations;
     for (int i = 1; i <= 6; i++) {
       services.origins.disk("disk-b").hangOnRead.add(storeDamaged(i, HealMode.BACKGROUND).name(1));

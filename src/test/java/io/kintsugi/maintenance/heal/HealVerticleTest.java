@@ -325,7 +325,8 @@ class HealVerticleTest {
 
   @Test
   void skipsReadBackWhenVerificationIsDisabled() throws Exception {
-    services.policy.heal = new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100);
+    services.policy.heal =
+        new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100, null, null, null);
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 3);
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
@@ -468,7 +469,8 @@ class HealVerticleTest {
 
   @Test
   void healWithoutReadBackIsNotVerified() throws Exception {
-    services.policy.heal = new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100);
+    services.policy.heal =
+        new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100, null, null, null);
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     flipBit(stored, 4, 5000);
     var completion = heal(stored, HealMode.ON_DEMAND, List.of());
@@ -532,7 +534,8 @@ class HealVerticleTest {
 
   @Test
   void emergencyHealSkipsHangingSource() throws Exception {
-    services.policy.heal = new HealPolicy(1, 8, 3_000, true, true, Map.of(), 8, 100);
+    services.policy.heal =
+        new HealPolicy(1, 8, 3_000, true, true, Map.of(), 8, 100, null, null, null);
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 0);
     services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
@@ -559,7 +562,8 @@ class HealVerticleTest {
       services.catalog.queueHeal(
           stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 1));
     }
-    services.policy.heal = new HealPolicy(1, 2, 300_000, true, true, Map.of(), 8, 100);
+    services.policy.heal =
+        new HealPolicy(1, 2, 300_000, true, true, Map.of(), 8, 100, null, null, null);
     deploy();
     int healed = 0;
     for (int i = 1; i < 8; i++) {
@@ -597,7 +601,8 @@ class HealVerticleTest {
 
   @Test
   void claimsOnlyOnDemandTasksWhenAutoHealIsDisabled() throws Exception {
-    services.policy.heal = new HealPolicy(1, 8, 300_000, false, true, Map.of(), 3, 100);
+    services.policy.heal =
+        new HealPolicy(1, 8, 300_000, false, true, Map.of(), 3, 100, null, null, null);
     deploy();
     var claim = Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
     assertThat(claim.onDemandOnly()).isTrue();

@@ -31,6 +31,7 @@ import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
@@ -373,7 +374,16 @@ class ScanPacksTest {
     services.origins.hangingUnits.put(SECOND, true);
     services.policy.scan =
         new ScanPolicy(
-            1, ScanMode.NORMAL, Duration.ofDays(100_000).toMillis(), 0, 0, 1, true, List.of());
+            1,
+            ScanMode.NORMAL,
+            Duration.ofDays(100_000).toMillis(),
+            0,
+            0,
+            1,
+            true,
+            List.of(),
+            List.of(),
+            Map.of());
     var deployment = deploy();
     var request =
         new StartScan(ScanStrategy.FULL, ScanMode.DEEP, List.of(), false, null, Priority.NORMAL);
@@ -411,7 +421,9 @@ class ScanPacksTest {
             12,
             1,
             true,
-            List.of("vip"));
+            List.of("vip"),
+            List.of(),
+            Map.of());
     store("photos", FIRST, 2);
     store("vip", SECOND, 2);
     deploy();

@@ -49,6 +49,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -153,7 +154,9 @@ class ScanVerticleTest {
         limitMbps,
         1,
         true,
-        priorityBuckets);
+        priorityBuckets,
+        List.of(),
+        Map.of());
   }
 
   private List<Damage> damages() {
@@ -487,7 +490,16 @@ class ScanVerticleTest {
     store("photos", 1);
     services.policy.scan =
         new ScanPolicy(
-            1, ScanMode.NORMAL, Duration.ofHours(12).toMillis(), 1, 0, 4, true, List.of());
+            1,
+            ScanMode.NORMAL,
+            Duration.ofHours(12).toMillis(),
+            1,
+            0,
+            4,
+            true,
+            List.of(),
+            List.of(),
+            Map.of());
     deploy();
     var end = next(ended);
     var status = call(ScanContract.GET_SCAN, new ScanId(end.scanId()));
@@ -503,7 +515,16 @@ class ScanVerticleTest {
     services.origins.hangingUnits.put(stored.partition(), true);
     services.policy.scan =
         new ScanPolicy(
-            1, ScanMode.NORMAL, Duration.ofHours(12).toMillis(), 0, 0, 4, true, List.of());
+            1,
+            ScanMode.NORMAL,
+            Duration.ofHours(12).toMillis(),
+            0,
+            0,
+            4,
+            true,
+            List.of(),
+            List.of(),
+            Map.of());
     deploy();
     next(checks);
     var id = services.catalog.scans.keySet().iterator().next();
@@ -591,7 +612,9 @@ class ScanVerticleTest {
             0,
             scanners,
             true,
-            List.of());
+            List.of(),
+            List.of(),
+            Map.of());
     services.policy.maxConcurrentOperations = maxOperations;
     for (int i = 0; i < 5; i++) {
       services.origins.hangingUnits.put(store("photos", 1 + 256 * i).partition(), true);
@@ -613,7 +636,17 @@ class ScanVerticleTest {
     store("photos", 1);
     store(".system", 2);
     services.policy.scan =
-        new ScanPolicy(1, mode, Duration.ofHours(12).toMillis(), 0, 0, 4, skipSystem, List.of());
+        new ScanPolicy(
+            1,
+            mode,
+            Duration.ofHours(12).toMillis(),
+            0,
+            0,
+            4,
+            skipSystem,
+            List.of(),
+            List.of(),
+            Map.of());
     deploy();
     var status = call(ScanContract.GET_SCAN, new ScanId(next(ended).scanId()));
     assertThat(status.mode()).isEqualTo(mode);

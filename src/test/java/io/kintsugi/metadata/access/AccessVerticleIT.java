@@ -767,7 +767,7 @@ class AccessVerticleIT {
       CredentialKind kind, String user, @Nullable List<Permission> permissions) {
     return client.request(
         AccessContract.CREATE_CREDENTIAL,
-        new CreateCredential(kind, user, "test", permissions, GRANTS, null));
+        new CreateCredential(kind, user, "test", permissions, GRANTS, null, null, null));
   }
 
   private void remove(CredentialKind kind, String id) {

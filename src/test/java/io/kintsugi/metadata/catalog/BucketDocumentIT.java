@@ -201,7 +201,17 @@ class BucketDocumentIT {
         IntStream.range(0, 1_000)
             .mapToObj(i ->
                 new RetentionRule(
-                    "r" + i, true, "a".repeat(prefixLength), 1_000L, null, 0, false, null))
+                    "r" + i,
+                    true,
+                    "a".repeat(prefixLength),
+                    1_000L,
+                    null,
+                    0,
+                    false,
+                    null,
+                    null,
+                    null,
+                    false))
             .toList();
     return ChangeRetentionPolicy.ofBucket(
         bucket, rules, new LifecycleDocument("x".repeat(512 * 1024), null));

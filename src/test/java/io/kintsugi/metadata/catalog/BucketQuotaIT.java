@@ -93,7 +93,9 @@ class BucketQuotaIT {
   private BucketQuota setQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {
     var change = new QuotaChange(maxBytes, maxObjects);
     return catalog
-        .call(UPDATE_BUCKET, new UpdateBucket(bucket, null, null, null, null, null, null, change))
+        .call(
+            UPDATE_BUCKET,
+            new UpdateBucket(bucket, null, null, null, null, null, null, change, null, null, null))
         .quota();
   }
 
@@ -129,7 +131,15 @@ class BucketQuotaIT {
 
   private CompleteUpload completion(String key, String uploadId) {
     return new CompleteUpload(
-        bucket, key, uploadId, List.of(new PartRef(1, MD5)), WritePrecondition.NONE);
+        bucket,
+        key,
+        uploadId,
+        List.of(new PartRef(1, MD5)),
+        WritePrecondition.NONE,
+        null,
+        null,
+        null,
+        null);
   }
 
   private DeleteObjects deletion(String key, @Nullable String versionId) {
@@ -403,7 +413,18 @@ class BucketQuotaIT {
   @Test
   void quotaAppliesToACommitThatWasAlreadyRunning() throws SQLException {
     var change =
-        new UpdateBucket(bucket, null, null, null, null, null, null, new QuotaChange(10L, null));
+        new UpdateBucket(
+            bucket,
+            null,
+            null,
+            null,
+            null,
+            null,
+            null,
+            new QuotaChange(10L, null),
+            null,
+            null,
+            null);
     assertThat(
             race(
                 () -> catalog.bus.request(UPDATE_BUCKET, change),

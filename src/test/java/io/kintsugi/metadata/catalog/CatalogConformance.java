@@ -185,7 +185,8 @@ abstract class CatalogConformance {
     call(COMMIT_OBJECT, request);
     assertThat(call(FIND_OBJECT, new FindObject(bucket, "k", null)))
         .isEqualTo(
-            new ObjectEntry(bucket, "k", request.versionId(), request.info(), request.segments()));
+            new ObjectEntry(
+                bucket, "k", request.versionId(), request.info(), request.segments(), null));
     assertFails(HEAD_OBJECT, new HeadObject(bucket, "other", null), "NOT_FOUND key");
     assertFails(HEAD_OBJECT, new HeadObject(bucket, "k", nextId()), "NOT_FOUND version");
   }
@@ -248,7 +249,9 @@ abstract class CatalogConformance {
     var id =
         call(CREATE_UPLOAD, new CreateUpload(bucket, "k", CatalogFixture.info(0, ""))).uploadId();
     for (int number = 1; number <= 2; number++) {
-      call(COMMIT_PART, new CommitPart(session, bucket, "k", id, number, 100, MD5, segments()));
+      call(
+          COMMIT_PART,
+          new CommitPart(session, bucket, "k", id, number, 100, MD5, segments(), null));
     }
     assertFails(COMPLETE_UPLOAD, completion(id, 3), "INVALID_REQUEST invalid-part");
     assertFails(COMPLETE_UPLOAD, completion(id, 1, 2), "INVALID_REQUEST entity-too-small");
@@ -357,6 +360,7 @@ abstract class CatalogConformance {
 
   private CompleteUpload completion(String uploadId, int... numbers) {
     var parts = IntStream.of(numbers).mapToObj(number -> new PartRef(number, MD5)).toList();
-    return new CompleteUpload(bucket, "k", uploadId, parts, WritePrecondition.NONE);
+    return new CompleteUpload(
+        bucket, "k", uploadId, parts, WritePrecondition.NONE, null, null, null, null);
   }
 }

@@ -153,7 +153,12 @@ public final class CatalogFixture implements AutoCloseable {
         Instant.EPOCH,
         null,
         null,
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   static CatalogFixture onSameDatabase(CatalogFixture first) {
@@ -242,7 +247,7 @@ public final class CatalogFixture implements AutoCloseable {
   }
 
   public String openSession() {
-    return call(CatalogContract.OPEN_SESSION, new OpenSession("test")).sessionId();
+    return call(CatalogContract.OPEN_SESSION, new OpenSession("test", null)).sessionId();
   }
 
   public String nextId(String session) {
@@ -310,7 +315,15 @@ public final class CatalogFixture implements AutoCloseable {
     long size = segments.stream().mapToLong(Segment::sizeBytes).sum();
     var versionId = segments.getFirst().writeId();
     return new CommitObject(
-        session, bucket, key, versionId, info(size, "etag-" + versionId), segments, condition);
+        session,
+        bucket,
+        key,
+        versionId,
+        info(size, "etag-" + versionId),
+        segments,
+        condition,
+        0,
+        null);
   }
 
   public CommitResult put(String session, String bucket, String key) {

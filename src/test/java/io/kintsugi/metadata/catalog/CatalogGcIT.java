@@ -652,7 +652,8 @@ class CatalogGcIT {
             1,
             100,
             "0123456789abcdef0123456789abcdef",
-            List.of(packedSegment(pack)));
+            List.of(packedSegment(pack)),
+            null);
     assertThat(catalog.expectFailure(COMMIT_PART, part).detail("what")).isEqualTo("session");
     var location =
         new ShardLocation(
@@ -963,7 +964,13 @@ class CatalogGcIT {
     catalog.call(
         CatalogOriginContract.SAVE_ORIGIN_ROW,
         new SaveOriginRow(
-            "o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, "00000000000000bb", INCARNATION));
+            "o0",
+            OriginKind.LOCAL,
+            "/o0",
+            OriginLifecycle.NEW,
+            "00000000000000bb",
+            INCARNATION,
+            false));
     assertThat(safeModeReason()).isNull();
     assertThat(catalog.call(GET_VERIFY_STATS, new GetVerifyStats("o0")).samples()).isEmpty();
   }

@@ -195,7 +195,7 @@ class CatalogHealIT {
   }
 
   private static ShardStatus claimEvidence(@Nullable Long absentAfterMillis) {
-    var request = new ClaimHeals("me", 1, LEASE_MILLIS, false, null, null, absentAfterMillis);
+    var request = new ClaimHeals("me", 1, LEASE_MILLIS, false, null, null, absentAfterMillis, null);
     var task = catalog.call(CLAIM_HEALS, request).tasks().getFirst();
     complete(task, HealOutcome.INTERRUPTED, null);
     return task.knownDamage().getFirst().evidence();
@@ -567,7 +567,7 @@ class CatalogHealIT {
 
   @Test
   void bucketClassSetsPriorityOfUnrequestedTasks() {
-    catalog.call(UPDATE_BUCKET, new UpdateBucket(bucket, null, "critical", null, null, null));
+    catalog.call(UPDATE_BUCKET, new UpdateBucket(bucket, null, "critical", null, null, null, null));
     report(null, damage(put("a"), 0));
     report(null, damage(put("b"), 0));
     request("b", 3);

@@ -357,7 +357,7 @@ class CatalogOutageIT {
             task.taskId(),
             task.attempt(),
             task.segment().writeId(),
-            List.of(new ShardTrim(1, drop.attemptId(), keep.attemptId())));
+            List.of(new ShardTrim(1, drop.attemptId(), keep.attemptId(), null)));
     return catalog.call(TRIM_SHARDS, request).attemptIds();
   }
 
@@ -381,7 +381,8 @@ class CatalogOutageIT {
 
   private Segment putNarrowSegment(String key) {
     catalog.call(
-        UPDATE_BUCKET, new UpdateBucket(bucket, new ErasureLayout(4, 1), null, null, null, null));
+        UPDATE_BUCKET,
+        new UpdateBucket(bucket, new ErasureLayout(4, 1), null, null, null, null, null));
     var segment = catalog.segment(session, 0, 0, 200_000, new ErasureLayout(2, 1));
     catalog.call(
         COMMIT_OBJECT,
@@ -396,7 +397,8 @@ class CatalogOutageIT {
         1_000,
         IntStream.range(0, origins)
             .mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, true))
-            .toList());
+            .toList(),
+        false);
   }
 
   @Test

@@ -311,7 +311,7 @@ class CatalogPacksIT {
       catalog.call(
           SAVE_ORIGIN_ROW,
           new SaveOriginRow(
-              "o" + i, OriginKind.LOCAL, "/o" + i, OriginLifecycle.NEW, incarnation, null));
+              "o" + i, OriginKind.LOCAL, "/o" + i, OriginLifecycle.NEW, incarnation, null, false));
       catalog.call(
           SAVE_ORIGIN_ROW,
           new SaveOriginRow(
@@ -320,7 +320,8 @@ class CatalogPacksIT {
               "/o" + i,
               OriginLifecycle.READY,
               incarnation,
-              incarnation));
+              incarnation,
+              false));
     }
     put("photos", "a", 1, 0);
     var verifiedAt = Instant.now().plusSeconds(60).truncatedTo(ChronoUnit.MICROS);

@@ -172,7 +172,13 @@ class CatalogRebuildAfterGcIT {
         original.call(
             SAVE_ORIGIN_ROW,
             new SaveOriginRow(
-                origin, OriginKind.LOCAL, "/" + origin, OriginLifecycle.NEW, INCARNATION, null));
+                origin,
+                OriginKind.LOCAL,
+                "/" + origin,
+                OriginLifecycle.NEW,
+                INCARNATION,
+                null,
+                false));
       }
       original.createBucket("photos");
       var session = original.openSession();
@@ -277,13 +283,15 @@ class CatalogRebuildAfterGcIT {
         var rebuilt = new CatalogFixture(FENCED_CONFIG)) {
       original.call(
           SAVE_ORIGIN_ROW,
-          new SaveOriginRow("o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, INCARNATION, null));
+          new SaveOriginRow(
+              "o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, INCARNATION, null, false));
       original.call(SET_SAFE_MODE, new SetSafeMode("o0", "too much is bad"));
       var snapshot = CatalogSnapshots.take(original);
       var next = "b".repeat(16);
       original.call(
           SAVE_ORIGIN_ROW,
-          new SaveOriginRow("o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, next, INCARNATION));
+          new SaveOriginRow(
+              "o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, next, INCARNATION, false));
       assertThat(verifyStats(original, "o0").safeModeReason()).isNull();
 
       rebuilt.call(BEGIN_REBUILD, new BeginRebuild(true));

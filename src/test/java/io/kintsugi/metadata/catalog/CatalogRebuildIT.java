@@ -190,7 +190,8 @@ class CatalogRebuildIT {
                 "/o" + i,
                 OriginLifecycle.NEW,
                 CatalogFixture.ORIGIN_INCARNATION,
-                null));
+                null,
+                false));
         catalog.call(
             CatalogOriginContract.SAVE_ORIGIN_ROW,
             new SaveOriginRow(
@@ -199,7 +200,8 @@ class CatalogRebuildIT {
                 "/o" + i,
                 OriginLifecycle.READY,
                 CatalogFixture.ORIGIN_INCARNATION,
-                CatalogFixture.ORIGIN_INCARNATION));
+                CatalogFixture.ORIGIN_INCARNATION,
+                false));
       }
     }
 
@@ -317,7 +319,9 @@ class CatalogRebuildIT {
               plain.versionId(),
               info,
               plain.segments(),
-              plain.condition()));
+              plain.condition(),
+              0,
+              null));
       catalog.call(
           CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
           new UpdateVersionAttributes(
@@ -429,7 +433,9 @@ class CatalogRebuildIT {
       } else if (end) {
         var parts = List.of(new PartRef(1, MD5), new PartRef(5, MD5));
         catalog.call(
-            COMPLETE_UPLOAD, new CompleteUpload("photos", key, id, parts, WritePrecondition.NONE));
+            COMPLETE_UPLOAD,
+            new CompleteUpload(
+                "photos", key, id, parts, WritePrecondition.NONE, null, null, null, null));
       }
     }
 
@@ -524,7 +530,7 @@ class CatalogRebuildIT {
               segment.writeId(),
               List.of(new ShardMove(null, to))));
       if (random.nextBoolean()) {
-        var trim = new ShardTrim(1, damaged.attemptId(), to.attemptId());
+        var trim = new ShardTrim(1, damaged.attemptId(), to.attemptId(), null);
         catalog.call(
             TRIM_SHARDS,
             new TrimShards(
@@ -689,7 +695,8 @@ class CatalogRebuildIT {
       var last = original.commitRequest(openSession, "bbb", "there", WritePrecondition.NONE);
       var tooSmall = new QuotaChange(1L, null);
       original.call(
-          UPDATE_BUCKET, new UpdateBucket("bbb", null, null, null, null, null, null, tooSmall));
+          UPDATE_BUCKET,
+          new UpdateBucket("bbb", null, null, null, null, null, null, tooSmall, null, null, null));
       var below = original.openSession();
       var early = original.nextId(below);
       original.call(RENEW_SESSION, new RenewSession(below, 1_000_000));
@@ -921,7 +928,15 @@ class CatalogRebuildIT {
     var versionId = catalog.nextId(session);
     var request = catalog.commitRequest(session, "bbb", "k", new WritePrecondition(null, "*"));
     return new CommitObject(
-        session, "bbb", "k", versionId, request.info(), request.segments(), request.condition());
+        session,
+        "bbb",
+        "k",
+        versionId,
+        request.info(),
+        request.segments(),
+        request.condition(),
+        0,
+        null);
   }
 
   @Test

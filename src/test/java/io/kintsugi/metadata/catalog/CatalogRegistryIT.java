@@ -129,7 +129,7 @@ class CatalogRegistryIT {
     return catalog
         .call(
             ENQUEUE_MOVES,
-            new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(candidates), 100))
+            new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(candidates), 100, null))
         .enqueued();
   }
 
@@ -218,7 +218,8 @@ class CatalogRegistryIT {
     catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.RUNNING, null));
     var none =
         catalog.call(
-            ENQUEUE_MOVES, new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(3), 100));
+            ENQUEUE_MOVES,
+            new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(3), 100, null));
     assertThat(none.enqueued()).isZero();
     assertThat(none.waiting()).isEqualTo(1);
     assertThat(enqueueDrain(4)).isEqualTo(1);
@@ -236,7 +237,7 @@ class CatalogRegistryIT {
       put("k" + i);
     }
     catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.RUNNING, null));
-    var page = new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(4), 10);
+    var page = new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(4), 10, null);
     var enqueued = new ArrayList<Long>();
     for (int i = 0; i < 5; i++) {
       enqueued.add(catalog.call(ENQUEUE_MOVES, page).enqueued());
@@ -291,7 +292,7 @@ class CatalogRegistryIT {
   private Segment putReplicated() {
     catalog.call(
         UPDATE_BUCKET,
-        new UpdateBucket("b-1", null, null, PlacementStrategy.REPLICATED, null, null));
+        new UpdateBucket("b-1", null, null, PlacementStrategy.REPLICATED, null, null, null));
     var segment = catalog.segment(session, 0, 0, 9_000, new ErasureLayout(1, 2));
     catalog.call(
         COMMIT_OBJECT,
@@ -362,7 +363,7 @@ class CatalogRegistryIT {
   @DisplayName("C6: fully replicated segments are not rebalanced")
   void replicatedSegmentsAreNotRebalanced() {
     putReplicated();
-    var request = new EnqueueMoves(HealCause.REBALANCE, List.of("o0"), candidates(4), 100);
+    var request = new EnqueueMoves(HealCause.REBALANCE, List.of("o0"), candidates(4), 100, null);
     assertThat(catalog.call(ENQUEUE_MOVES, request).enqueued()).isZero();
     put("k");
     assertThat(catalog.call(ENQUEUE_MOVES, request).enqueued()).isEqualTo(1);
@@ -370,7 +371,7 @@ class CatalogRegistryIT {
 
   private long enqueueRestripes(List<CandidateOrigin> candidates) {
     return catalog
-        .call(ENQUEUE_RESTRIPES, new EnqueueRestripes(null, 1_000, candidates))
+        .call(ENQUEUE_RESTRIPES, new EnqueueRestripes(null, 1_000, candidates, false))
         .enqueued();
   }
 
@@ -391,7 +392,7 @@ class CatalogRegistryIT {
         .isZero();
     var full = new CandidateOrigin("o3", "o3", false);
     assertThat(enqueueRestripes(List.of(four.get(0), four.get(1), four.get(2), full))).isZero();
-    var small = new CandidateOrigin("o3", "o3", true, 9_000L);
+    var small = new CandidateOrigin("o3", "o3", true, 9_000L, null);
     assertThat(enqueueRestripes(List.of(four.get(0), four.get(1), four.get(2), small)))
         .as("insufficient capacity")
         .isZero();
@@ -462,7 +463,7 @@ class CatalogRegistryIT {
   private DrainObstacles findObstacles(int origins, long availableBytes, int minReplicas) {
     var pool =
         IntStream.range(0, origins)
-            .mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, i > 0, availableBytes))
+            .mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, i > 0, availableBytes, null))
             .toList();
     return catalog.call(
         CatalogRegistryContract.FIND_DRAIN_OBSTACLES,
@@ -542,7 +543,8 @@ class CatalogRegistryIT {
         "/" + origin,
         OriginLifecycle.NEW,
         incarnation,
-        CatalogFixture.ORIGIN_INCARNATION);
+        CatalogFixture.ORIGIN_INCARNATION,
+        false);
   }
 
   @Test

@@ -95,7 +95,8 @@ class CatalogScanIT {
     var id = "o" + number;
     catalog.call(
         SAVE_ORIGIN_ROW,
-        new SaveOriginRow(id, OriginKind.LOCAL, "/" + id, state, incarnation, expectedIncarnation));
+        new SaveOriginRow(
+            id, OriginKind.LOCAL, "/" + id, state, incarnation, expectedIncarnation, false));
   }
 
   private void readyOrigins(int count) {
@@ -414,7 +415,7 @@ class CatalogScanIT {
     saveOrigin(0, OriginLifecycle.READY, "00000000000000aa", "00000000000000aa");
     var back =
         new SaveOriginRow(
-            "o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, "00000000000000aa", null);
+            "o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, "00000000000000aa", null, false);
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, back).detail("what")).isEqualTo("origin");
     saveOrigin(0, OriginLifecycle.NEW, "00000000000000bb", "00000000000000aa");
     var late =
@@ -424,7 +425,8 @@ class CatalogScanIT {
             "/o0",
             OriginLifecycle.NEW,
             "00000000000000cc",
-            "00000000000000aa");
+            "00000000000000aa",
+            false);
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, late).code()).isEqualTo(FailureCode.CONFLICT);
     saveOrigin(0, OriginLifecycle.REMOVED, "00000000000000bb", "00000000000000bb");
     var revived =
@@ -434,7 +436,8 @@ class CatalogScanIT {
             "/o0",
             OriginLifecycle.READY,
             "00000000000000bb",
-            "00000000000000bb");
+            "00000000000000bb",
+            false);
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, revived).code())
         .isEqualTo(FailureCode.CONFLICT);
     assertThat(catalog.call(LIST_ORIGIN_ROWS, new ListOriginRows()).rows()).hasSize(1);

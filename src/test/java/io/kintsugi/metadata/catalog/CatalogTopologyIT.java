@@ -146,7 +146,7 @@ class CatalogTopologyIT {
     return catalog
         .call(
             CatalogRestripeContract.ENQUEUE_RESTRIPES,
-            new EnqueueRestripes(null, 100, assign(nodes, 0)))
+            new EnqueueRestripes(null, 100, assign(nodes, 0), false))
         .enqueued();
   }
 
@@ -191,12 +191,12 @@ class CatalogTopologyIT {
     assertThat(
             catalog.call(
                 CatalogRegistryContract.ENQUEUE_MOVES,
-                new EnqueueMoves(HealCause.DRAIN, sources, blocked, 10)))
+                new EnqueueMoves(HealCause.DRAIN, sources, blocked, 10, null)))
         .isEqualTo(new MovesEnqueued(0, 1));
     assertThat(
             catalog.call(
                 CatalogRegistryContract.ENQUEUE_MOVES,
-                new EnqueueMoves(HealCause.DRAIN, sources, spare, 10)))
+                new EnqueueMoves(HealCause.DRAIN, sources, spare, 10, null)))
         .isEqualTo(new MovesEnqueued(1, 0));
   }
 

@@ -55,11 +55,29 @@ class CatalogTreeIT {
   }
 
   private static PutTree request(ConflictPolicy conflicts, Long ifVersion) {
-    return new PutTree("b-1", List.of(new Source("nas", "a", 1)), conflicts, ifVersion);
+    return new PutTree(
+        "b-1",
+        List.of(new Source("nas", "a", 1)),
+        conflicts,
+        ifVersion,
+        false,
+        null,
+        null,
+        false,
+        List.of());
   }
 
   private static PutTree request(ConflictPolicy conflicts) {
-    return new PutTree("b-1", List.of(new Source("nas", "a", 1)), conflicts, null);
+    return new PutTree(
+        "b-1",
+        List.of(new Source("nas", "a", 1)),
+        conflicts,
+        null,
+        false,
+        null,
+        null,
+        false,
+        List.of());
   }
 
   private Tree save(PutTree request) {
@@ -70,7 +88,9 @@ class CatalogTreeIT {
   void treeRefusesAQuota() {
     save(request(ConflictPolicy.PRIORITY));
     var quota = new CatalogContract.QuotaChange(1L, null);
-    var change = new CatalogContract.UpdateBucket("b-1", null, null, null, null, null, null, quota);
+    var change =
+        new CatalogContract.UpdateBucket(
+            "b-1", null, null, null, null, null, null, quota, null, null, null);
     var failure = catalog.expectFailure(CatalogContract.UPDATE_BUCKET, change);
     assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
     assertThat(failure.text()).contains("it is a tree");
@@ -160,8 +180,10 @@ class CatalogTreeIT {
   @Test
   @DisplayName("A7: verification progress is stored, and only one node at a time can update it")
   void verificationIsStoredAndLeasedToOneNode() {
-    var progress = new SourceProgress("nas", "a", "k", false, 7, 70, 60, 1, 1, "unreachable");
-    var open = new Verification("b-1", TIME, null, List.of(progress));
+    var progress =
+        new SourceProgress(
+            "nas", "a", "k", false, 7, 70, 60, 1, 1, "unreachable", List.of(), List.of());
+    var open = new Verification("b-1", TIME, null, List.of(progress), null);
     catalog.call(
         CatalogTreeVerificationContract.SAVE_VERIFICATION,
         new SaveVerification("node-1", 60_000, open));
@@ -170,7 +192,7 @@ class CatalogTreeIT {
         CatalogTreeVerificationContract.SAVE_VERIFICATION,
         new SaveVerification("node-2", 60_000, open));
     assertThat(verifications()).containsExactly(open);
-    var ended = new Verification("b-1", TIME, TIME.plusSeconds(5), List.of(progress));
+    var ended = new Verification("b-1", TIME, TIME.plusSeconds(5), List.of(progress), null);
     catalog.call(
         CatalogTreeVerificationContract.SAVE_VERIFICATION,
         new SaveVerification("node-1", 0, ended));

@@ -92,12 +92,21 @@ class CatalogUploadIT {
         number,
         sizeBytes,
         etag,
-        segments);
+        segments,
+        null);
   }
 
   private static CompleteUpload complete(Upload upload, PartRef... parts) {
     return new CompleteUpload(
-        upload.bucket(), upload.key(), upload.uploadId(), List.of(parts), WritePrecondition.NONE);
+        upload.bucket(),
+        upload.key(),
+        upload.uploadId(),
+        List.of(parts),
+        WritePrecondition.NONE,
+        null,
+        null,
+        null,
+        null);
   }
 
   @Test

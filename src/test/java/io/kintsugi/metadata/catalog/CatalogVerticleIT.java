@@ -69,7 +69,7 @@ class CatalogVerticleIT {
     assertThat(created.layoutMode()).isEqualTo(LayoutMode.AUTO);
     catalog.put(catalog.openSession(), "guarded", "a");
     var weaker = new ErasureLayout(6, 1);
-    var lower = new UpdateBucket("guarded", weaker, null, null, null, null);
+    var lower = new UpdateBucket("guarded", weaker, null, null, null, null, null);
     assertThat(catalog.expectFailure(UPDATE_BUCKET, lower).detail("what"))
         .isEqualTo("lowers-protection");
     var confirmed =
@@ -77,9 +77,10 @@ class CatalogVerticleIT {
     assertThat(catalog.call(UPDATE_BUCKET, confirmed).layoutMode()).isEqualTo(LayoutMode.FIXED);
 
     var replicate =
-        new UpdateBucket("guarded", null, null, PlacementStrategy.REPLICATED, null, null);
+        new UpdateBucket("guarded", null, null, PlacementStrategy.REPLICATED, null, null, null);
     assertThat(catalog.call(UPDATE_BUCKET, replicate).layoutMode()).isEqualTo(LayoutMode.FIXED);
-    var encode = new UpdateBucket("guarded", null, null, PlacementStrategy.ROUND_ROBIN, null, null);
+    var encode =
+        new UpdateBucket("guarded", null, null, PlacementStrategy.ROUND_ROBIN, null, null, null);
     assertThat(catalog.expectFailure(UPDATE_BUCKET, encode).detail("what"))
         .isEqualTo("lowers-protection");
   }
@@ -88,7 +89,8 @@ class CatalogVerticleIT {
   void layoutIsNeitherChosenNorChangedWithoutTheListOfOrigins() {
     var existing = catalog.createBucket("unchanged");
     var create = new CreateBucket("uncreated", null, null, null);
-    var update = new UpdateBucket("unchanged", new ErasureLayout(6, 2), null, null, null, null);
+    var update =
+        new UpdateBucket("unchanged", new ErasureLayout(6, 2), null, null, null, null, null);
     catalog.originListTimesOut = true;
     try {
       assertThat(catalog.expectFailure(CREATE_BUCKET, create).code())
@@ -111,7 +113,8 @@ class CatalogVerticleIT {
     assertThat(created.version()).isEqualTo(1);
     assertThat(catalog.call(GET_BUCKET, new GetBucket("plain"))).isEqualTo(created);
 
-    var change = new UpdateBucket("plain", new ErasureLayout(1, 0), "critical", null, "refuse", 1L);
+    var change =
+        new UpdateBucket("plain", new ErasureLayout(1, 0), "critical", null, "refuse", 1L, null);
     var changed = catalog.call(UPDATE_BUCKET, change);
     assertThat(changed.layout()).isEqualTo(new ErasureLayout(1, 0));
     assertThat(changed.warning()).isEqualTo("Layout 1+0 has no redundancy");
@@ -416,10 +419,10 @@ class CatalogVerticleIT {
             new DeleteKey("kept", null, new WritePrecondition("other", null)));
     assertThat(catalog.call(DELETE_OBJECTS, new DeleteObjects("gone", deleteKeys)).keys())
         .containsExactly(
-            new DeletedKey("a", true, null),
-            new DeletedKey("a", false, null),
-            new DeletedKey("never", false, null),
-            new DeletedKey("kept", true, "PRECONDITION_FAILED"));
+            new DeletedKey("a", true, null, null, null),
+            new DeletedKey("a", false, null, null, null),
+            new DeletedKey("never", false, null, null, null),
+            new DeletedKey("kept", true, "PRECONDITION_FAILED", null, null));
     assertThat(notFoundReason(new FindObject("gone", "a", null))).isEqualTo("key");
     assertThat(catalog.call(FIND_OBJECT, new FindObject("gone", "kept", null)).versionId())
         .isEqualTo(kept.versionId());

@@ -72,7 +72,13 @@ class JournaledNodesIT {
       original.call(
           SAVE_ORIGIN_ROW,
           new SaveOriginRow(
-              "lost-a", OriginKind.LOCAL, "/mnt/a", OriginLifecycle.READY, "0".repeat(16), null));
+              "lost-a",
+              OriginKind.LOCAL,
+              "/mnt/a",
+              OriginLifecycle.READY,
+              "0".repeat(16),
+              null,
+              false));
       original.call(CLAIM_ORIGINS, new ClaimOrigins("lost", null, List.of(DISK), 60_000));
       original.call(RECORD_NODES, new RecordNodes());
       original.sql("UPDATE node SET running = false WHERE name = 'removed'");

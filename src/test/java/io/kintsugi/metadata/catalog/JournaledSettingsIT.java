@@ -106,7 +106,10 @@ class JournaledSettingsIT {
         .hasSize(8);
 
     original.call(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{\"a\":1}", 1));
-    original.call(SAVE_TREE, new PutTree("kept", List.of(), ConflictPolicy.NEWEST, null));
+    original.call(
+        SAVE_TREE,
+        new PutTree(
+            "kept", List.of(), ConflictPolicy.NEWEST, null, false, null, null, false, List.of()));
     original.call(DROP_TREE, new DropTree("dropped"));
     original.createBucket("dropped");
     original.call(DROP_TREE, new DropTree("renewed"));
@@ -120,7 +123,8 @@ class JournaledSettingsIT {
     original.createBucket("bucket-renewed");
     original.sql(
         "UPDATE bucket SET settings = settings || '{\"later\": \"1\"}' WHERE name = 'dropped'");
-    original.call(UPDATE_BUCKET, new UpdateBucket("dropped", null, null, null, "refuse", null));
+    original.call(
+        UPDATE_BUCKET, new UpdateBucket("dropped", null, null, null, "refuse", null, null));
     assertThat(original.sql("SELECT count(*) FROM pending_row_change")).isZero();
     var latest = dump(original);
     assertThat(latest).anyMatch(row -> row.contains("later") && row.contains("refuse"));
@@ -175,7 +179,10 @@ class JournaledSettingsIT {
 
   private void createTree(String name) {
     var sources = List.of(new Source("files", name, 1));
-    original.call(SAVE_TREE, new PutTree(name, sources, ConflictPolicy.PRIORITY, null));
+    original.call(
+        SAVE_TREE,
+        new PutTree(
+            name, sources, ConflictPolicy.PRIORITY, null, false, null, null, false, List.of()));
   }
 
   private void addFile(String tree, String key) {
@@ -194,13 +201,20 @@ class JournaledSettingsIT {
     original.call(
         SAVE_ORIGIN_ROW,
         new SaveOriginRow(
-            id, OriginKind.SFTP, id, OriginLifecycle.NEW, CatalogFixture.ORIGIN_INCARNATION, null));
+            id,
+            OriginKind.SFTP,
+            id,
+            OriginLifecycle.NEW,
+            CatalogFixture.ORIGIN_INCARNATION,
+            null,
+            false));
     original.call(SAVE_DRAIN, new SaveDrain(id, DrainState.RUNNING, null));
   }
 
   private void createBucketWithRule(String name) {
     original.createBucket(name);
-    var rule = new RetentionRule("expire", true, "", 86_400_000L, null, 0, false, null);
+    var rule =
+        new RetentionRule("expire", true, "", 86_400_000L, null, 0, false, null, null, null, false);
     original.call(CHANGE_RETENTION_POLICY, ChangeRetentionPolicy.ofBucket(name, List.of(rule)));
   }
 

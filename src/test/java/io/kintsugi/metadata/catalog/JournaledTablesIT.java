@@ -180,7 +180,8 @@ class JournaledTablesIT {
             "/" + id,
             OriginLifecycle.NEW,
             CatalogFixture.ORIGIN_INCARNATION,
-            null));
+            null,
+            false));
   }
 
   private static List<Change> changes(CatalogFixture catalog, long afterSeq) {

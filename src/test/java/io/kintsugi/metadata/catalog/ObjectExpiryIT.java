@@ -79,7 +79,8 @@ class ObjectExpiryIT {
   }
 
   private static RetentionRule expiring(String prefix) {
-    return new RetentionRule("r" + prefix, true, prefix, SECOND, null, 0, false, null);
+    return new RetentionRule(
+        "r" + prefix, true, prefix, SECOND, null, 0, false, null, null, null, false);
   }
 
   private static void setRules(String bucket, RetentionRule... rules) {
@@ -147,7 +148,15 @@ class ObjectExpiryIT {
     catalog.call(
         CatalogMultipartContract.COMMIT_PART,
         new CatalogMultipartContract.CommitPart(
-            session, "idle", key, upload.uploadId(), 1, 100, "0".repeat(32), List.of(segment)));
+            session,
+            "idle",
+            key,
+            upload.uploadId(),
+            1,
+            100,
+            "0".repeat(32),
+            List.of(segment),
+            null));
   }
 
   @Test
@@ -178,9 +187,19 @@ class ObjectExpiryIT {
         "prefixes",
         expiring("a/"),
         expiring("e/"),
-        new RetentionRule("off", false, "b/", SECOND, null, 0, false, null),
+        new RetentionRule("off", false, "b/", SECOND, null, 0, false, null, null, null, false),
         new RetentionRule(
-            "young", true, "c/", Duration.ofDays(36_000).toMillis(), null, 0, false, null));
+            "young",
+            true,
+            "c/",
+            Duration.ofDays(36_000).toMillis(),
+            null,
+            0,
+            false,
+            null,
+            null,
+            null,
+            false));
 
     assertThat(sweep("prefixes")).extracting(ExpiredItem::key).containsExactly("a/1", "e/1");
     assertThat(liveVersions("prefixes")).isEqualTo(3);
@@ -192,7 +211,8 @@ class ObjectExpiryIT {
     List.of("during", "old").forEach(key -> catalog.put(session, "lagging", key));
     setRules(
         "lagging",
-        new RetentionRule("r", true, "", Duration.ofDays(1).toMillis(), null, 0, false, null));
+        new RetentionRule(
+            "r", true, "", Duration.ofDays(1).toMillis(), null, 0, false, null, null, null, false));
     catalog.sql("UPDATE clock_mark SET latest = now() + interval '10 days'");
     catalog.call(CatalogClockContract.CORRECT_TIMES, new CorrectTimes());
     catalog.sql("UPDATE object SET created = now() WHERE key = 'during'");
@@ -359,7 +379,9 @@ class ObjectExpiryIT {
           catalog.call(UPDATE_VERSION_ATTRIBUTES, replacing("locked", key, null, lock));
           catalog.put(session, "locked", key);
         });
-    setRules("locked", new RetentionRule("old", true, "", null, SECOND, 0, false, null));
+    setRules(
+        "locked",
+        new RetentionRule("old", true, "", null, SECOND, 0, false, null, null, null, false));
     assertThat(sweep("locked")).extracting(ExpiredItem::key).containsExactly("ended");
     assertThat(liveVersions("locked")).isEqualTo(5);
   }
@@ -377,7 +399,9 @@ class ObjectExpiryIT {
             plain.versionId(),
             plain.info().withAttributes(hold),
             plain.segments(),
-            plain.condition());
+            plain.condition(),
+            0,
+            null);
     assertThat(catalog.expectFailure(CatalogContract.COMMIT_OBJECT, held).text())
         .contains("no Object Lock");
     catalog.put(session, "unlocked", "k");
@@ -437,12 +461,16 @@ class ObjectExpiryIT {
   void deleteMarkerStaysUntilItHidesNothing() {
     createVersioned("markers");
     catalog.put(session, "markers", "k");
-    setRules("markers", new RetentionRule("r", true, "", SECOND, null, 0, true, null));
+    setRules(
+        "markers",
+        new RetentionRule("r", true, "", SECOND, null, 0, true, null, null, null, false));
     assertThat(sweep("markers")).extracting(ExpiredItem::kind).containsExactly(ExpiryKind.OBJECTS);
     assertThat(sweep("markers")).isEmpty();
 
     // The version is old, but became noncurrent only now.
-    setRules("markers", new RetentionRule("r", true, "", null, 3_600 * SECOND, 0, true, null));
+    setRules(
+        "markers",
+        new RetentionRule("r", true, "", null, 3_600 * SECOND, 0, true, null, null, null, false));
     assertThat(sweep("markers")).isEmpty();
 
     catalog.sql("UPDATE object SET created = created - interval '2 hours' WHERE marker");
@@ -467,7 +495,9 @@ class ObjectExpiryIT {
     }
     long thirdNewest =
         catalog.sql("SELECT seq FROM version WHERE key = 'many' ORDER BY seq DESC OFFSET 2");
-    setRules("history", new RetentionRule("r", true, "", null, SECOND, 2, false, null));
+    setRules(
+        "history",
+        new RetentionRule("r", true, "", null, SECOND, 2, false, null, null, null, false));
     acquireLease();
 
     assertThat(sweep("history")).hasSize(517);

@@ -152,7 +152,9 @@ final class JournalFakeOrigins {
                     "/" + id,
                     OriginLifecycle.READY,
                     incarnation(id),
-                    Instant.EPOCH))
+                    Instant.EPOCH,
+                    null,
+                    false))
             .toList());
   }
 
@@ -223,7 +225,12 @@ final class JournalFakeOrigins {
             Instant.EPOCH,
             null,
             null,
-            draining.contains(id) ? List.of(OriginState.DRAINING) : List.of())
+            draining.contains(id) ? List.of(OriginState.DRAINING) : List.of(),
+            null,
+            null,
+            null,
+            null,
+            false)
         .withHost(nodes.get(id), null);
   }
 

@@ -49,7 +49,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class RuntimeSettingsVerticleTest {
   private static final ChangeScanPolicy EMPTY_CHANGE =
-      new ChangeScanPolicy(null, null, null, null, null, null, null, null);
+      new ChangeScanPolicy(null, null, null, null, null, null, null, null, null, null);
 
   private final Map<String, PolicyRow> rows = new ConcurrentHashMap<>();
   private final BlockingQueue<Policies> published = new ArrayBlockingQueue<>(100);
@@ -64,7 +64,8 @@ class RuntimeSettingsVerticleTest {
     bus.handle(
         CatalogOriginContract.GET_CLUSTER,
         _ ->
-            Future.succeededFuture(new Cluster("0123456789abcdef".repeat(2), Instant.EPOCH, true)));
+            Future.succeededFuture(
+                new Cluster("0123456789abcdef".repeat(2), Instant.EPOCH, true, null)));
     bus.handle(
         CatalogPolicyContract.LIST_POLICY_ROWS,
         _ -> Future.succeededFuture(new PolicyRows(List.copyOf(rows.values()))));
@@ -117,7 +118,7 @@ class RuntimeSettingsVerticleTest {
   }
 
   private static ChangeScanPolicy interval(@Nullable Long ifVersion, long millis) {
-    return new ChangeScanPolicy(ifVersion, null, millis, null, null, null, null, null);
+    return new ChangeScanPolicy(ifVersion, null, millis, null, null, null, null, null, null, null);
   }
 
   @AfterEach
@@ -184,7 +185,8 @@ class RuntimeSettingsVerticleTest {
     var several =
         expectFailure(
             RuntimeSettingsContract.CHANGE_SCAN_POLICY,
-            new ChangeScanPolicy(null, null, null, 2.0, -1L, 0, null, List.of("NOT A BUCKET")));
+            new ChangeScanPolicy(
+                null, null, null, 2.0, -1L, 0, null, List.of("NOT A BUCKET"), null, null));
     assertThat(several.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
     assertThat(several.details())
         .containsOnlyKeys(
@@ -202,7 +204,15 @@ class RuntimeSettingsVerticleTest {
     request(
         RuntimeSettingsContract.CHANGE_HEAL_POLICY,
         new ChangeHealPolicy(
-            null, null, null, null, null, Map.of("standard_buckets", Priority.HIGH)));
+            null,
+            null,
+            null,
+            null,
+            null,
+            Map.of("standard_buckets", Priority.HIGH),
+            null,
+            null,
+            null));
     assertThat(remapped.poll(30, TimeUnit.SECONDS))
         .isEqualTo(new RemapPriorities(Priority.EMERGENCY, Priority.HIGH, Priority.HIGH));
   }

@@ -127,7 +127,8 @@ class AlertVerticleIT {
 
   private Future<NodeInfo> getNode(GetNode request) {
     return Future.succeededFuture(
-        new NodeInfo("node-1", "1", Instant.EPOCH, true, false, verticles, Map.of()));
+        new NodeInfo(
+            "node-1", "1", Instant.EPOCH, true, false, verticles, Map.of(), null, null, List.of()));
   }
 
   private Future<AggregatedSeries> aggregate(AggregateSeries request) {

@@ -109,7 +109,7 @@ class DegradedStatusAlertTest {
     }
     stub(RuntimeSettingsContract.GET_POLICIES, RestBusStubs.policies(RunState.RUNNING));
     stub(MemberContract.GET_NODE, node(null, new HostCondition(100 * GIB, false, null)));
-    stub(CatalogOriginContract.GET_CLUSTER, new Cluster("c".repeat(32), AT, false));
+    stub(CatalogOriginContract.GET_CLUSTER, new Cluster("c".repeat(32), AT, false, null));
     stub(OriginContract.LIST_ORIGINS, origins(HealthStatus.HEALTHY, MarkerState.OURS, null));
     stub(OriginFileReadContract.LIST_FILE_ORIGINS, new Origins(List.of()));
     stub(CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, UnconfiguredOrigins.NONE);
@@ -408,6 +408,11 @@ class DegradedStatusAlertTest {
         AT,
         null,
         safeMode,
-        List.of(flags));
+        List.of(flags),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 }

@@ -127,10 +127,11 @@ class AnalyticsControlVerticleTest {
     var grpc = new VerticleState("grpc", "", 1, "", false, "failed", "port in use");
     bus.publish(
         MemberContract.DEPLOYMENT_CHANGED,
-        new DeploymentState(true, false, List.of(grpc), Map.of()));
+        new DeploymentState(true, false, List.of(grpc), Map.of(), null));
     var health = client.get("/health").json();
     bus.publish(
-        MemberContract.DEPLOYMENT_CHANGED, new DeploymentState(true, false, List.of(), Map.of()));
+        MemberContract.DEPLOYMENT_CHANGED,
+        new DeploymentState(true, false, List.of(), Map.of(), null));
     assertThat(health.getString("status")).isEqualTo("degraded");
     assertThat(health.getJsonArray("failed_services").encode()).contains("grpc", "port in use");
   }

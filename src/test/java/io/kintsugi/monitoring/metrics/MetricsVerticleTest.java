@@ -9,6 +9,7 @@ import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.analytics.Aggregation;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
@@ -198,7 +199,12 @@ class MetricsVerticleTest {
         AT,
         null,
         null,
-        List.of(flags));
+        List.of(flags),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   private void deploy() {
@@ -438,7 +444,8 @@ class MetricsVerticleTest {
         MemberContract.GET_NODE,
         _ ->
             Future.succeededFuture(
-                new NodeInfo("node-1", "1", AT, true, false, verticles, Map.of())));
+                new NodeInfo(
+                    "node-1", "1", AT, true, false, verticles, Map.of(), null, null, List.of())));
     bus.handle(
         HealContract.STATUS,
         _ -> Future.succeededFuture(new SubsystemStatus("heal", RunState.STOPPED, AT, null)));

@@ -98,7 +98,7 @@ class MemberVerticleTest {
   void reportsDeployedVerticlesAndPorts() {
     bus.publish(
         MemberContract.DEPLOYMENT_CHANGED,
-        new DeploymentState(true, false, List.of(deployed("scan")), Map.of("s3", 9001)));
+        new DeploymentState(true, false, List.of(deployed("scan")), Map.of("s3", 9001), null));
     var node = getNode();
     assertThat(node.ready()).isTrue();
     assertThat(node.ports()).containsExactly(Map.entry("s3", 9001));
@@ -109,7 +109,7 @@ class MemberVerticleTest {
   void problemOfARunningVerticleIsShownUntilItRecovers() {
     bus.publish(
         MemberContract.DEPLOYMENT_CHANGED,
-        new DeploymentState(true, false, List.of(deployed("cache")), Map.of()));
+        new DeploymentState(true, false, List.of(deployed("cache")), Map.of(), null));
     bus.publish(MemberContract.SERVICE_PROBLEM_CHANGED, new ServiceProblem("cache", "read-only"));
     assertThat(getNode().verticles().getFirst().problem()).isEqualTo("read-only");
     bus.publish(MemberContract.SERVICE_PROBLEM_CHANGED, new ServiceProblem("cache", null));
@@ -135,7 +135,7 @@ class MemberVerticleTest {
         () -> client.runOnContext(() -> info.getNode(new GetNode())).verticles();
     bus.publish(
         MemberContract.DEPLOYMENT_CHANGED,
-        new DeploymentState(ready, false, List.of(deployed(name)), Map.of()));
+        new DeploymentState(ready, false, List.of(deployed(name)), Map.of(), null));
     await().until(() -> verticles.get().equals(List.of(deployed(name))));
 
     time.advance(Duration.ofMinutes(2));

@@ -4,6 +4,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.core.Secret;
+import io.kintsugi.testing.S3SettingsBuilder;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.InetAddress;
@@ -256,7 +257,7 @@ public final class ExternalS3Server implements AutoCloseable {
   }
 
   public static S3DriverSettings settings(URI endpoint, String prefix) {
-    return S3DriverSettings.of(
+    return S3SettingsBuilder.defaults(
         endpoint, BUCKET, prefix, new Secret(ACCESS_KEY), new Secret(SECRET_KEY));
   }
 

@@ -3,6 +3,7 @@ package io.kintsugi.storage.driver;
 import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.core.Secret;
+import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -52,7 +53,7 @@ public final class FakeS3 implements AutoCloseable {
   }
 
   public S3DriverSettings settings() {
-    return S3DriverSettings.of(
+    return S3SettingsBuilder.defaults(
         endpoint(), "b", "p/", new Secret(ACCESS_KEY), new Secret(SECRET_KEY));
   }
 

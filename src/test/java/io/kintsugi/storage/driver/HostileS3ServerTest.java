@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.kintsugi.common.config.TestCertificates;
-import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.core.Secret;
 import io.kintsugi.storage.driver.StorageDriver.Entry;
 import io.kintsugi.storage.driver.StorageDriver.Kind;
 import io.kintsugi.storage.driver.s3.S3Driver;
+import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
@@ -291,14 +291,16 @@ class HostileS3ServerTest {
                   .requestHandler(request -> request.response().end("ok"))
                   .listen(0, host));
       var settings =
-          S3DriverSettings.of(
+          S3SettingsBuilder.defaults(
               URI.create("https://" + host + ":" + tls.actualPort()),
               "b",
               "",
               new Secret("key"),
               new Secret("secret"));
       try (var untrusting = new S3Driver(vertx, settings);
-          var trusting = new S3Driver(vertx, settings.withCertificates(certificate))) {
+          var trusting =
+              new S3Driver(
+                  vertx, new S3SettingsBuilder(settings).withCertificates(certificate).build())) {
         assertFails(() -> untrusting.readSmall("x", 2), "misconfigured");
         if (host.equals("127.0.0.1")) {
           assertThat(trusting.readSmall("x", 2)).asString().isEqualTo("ok");

@@ -94,7 +94,9 @@ class HostileSftpServerTest {
                 null,
                 null,
                 knownHosts,
-                ConnectionPoolSettings.DEFAULT));
+                ConnectionPoolSettings.DEFAULT,
+                null,
+                null));
   }
 
   @AfterEach

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.storage.driver.s3.S3Driver;
+import io.kintsugi.testing.S3SettingsBuilder;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
@@ -34,9 +35,10 @@ class MinioDriverIT extends S3ServerConformance {
   @Test
   void completesMultipartUploadWithChecksums() throws Exception {
     var settings =
-        settings("checksums/")
+        new S3SettingsBuilder(settings("checksums/"))
             .withParts(5 << 20, 5 << 20)
-            .withChecksums(S3DriverSettings.ChecksumMode.ALWAYS);
+            .withChecksums(S3DriverSettings.ChecksumMode.ALWAYS)
+            .build();
     try (var checked = new S3Driver(vertx, settings)) {
       checked.createRoot();
       try (var file = checked.createNew("big", 6 << 20)) {

@@ -8,6 +8,7 @@ import io.kintsugi.common.s3client.S3HttpClient;
 import io.kintsugi.core.Secret;
 import io.kintsugi.e2e.RunningNode;
 import io.kintsugi.e2e.SharedNode;
+import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.http.HttpMethod;
 import java.io.IOException;
 import java.net.URI;
@@ -36,7 +37,7 @@ class S3GatewayDriverIT extends S3ServerConformance {
   }
 
   private static S3DriverSettings nodeSettings(String prefix) {
-    return S3DriverSettings.of(
+    return S3SettingsBuilder.defaults(
         URI.create(node.s3Url()),
         ExternalS3Server.BUCKET,
         prefix,

@@ -3,6 +3,7 @@ package io.kintsugi.storage.driver;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.storage.driver.s3.S3Driver;
+import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -49,7 +50,9 @@ class S3ProxyDriverIT extends DriverConformance {
 
   @Override
   StorageDriver newDriverWithSmallParts() {
-    return new S3Driver(vertx, server.settings(root + "/").withParts(5 << 20, 5 << 20));
+    return new S3Driver(
+        vertx,
+        new S3SettingsBuilder(server.settings(root + "/")).withParts(5 << 20, 5 << 20).build());
   }
 
   @Override
@@ -119,7 +122,12 @@ class S3ProxyDriverIT extends DriverConformance {
     driver.createRoot();
     var chunk = ByteBuffer.allocate(6 << 20);
     var now = Instant.now();
-    try (var parts = new S3Driver(vertx, server.settings(root + "/").withParts(5 << 20, 5 << 20));
+    try (var parts =
+            new S3Driver(
+                vertx,
+                new S3SettingsBuilder(server.settings(root + "/"))
+                    .withParts(5 << 20, 5 << 20)
+                    .build());
         var ours = parts.createNew("ours", 12 << 20);
         var theirs = parts.createNew("theirs", 12 << 20)) {
       ours.write(chunk.clear());

@@ -2,13 +2,13 @@ package io.kintsugi.storage.driver;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.contract.origin.OriginFinding;
 import io.kintsugi.contract.origin.OriginFinding.Status;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.storage.driver.s3.S3Driver;
+import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -60,7 +60,7 @@ class S3RetentionIT {
 
   private S3Driver open(boolean holdsShards, Duration clockOffset) throws DriverException {
     var settings =
-        S3DriverSettings.of(
+        S3SettingsBuilder.defaults(
             server.endpoint(),
             bucket,
             "p/",

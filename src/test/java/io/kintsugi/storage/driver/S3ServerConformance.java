@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.storage.driver.s3.S3Driver;
+import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -46,7 +47,8 @@ abstract class S3ServerConformance extends DriverConformance {
 
   @Override
   StorageDriver newDriverWithSmallParts() {
-    return new S3Driver(vertx, settings(root).withParts(5 << 20, 5 << 20));
+    return new S3Driver(
+        vertx, new S3SettingsBuilder(settings(root)).withParts(5 << 20, 5 << 20).build());
   }
 
   @Override

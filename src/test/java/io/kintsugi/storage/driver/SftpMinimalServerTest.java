@@ -76,7 +76,9 @@ class SftpMinimalServerTest {
             null,
             null,
             directory.resolve("known_hosts"),
-            ConnectionPoolSettings.DEFAULT));
+            ConnectionPoolSettings.DEFAULT,
+            null,
+            null));
   }
 
   @Test

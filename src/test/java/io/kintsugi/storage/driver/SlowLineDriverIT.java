@@ -9,6 +9,7 @@ import io.kintsugi.storage.driver.sftp.SftpSettings;
 import io.kintsugi.storage.driver.smb.SmbDriver;
 import io.kintsugi.storage.driver.smb.SmbSettings;
 import io.kintsugi.storage.driver.support.ConnectionPoolSettings;
+import io.kintsugi.testing.S3SettingsBuilder;
 import io.vertx.core.Vertx;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -38,8 +39,11 @@ class SlowLineDriverIT {
         var driver =
             new S3Driver(
                 vertx,
-                ExternalS3Server.settings(URI.create("http://127.0.0.1:" + line.port()), "root/")
-                    .withTimeout(TIMEOUT))) {
+                new S3SettingsBuilder(
+                        ExternalS3Server.settings(
+                            URI.create("http://127.0.0.1:" + line.port()), "root/"))
+                    .withTimeout(TIMEOUT)
+                    .build())) {
       assertTransfers(new S3Driver(vertx, server.settings("root/")), driver, line);
     } finally {
       vertx.close().await();
@@ -63,7 +67,9 @@ class SlowLineDriverIT {
               server.file("user"),
               null,
               Files.writeString(temp.resolve("line_hosts"), knownHosts),
-              ONE_CONNECTION);
+              ONE_CONNECTION,
+              null,
+              null);
       try (var driver = new SftpDriver(settings)) {
         assertTransfers(new SftpDriver(server.settings("root")), driver, line);
       }

@@ -148,7 +148,9 @@ public final class SshServer implements AutoCloseable {
         file("user"),
         null,
         file("known_hosts"),
-        ConnectionPoolSettings.DEFAULT);
+        ConnectionPoolSettings.DEFAULT,
+        null,
+        null);
   }
 
   public SftpSettings settings(String root, Duration timeout) {
@@ -162,7 +164,9 @@ public final class SshServer implements AutoCloseable {
         defaults.keyFile(),
         null,
         defaults.knownHosts(),
-        defaults.pool().withTimeout(timeout));
+        defaults.pool().withTimeout(timeout),
+        null,
+        null);
   }
 
   public SftpSettings withPassword(String root, String password) {
@@ -176,7 +180,9 @@ public final class SshServer implements AutoCloseable {
         null,
         null,
         defaults.knownHosts(),
-        defaults.pool());
+        defaults.pool(),
+        null,
+        null);
   }
 
   public SftpSettings withFiles(String root, Path keyFile, Path knownHosts) {
@@ -190,7 +196,9 @@ public final class SshServer implements AutoCloseable {
         keyFile,
         null,
         knownHosts,
-        defaults.pool());
+        defaults.pool(),
+        null,
+        null);
   }
 
   public void kill() {

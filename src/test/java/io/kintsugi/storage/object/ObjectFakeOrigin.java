@@ -29,6 +29,7 @@ import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.StreamTicket;
 import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.testing.ShardChecks;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -152,7 +153,7 @@ final class ObjectFakeOrigin {
     }
     var expected = ShardChecker.ExpectedShard.of(StoragePaths.parse(verify.name()).orElseThrow());
     var report =
-        ShardChecker.check(
+        ShardChecks.check(
             ShardChecker.Depth.DEEP, expected, KeyRing.of(ObjectFixture.KEY), file.getBytes());
     var verdict =
         failsVerification ? ShardStatus.CORRUPT : ShardStatus.valueOf(report.status().name());
@@ -192,7 +193,12 @@ final class ObjectFakeOrigin {
             Instant.EPOCH,
             null,
             null,
-            stalled ? List.of(OriginState.STALLED) : List.of())
+            stalled ? List.of(OriginState.STALLED) : List.of(),
+            null,
+            null,
+            null,
+            null,
+            false)
         .withHost(node, null);
   }
 

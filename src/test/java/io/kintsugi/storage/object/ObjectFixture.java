@@ -3,6 +3,7 @@ package io.kintsugi.storage.object;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.model.object.ByteRange;
+import io.kintsugi.contract.model.object.CopyOptions;
 import io.kintsugi.contract.model.object.EncryptionRequest;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
@@ -199,7 +200,11 @@ public final class ObjectFixture extends VerticleBase {
                 Map.of("cache-control", "no-cache"),
                 Map.of("owner", "ann"),
                 condition,
-                offer),
+                offer,
+                Map.of(),
+                null,
+                null,
+                null),
         body,
         BodyEnd.END);
   }
@@ -219,6 +224,7 @@ public final class ObjectFixture extends VerticleBase {
                 offer,
                 Map.of(),
                 EncryptionRequest.SSE_S3,
+                null,
                 null),
         body,
         BodyEnd.END);
@@ -238,7 +244,18 @@ public final class ObjectFixture extends VerticleBase {
         ObjectContract.PUT_OBJECT,
         (offer, _) ->
             new PutObject(
-                BUCKET, key, sizeBytes, null, Map.of(), Map.of(), WritePrecondition.NONE, offer),
+                BUCKET,
+                key,
+                sizeBytes,
+                null,
+                Map.of(),
+                Map.of(),
+                WritePrecondition.NONE,
+                offer,
+                Map.of(),
+                null,
+                null,
+                null),
         body,
         ending);
   }
@@ -246,7 +263,7 @@ public final class ObjectFixture extends VerticleBase {
   Future<PartStored> putPartAsync(String key, String uploadId, int number, Buffer body) {
     return sendRequest(
         ObjectContract.PUT_PART,
-        (offer, size) -> new PutPart(BUCKET, key, uploadId, number, size, offer),
+        (offer, size) -> new PutPart(BUCKET, key, uploadId, number, size, offer, null, null),
         body,
         BodyEnd.END);
   }
@@ -263,7 +280,11 @@ public final class ObjectFixture extends VerticleBase {
             Map.of(),
             Map.of(),
             WritePrecondition.NONE,
-            sink.offer());
+            sink.offer(),
+            Map.of(),
+            null,
+            null,
+            null);
     var response = env().bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request);
     send(sink, body, 0, BodyEnd.END);
     return pollUntil(abandonWhen, 1500)
@@ -346,7 +367,22 @@ public final class ObjectFixture extends VerticleBase {
   Future<ObjectStored> copyAsync(
       String from, String to, @Nullable WritePrecondition source, @Nullable ObjectInfo info) {
     var request =
-        new CopyObject(BUCKET, from, null, source, BUCKET, to, info, WritePrecondition.NONE, to);
+        new CopyObject(
+            BUCKET,
+            from,
+            null,
+            source,
+            BUCKET,
+            to,
+            info,
+            WritePrecondition.NONE,
+            to,
+            Map.of(),
+            List.of(),
+            CopyOptions.NONE,
+            null,
+            null,
+            null);
     return env().bus().request(ObjectContract.COPY_OBJECT, request);
   }
 

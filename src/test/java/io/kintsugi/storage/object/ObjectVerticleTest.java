@@ -15,6 +15,7 @@ import io.kintsugi.core.format.ShardDigest;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.kintsugi.testing.InMemoryCatalog;
+import io.kintsugi.testing.ShardChecks;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.time.Instant;
@@ -58,7 +59,7 @@ class ObjectVerticleTest extends ObjectTestBase {
         assertThat(file).hasSize((int) segment.shardBytes());
         var name = StoragePaths.parse(ObjectFixture.shardName(segment, location)).orElseThrow();
         var report =
-            ShardChecker.check(
+            ShardChecks.check(
                 ShardChecker.Depth.DEEP,
                 ShardChecker.ExpectedShard.of(name),
                 KeyRing.of(ObjectFixture.KEY),

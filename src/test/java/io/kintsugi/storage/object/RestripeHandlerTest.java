@@ -35,7 +35,7 @@ class RestripeHandlerTest extends ObjectTestBase {
   }
 
   private RestripeSegment restripeRequest(Segment segment) {
-    return new RestripeSegment(ObjectFixture.BUCKET, "k", segment.writeId(), segment, 7, 1);
+    return new RestripeSegment(ObjectFixture.BUCKET, "k", segment.writeId(), segment, 7, 1, null);
   }
 
   @Test

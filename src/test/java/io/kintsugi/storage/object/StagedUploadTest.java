@@ -40,7 +40,11 @@ class StagedUploadTest extends ObjectTestBase {
               Map.of(),
               Map.of(),
               WritePrecondition.NONE,
-              sink.offer());
+              sink.offer(),
+              Map.of(),
+              null,
+              null,
+              null);
       fixture.env().bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request);
       return fixture.pollUntil(() -> !sink.writeQueueFull(), 1500).map(sink);
     });

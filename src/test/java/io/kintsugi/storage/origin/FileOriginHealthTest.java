@@ -193,7 +193,8 @@ class FileOriginHealthTest {
     assertThat(
             fixture
                 .request(
-                    OriginFileReadContract.LIST_FILES.at("nas"), new ListFiles("", "", 10, true))
+                    OriginFileReadContract.LIST_FILES.at("nas"),
+                    new ListFiles("", "", 10, true, "", false, null, List.of()))
                 .files())
         .hasSize(2);
     assertThat(breaker("list")).isEqualTo("closed");
@@ -299,7 +300,11 @@ class FileOriginHealthTest {
                 .files())
         .extracting(file -> file.path())
         .containsExactly("d/");
-    assertThat(fixture.request(list, new ListFiles("in/locked", "", 9, false, "in")).unreadable())
+    assertThat(
+            fixture
+                .request(
+                    list, new ListFiles("in/locked", "", 9, false, "in", false, null, List.of()))
+                .unreadable())
         .extracting(unreadable -> unreadable.path())
         .containsExactly("");
   }
@@ -310,7 +315,8 @@ class FileOriginHealthTest {
     while (after != null) {
       var page =
           fixture.request(
-              OriginFileReadContract.LIST_FILES.at("nas"), new ListFiles("", after, max, true));
+              OriginFileReadContract.LIST_FILES.at("nas"),
+              new ListFiles("", after, max, true, "", false, null, List.of()));
       page.files().forEach(file -> found.add(file.path()));
       page.unreadable().forEach(entry -> unreadable.add(entry.path()));
       after = page.next();

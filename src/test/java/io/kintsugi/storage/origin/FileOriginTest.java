@@ -92,8 +92,9 @@ class FileOriginTest {
   }
 
   private static OriginDefinition definition(String id, Path path) {
-    return OriginDefinition.of(id, OriginKind.LOCAL, Map.of("path", path.toString()))
-        .withRole(OriginRole.FILES);
+    return OriginDefinition.of(id, OriginKind.LOCAL, Map.of("path", path.toString())).toBuilder()
+        .role(OriginRole.FILES)
+        .build();
   }
 
   private OriginView create(String id, Path path) throws Exception {
@@ -221,7 +222,8 @@ class FileOriginTest {
         UNAVAILABLE,
         () ->
             fixture.request(
-                OriginFileReadContract.LIST_FILES.at("nas"), new ListFiles("", "", 10, true)));
+                OriginFileReadContract.LIST_FILES.at("nas"),
+                new ListFiles("", "", 10, true, "", false, null, List.of())));
     assertThat(fixture.replace("nas").health()).isEqualTo(HealthStatus.HEALTHY);
     assertFails(NOT_FOUND, () -> find("a"));
     Files.delete(files);
@@ -236,11 +238,13 @@ class FileOriginTest {
     create("nas", files);
     var list = OriginFileReadContract.LIST_FILES.at("nas");
     for (boolean recursive : new boolean[] {true, false}) {
-      var below = new ListFiles("photos/2027", "", 9, recursive, "photos");
+      var below = new ListFiles("photos/2027", "", 9, recursive, "photos", false, null, List.of());
       assertThat(fixture.request(list, below).files()).isEmpty();
       assertFails(
           UNAVAILABLE,
-          () -> fixture.request(list, new ListFiles("fotos", "", 9, recursive, "fotos")),
+          () ->
+              fixture.request(
+                  list, new ListFiles("fotos", "", 9, recursive, "fotos", false, null, List.of())),
           "no directory fotos");
     }
     var find = OriginFileReadContract.FIND_FILE.at("nas");
@@ -326,7 +330,9 @@ class FileOriginTest {
             files.toString(),
             OriginLifecycle.READY,
             "i",
-            OriginFixture.CREATED));
+            OriginFixture.CREATED,
+            null,
+            false));
     fixture.origin("nas", "role", "files");
     assertFails(CONFLICT, fixture::start, "nas holds shards");
   }
@@ -355,7 +361,7 @@ class FileOriginTest {
       var page =
           fixture.request(
               OriginFileReadContract.LIST_FILES.at("nas"),
-              new ListFiles(listed, next, max, recursive));
+              new ListFiles(listed, next, max, recursive, "", false, null, List.of()));
       assertThat(page.files()).hasSizeLessThanOrEqualTo(max);
       page.files().stream().map(ListedFile::path).forEach(all::add);
       next = page.next();

@@ -78,7 +78,9 @@ final class FileSyncFixture implements AutoCloseable {
         OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
             OriginDefinition.of(kind, LabeledEnum.parse(OriginKind.class, kind), settings)
-                .withRole(OriginRole.FILES),
+                .toBuilder()
+                .role(OriginRole.FILES)
+                .build(),
             new OriginCredentials(credentials)));
   }
 
@@ -165,7 +167,7 @@ final class FileSyncFixture implements AutoCloseable {
 
   /// Copies a file to an origin that lacks it.
   void copy(String from, String to, String path) throws Exception {
-    sync(from, to, path, new ExpectedTarget(null, "", false));
+    sync(from, to, path, new ExpectedTarget(null, "", false, false));
   }
 
   void repair(String kind, String path) throws Exception {

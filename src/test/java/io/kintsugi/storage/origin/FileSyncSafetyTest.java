@@ -107,9 +107,9 @@ class FileSyncSafetyTest {
     start();
     Files.write(path("source"), FileSyncTest.random(1, BYTES));
     Files.write(path("target"), FileSyncTest.random(2, BYTES));
-    syncClient.expectedTarget = new ExpectedTarget(null, "", false);
+    syncClient.expectedTarget = new ExpectedTarget(null, "", false, false);
     FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("target", "source", NAME));
-    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", false);
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", false, false);
     Files.write(path("target"), FileSyncTest.random(3, BYTES));
     FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("target", "source", NAME));
     assertThat(Files.readAllBytes(path("target"))).isEqualTo(FileSyncTest.random(3, BYTES));
@@ -144,7 +144,7 @@ class FileSyncSafetyTest {
       corrupt[BYTES / 2] ^= 1;
       Files.write(path("source"), source);
       Files.write(path("target"), corrupt);
-      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true);
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true, false);
       var result = syncClient.sync("target", "source", NAME, trust);
       assertFilesEqual();
       var quarantined =
@@ -154,12 +154,14 @@ class FileSyncSafetyTest {
     }
     var page =
         fixture.request(
-            OriginFileReadContract.LIST_FILES.at("target"), new ListFiles("", "", 100, true));
+            OriginFileReadContract.LIST_FILES.at("target"),
+            new ListFiles("", "", 100, true, "", false, null, List.of()));
     assertThat(page.files()).extracting(ListedFile::path).containsExactly(NAME);
     assertThat(page.next()).isNull();
     var flat =
         fixture.request(
-            OriginFileReadContract.LIST_FILES.at("target"), new ListFiles("", "", 100, false));
+            OriginFileReadContract.LIST_FILES.at("target"),
+            new ListFiles("", "", 100, false, "", false, null, List.of()));
     assertThat(flat.files()).extracting(ListedFile::path).containsExactly("films/");
     for (var directory : new String[] {".kintsugi-recipes", ".kintsugi-quarantine"}) {
       try (var names = Files.list(fixture.root("target").resolve(directory))) {
@@ -173,7 +175,7 @@ class FileSyncSafetyTest {
               fixture
                   .request(
                       OriginFileReadContract.LIST_FILES.at("target"),
-                      new ListFiles(directory, "", 9, true))
+                      new ListFiles(directory, "", 9, true, "", false, null, List.of()))
                   .files())
           .isEmpty();
     }
@@ -187,7 +189,7 @@ class FileSyncSafetyTest {
     for (int seed : new int[] {2, 3, 2}) {
       Files.write(path("target"), FileSyncTest.random(seed, BYTES));
       Files.setLastModifiedTime(path("target"), FileTime.fromMillis(1_000_000_000_000L));
-      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true);
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true, false);
       syncClient.sync("target", "source", NAME, IndexTrust.SOURCE_ONLY);
       assertFilesEqual();
     }
@@ -220,7 +222,7 @@ class FileSyncSafetyTest {
     for (boolean quarantine : new boolean[] {false, true}) {
       Files.write(path("source"), FileSyncTest.random(quarantine ? 1 : 2, BYTES));
       Files.write(path("target"), FileSyncTest.random(3, BYTES));
-      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", quarantine);
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", quarantine, false);
       flushed.clear();
       syncClient.sync("target", "source", NAME);
     }
@@ -234,11 +236,11 @@ class FileSyncSafetyTest {
     start();
     Files.write(path("source"), FileSyncTest.random(1, BYTES));
     Files.delete(path("target").getParent());
-    syncClient.expectedTarget = new ExpectedTarget(null, "films", false);
+    syncClient.expectedTarget = new ExpectedTarget(null, "films", false, false);
     FileSyncTest.assertFails(
         FailureCode.NOT_FOUND, () -> syncClient.sync("target", "source", NAME));
     assertThat(path("target").getParent()).doesNotExist();
-    syncClient.expectedTarget = new ExpectedTarget(null, "", false);
+    syncClient.expectedTarget = new ExpectedTarget(null, "", false, false);
     syncClient.sync("target", "source", NAME);
     assertFilesEqual();
     Files.delete(path("target"));
@@ -311,7 +313,7 @@ class FileSyncSafetyTest {
     start();
     var link = rotLinkedTarget();
     var old = Files.readAllBytes(link);
-    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", false);
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", false, false);
 
     syncClient.sync("target", "source", NAME, IndexTrust.SOURCE_ONLY);
 
@@ -442,7 +444,7 @@ class FileSyncSafetyTest {
         path.endsWith("target") ? FileSyncTest.driverWithoutTags(path) : new LocalDriver(path));
     Files.delete(path("target").getParent());
     Files.setAttribute(path("source").getParent(), "unix:mode", 06777);
-    syncClient.expectedTarget = new ExpectedTarget(null, "", false);
+    syncClient.expectedTarget = new ExpectedTarget(null, "", false, false);
     for (var content : List.of("new", "updated")) {
       Files.setAttribute(Files.writeString(path("source"), content), "unix:mode", 06777);
 
@@ -450,7 +452,7 @@ class FileSyncSafetyTest {
 
       assertThat(Files.getAttribute(path("target"), "unix:mode")).isEqualTo(0100777);
       Files.setAttribute(path("target"), "unix:mode", 06777);
-      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", false);
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", false, false);
     }
   }
 
@@ -484,7 +486,7 @@ class FileSyncSafetyTest {
     Files.write(fixture.root("target").resolve("outside"), secret);
     Files.createSymbolicLink(path("target"), Path.of("../outside"));
     Files.write(path("source"), swapFirstChunks(secret));
-    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "films", false);
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "films", false, false);
 
     FileSyncTest.assertFails(
         FailureCode.NOT_FOUND, () -> syncClient.sync("target", "source", NAME));
@@ -521,7 +523,7 @@ class FileSyncSafetyTest {
   void syncOfAPreviousLeaseHolderDoesNotRecreateADeletedFile() throws Exception {
     start();
     Files.write(path("source"), FileSyncTest.random(1, 100));
-    syncClient.expectedTarget = new ExpectedTarget(null, "", false);
+    syncClient.expectedTarget = new ExpectedTarget(null, "", false, false);
     fixture.treeWriterEpoch = 2;
 
     FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("target", "source", NAME));

@@ -132,7 +132,9 @@ class OriginDirectoryTest {
             "/b",
             OriginLifecycle.READY,
             "0".repeat(16),
-            OriginFixture.CREATED));
+            OriginFixture.CREATED,
+            null,
+            false));
     putPeer(definition("b-disk", OriginKind.LOCAL), 0, 60_000);
 
     fixture.start();
@@ -206,8 +208,8 @@ class OriginDirectoryTest {
     var first = fixture.origin("disk").start();
     Files.createDirectories(fixture.root("mine"));
     Files.createDirectories(fixture.root("theirs"));
-    var mine = definition("mine", OriginKind.LOCAL).withRole(OriginRole.FILES);
-    var theirs = definition("theirs", OriginKind.LOCAL).withRole(OriginRole.FILES);
+    var mine = definition("mine", OriginKind.LOCAL).toBuilder().role(OriginRole.FILES).build();
+    var theirs = definition("theirs", OriginKind.LOCAL).toBuilder().role(OriginRole.FILES).build();
     fixture.request(
         OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(mine, OriginCredentials.NONE));
     await().until(() -> Files.exists(directory.resolve("data/file-origins")));

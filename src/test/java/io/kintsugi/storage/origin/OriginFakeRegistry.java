@@ -139,7 +139,9 @@ final class OriginFakeRegistry {
                 row.path(),
                 OriginLifecycle.REMOVED,
                 row.incarnation(),
-                row.created()));
+                row.created(),
+                null,
+                false));
     return Future.succeededFuture(new OriginDropped(segments));
   }
 

@@ -210,7 +210,9 @@ public final class OriginFixture {
             request.incarnation(),
             row == null || !row.incarnation().equals(request.incarnation())
                 ? CREATED
-                : row.created());
+                : row.created(),
+            null,
+            false);
     rows.put(request.originId(), saved);
     saves.add(request.originId() + " " + request.state());
     return Future.succeededFuture(saved);
@@ -281,7 +283,9 @@ public final class OriginFixture {
         OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
             OriginDefinition.of(id, OriginKind.LOCAL, Map.of("path", root(id).toString()))
-                .withRole(OriginRole.FILES),
+                .toBuilder()
+                .role(OriginRole.FILES)
+                .build(),
             OriginCredentials.NONE));
   }
 
@@ -513,7 +517,7 @@ public final class OriginFixture {
   ShardFinding verify(String id, ShardFiles shards, int index, VerifyDepth depth) throws Exception {
     return request(
         OriginContract.VERIFY_SHARD.at(id),
-        new VerifyShard(shards.name(index).path(), incarnation(id), depth));
+        new VerifyShard(shards.name(index).path(), incarnation(id), depth, null));
   }
 
   ShardFinding verify(

@@ -62,7 +62,9 @@ class OriginLocationTest {
 
   private void create(String id, OriginRole role, Path path) throws Exception {
     create(
-        OriginDefinition.of(id, OriginKind.LOCAL, Map.of("path", path.toString())).withRole(role));
+        OriginDefinition.of(id, OriginKind.LOCAL, Map.of("path", path.toString())).toBuilder()
+            .role(role)
+            .build());
   }
 
   private void change(String id, Map<String, String> settings) throws Exception {

@@ -342,7 +342,9 @@ class OriginRegistryTest {
             "/dead",
             OriginLifecycle.READY,
             "9".repeat(16),
-            OriginFixture.CREATED);
+            OriginFixture.CREATED,
+            null,
+            false);
     fixture.rows.put("disk-9", dead);
     fixture.origin("disk-1").start();
     fixture.registry.usages.put("disk-9", new SpaceUsage(300, 0, 3));
@@ -426,7 +428,7 @@ class OriginRegistryTest {
         () -> fixture.request(OriginContract.PLACE_SHARDS, request),
         "min_healthy_backends");
     var repair =
-        new PlacementRequest(1, List.of(), PlacementStrategy.ROUND_ROBIN, 10, 0, null, true);
+        new PlacementRequest(1, List.of(), PlacementStrategy.ROUND_ROBIN, 10, 0, null, true, null);
     assertThat(fixture.request(OriginContract.PLACE_SHARDS, repair).origins()).hasSize(1);
     assertFails(
         INVALID_REQUEST,

@@ -423,7 +423,9 @@ class OriginVerticleTest {
         fixture.root("disk-1").toString(),
         state,
         incarnation,
-        OriginFixture.CREATED);
+        OriginFixture.CREATED,
+        null,
+        false);
   }
 
   private void writeMarker(byte[] marker) throws Exception {

@@ -311,7 +311,12 @@ public final class FakeFileOrigins {
         AT,
         origin.health == HealthStatus.UNHEALTHY ? "unplugged" : null,
         null,
-        origin.stalled ? List.of(OriginState.STALLED) : List.of());
+        origin.stalled ? List.of(OriginState.STALLED) : List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   InMemoryOrigin add(String id) {
@@ -404,13 +409,14 @@ public final class FakeFileOrigins {
     for (var name : names) {
       if (Utf8Order.compare(name, request.after()) > 0) {
         if (page.size() == request.max()) {
-          return new FilePage(page, page.getLast().path(), unreadableDirectories(origin, prefix));
+          return new FilePage(
+              page, page.getLast().path(), unreadableDirectories(origin, prefix), List.of());
         }
         var file = origin.files.get(prefix + name);
         page.add(new ListedFile(name, file == null ? null : file.fingerprint()));
       }
     }
-    return new FilePage(page, null, unreadableDirectories(origin, prefix));
+    return new FilePage(page, null, unreadableDirectories(origin, prefix), List.of());
   }
 
   private static List<UnreadablePath> unreadableDirectories(InMemoryOrigin origin, String prefix) {

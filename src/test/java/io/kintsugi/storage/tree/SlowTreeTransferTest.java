@@ -231,7 +231,9 @@ class SlowTreeTransferTest {
   private Upload startUpload(String key) {
     return caller.runOnContext(() -> {
       var sink = env.streams().offer();
-      var request = new PutEntry("t", key, content.length(), WritePrecondition.NONE, sink.offer());
+      var request =
+          new PutEntry(
+              "t", key, content.length(), WritePrecondition.NONE, null, sink.offer(), null, null);
       var stored = env.bus().requestWithBody(sink, TreeWriteContract.PUT_ENTRY, request);
       return sink.write(content.slice(0, FIRST_FRAME_BYTES)).map(new Upload(sink, stored));
     });

@@ -112,10 +112,12 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     for (int i = 0; i < 9; i++) {
       a.put("k" + i, "text " + i);
     }
-    var checkpoint = new SourceProgress("a", "", "k5", false, 6, 36, 36, 0, 0, null);
+    var checkpoint =
+        new SourceProgress("a", "", "k5", false, 6, 36, 36, 0, 0, null, List.of(), List.of());
     maintenance.verifications.put(
         "b-1",
-        new Verification("b-1", fakes.env.join().clock().instant(), null, List.of(checkpoint)));
+        new Verification(
+            "b-1", fakes.env.join().clock().instant(), null, List.of(checkpoint), null));
     createTree(OFF, new Source("a", "", 10));
     awaitCondition(() -> {
       var current = status().verification();

@@ -106,7 +106,9 @@ class TreeVerticleTest {
             TestVerticles.federation(
                 new JsonObject().put("hashBytesPerSecond", 0L).put("stallTimeoutMillis", 2_000L)))
         .await();
-    request(TreeContract.PUT_TREE, new PutTree("b-1", List.of(sources), conflicts, null));
+    request(
+        TreeContract.PUT_TREE,
+        new PutTree("b-1", List.of(sources), conflicts, null, false, null, null, false, List.of()));
   }
 
   private <Q extends Record, A extends Record> A request(RpcMethod<Q, A> call, Q request) {
@@ -674,7 +676,16 @@ class TreeVerticleTest {
         () ->
             request(
                 TreeContract.PUT_TREE,
-                new PutTree("b-2", List.of(new Source("x", "", 1)), ConflictPolicy.PRIORITY, null)),
+                new PutTree(
+                    "b-2",
+                    List.of(new Source("x", "", 1)),
+                    ConflictPolicy.PRIORITY,
+                    null,
+                    false,
+                    null,
+                    null,
+                    false,
+                    List.of())),
         "role=files, not x");
     request(TreeContract.DELETE_TREE, new DeleteTree("b-1"));
     assertFails(FailureCode.NOT_FOUND, () -> list("", null, null, 1), "b-1");

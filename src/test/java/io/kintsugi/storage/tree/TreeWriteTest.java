@@ -121,7 +121,7 @@ class TreeWriteTest {
               .requestWithBody(
                   sink,
                   TreeWriteContract.PUT_ENTRY,
-                  new PutEntry("t", key, bytes.length, condition, sink.offer()));
+                  new PutEntry("t", key, bytes.length, condition, null, sink.offer(), null, null));
       for (int at = 0; at < bytes.length; at += 200_000) {
         sink.write(
             Buffer.buffer(Arrays.copyOfRange(bytes, at, Math.min(at + 200_000, bytes.length))));
@@ -142,7 +142,8 @@ class TreeWriteTest {
     assertThatThrownBy(() ->
             caller.runOnContext(() -> {
               var sink = env.streams().offer();
-              var request = new PutEntry("t", "k", 3, WritePrecondition.NONE, sink.offer());
+              var request =
+                  new PutEntry("t", "k", 3, WritePrecondition.NONE, null, sink.offer(), null, null);
               var stored = env.bus().requestWithBody(sink, TreeWriteContract.PUT_ENTRY, request);
               sink.write(Buffer.buffer("old"));
               sink.end();
@@ -458,7 +459,10 @@ class TreeWriteTest {
         "Tree t already modifies the files in b:in/deeper",
         "tree-overlap",
         "hint");
-    request(TreeContract.PUT_TREE, new PutTree("u", inner, ConflictPolicy.PRIORITY, null));
+    request(
+        TreeContract.PUT_TREE,
+        new PutTree(
+            "u", inner, ConflictPolicy.PRIORITY, null, false, null, null, false, List.of()));
     request(TreeContract.PUT_TREE, tree("t", true));
     request(TreeContract.PUT_TREE, tree("t", false));
     request(
@@ -482,7 +486,10 @@ class TreeWriteTest {
                     "u", nested, ConflictPolicy.PRIORITY, null, true, 2, null, false, List.of())),
         "sources[1]",
         "is nested in another source");
-    request(TreeContract.PUT_TREE, new PutTree("u", nested, ConflictPolicy.PRIORITY, null));
+    request(
+        TreeContract.PUT_TREE,
+        new PutTree(
+            "u", nested, ConflictPolicy.PRIORITY, null, false, null, null, false, List.of()));
   }
 
   @Test

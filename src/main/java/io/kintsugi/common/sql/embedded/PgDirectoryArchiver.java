@@ -33,15 +33,6 @@ public final class PgDirectoryArchiver {
     home = PgHome.open(dataDir);
   }
 
-  /// Sets the database aside and returns its new path, or null if there is none.
-  public @Nullable Path setAside(Instant now) throws IOException {
-    var target = chooseTarget(now);
-    if (target != null) {
-      moveTo(target);
-    }
-    return target;
-  }
-
   /// Returns an unused path for the database, or null if its directory is missing or empty.
   public @Nullable Path chooseTarget(Instant now) throws IOException {
     if (home.isDatabaseDirEmpty()) {

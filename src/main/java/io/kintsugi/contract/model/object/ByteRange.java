@@ -33,8 +33,7 @@ public record ByteRange(@Nullable Long first, @Nullable Long last, @Nullable Lon
         && (last == null || last >= first)) {
       start = first;
     } else {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "Invalid range: specify either 0 <= start <= end or a suffix length");
     }
     if (start >= sizeBytes) {

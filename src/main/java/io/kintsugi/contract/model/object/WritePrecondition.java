@@ -27,8 +27,7 @@ public record WritePrecondition(
   /// because an ETag there would meet a policy against overwriting and still overwrite.
   public static WritePrecondition parse(@Nullable String ifMatch, @Nullable String ifNoneMatch) {
     if (ifNoneMatch != null && !unquote(ifNoneMatch).equals("*")) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "If-None-Match on a write accepts only the value *.");
+      throw KintsugiException.invalid("If-None-Match on a write accepts only the value *.");
     }
     return new WritePrecondition(
         ifMatch == null ? null : unquote(ifMatch), ifNoneMatch == null ? null : "*");

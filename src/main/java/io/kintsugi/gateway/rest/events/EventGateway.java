@@ -4,7 +4,6 @@ import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.node.MemberContract;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.support.RestRoute;
@@ -112,19 +111,18 @@ public final class EventGateway {
   private EventClient.Ticket admit(HttpServerRequest request, Principal caller) {
     SameOriginPolicy.require(request);
     if (stopping) {
-      throw KintsugiException.of(FailureCode.UNAVAILABLE, "The node is stopping");
+      throw KintsugiException.unavailable("The node is stopping");
     }
     if (clientCount() >= maxClients) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE, "This node already serves " + maxClients + " event clients");
+      throw KintsugiException.unavailable(
+          "This node already serves " + maxClients + " event clients");
     }
     if (!AccessPolicy.allows(caller, Permission.ADMIN)
         && Stream.concat(webSockets.clients(), bridge.clients())
                 .filter(client -> client.user().equals(caller.user()))
                 .count()
             >= MAX_CLIENTS_PER_USER) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
+      throw KintsugiException.unavailable(
           "A user can have at most " + MAX_CLIENTS_PER_USER + " event clients");
     }
     var credential = authenticator.credentialOf(request);

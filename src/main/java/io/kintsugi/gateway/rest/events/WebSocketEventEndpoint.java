@@ -2,7 +2,6 @@ package io.kintsugi.gateway.rest.events;
 
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.support.RestRequest;
@@ -34,9 +33,7 @@ final class WebSocketEventEndpoint {
   Future<RestResponse> upgrade(RestRequest httpRequest) {
     var request = httpRequest.http().pause();
     if (!request.canUpgradeToWebSocket()) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "This path is a WebSocket. Connect with a WebSocket client.");
+      throw KintsugiException.invalid("This path is a WebSocket. Connect with a WebSocket client.");
     }
     var ticket = admission.admit(request, requireNonNull(httpRequest.principal()));
     return request

@@ -8,7 +8,6 @@ import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.Message;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.BuildVersion;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.LogThrottle;
@@ -91,10 +90,10 @@ final class GrpcCallDispatcher {
     var health = new HealthResource(env, BuildVersion.TEXT);
     routes =
         Stream.of(
-                new SystemResource(env).routes(),
+                new SystemResource(env.bus()).routes(),
                 scans.routes(),
-                new HealResource(env).routes(),
-                new PolicyResource(env).routes(),
+                new HealResource(env.bus()).routes(),
+                new PolicyResource(env.bus()).routes(),
                 new RetentionResource(env).routes(),
                 health.routes(),
                 new MetricsResource(env, health).routes())
@@ -194,9 +193,7 @@ final class GrpcCallDispatcher {
         .future()
         .recover(cause ->
             Future.failedFuture(
-                KintsugiException.of(
-                        FailureCode.INVALID_REQUEST,
-                        "The request message is missing, malformed or too large")
+                KintsugiException.invalid("The request message is missing, malformed or too large")
                     .withCause(cause)));
   }
 

@@ -7,7 +7,6 @@ import com.google.protobuf.ListValue;
 import com.google.protobuf.Message;
 import com.google.protobuf.Value;
 import com.google.protobuf.util.JsonFormat;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -35,8 +34,7 @@ final class ProtoJsonMapper {
   static JsonObject toJson(Message message) throws KintsugiException {
     var unknown = message.getUnknownFields().asMap().keySet();
     if (!unknown.isEmpty()) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "%s has no field number %d in this version of Kintsugi"
               .formatted(message.getDescriptorForType().getName(), unknown.iterator().next()));
     }

@@ -60,8 +60,7 @@ final class ScanProgressStreams {
         watch
             .done()
             .tryFail(
-                KintsugiException.of(
-                    FailureCode.UNAVAILABLE, "The connection is closing. Call WatchScan again."));
+                KintsugiException.unavailable("The connection is closing. Call WatchScan again."));
       }
     }
   }

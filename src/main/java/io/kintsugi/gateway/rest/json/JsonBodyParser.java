@@ -68,18 +68,16 @@ public final class JsonBodyParser {
     } catch (StreamConstraintsException e) {
       // Jackson appends the name of its setting.
       var limit = e.getOriginalMessage().replaceAll(", from `[^`]*`", "");
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is too complex: " + limit);
+      throw KintsugiException.invalid("The body is too complex: " + limit);
     } catch (JsonProcessingException e) {
       throw syntaxError(e);
     } catch (IOException e) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not UTF-8 encoded JSON")
-          .withCause(e);
+      throw KintsugiException.invalid("The body is not UTF-8 encoded JSON").withCause(e);
     }
     if (tree instanceof JsonObject object) {
       return object;
     }
-    throw KintsugiException.of(
-        FailureCode.INVALID_REQUEST, "The body must be a JSON object, not " + describe(tree));
+    throw KintsugiException.invalid("The body must be a JSON object, not " + describe(tree));
   }
 
   /// Wraps a map or list in its Vert.x type.
@@ -110,7 +108,7 @@ public final class JsonBodyParser {
         e.getOriginalMessage().replaceAll("(?s) \\((start marker|code |for Object|for root).*", "");
     var location = e.getLocation();
     if (location == null || location.getLineNr() < 1) {
-      return KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not JSON: " + message);
+      return KintsugiException.invalid("The body is not JSON: " + message);
     }
     return new KintsugiException(
         FailureCode.INVALID_REQUEST,

@@ -3,10 +3,8 @@ package io.kintsugi.gateway.rest.support;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.vertx.core.json.JsonObject;
-import java.time.Instant;
 import java.util.Map;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 
 /// The public JSON form of an alert.
 public final class AlertJson {
@@ -27,24 +25,20 @@ public final class AlertJson {
         .put("labels", labels(alert.labels()))
         .put("value", alert.value())
         .put("no_data", alert.noData())
-        .put("clear_since", time(alert.clearSince()))
+        .put("clear_since", ResponseEnvelope.timeOrNull(alert.clearSince()))
         .put("silenced_by", alert.silencedBy())
         .put("inhibited_by", alert.inhibitedBy())
         .put("acknowledged", alert.acknowledgedAt() != null)
-        .put("acknowledged_at", time(alert.acknowledgedAt()))
+        .put("acknowledged_at", ResponseEnvelope.timeOrNull(alert.acknowledgedAt()))
         .put("acknowledged_by", alert.acknowledgedBy())
-        .put("created_at", time(alert.createdAt()))
-        .put("fired_at", time(alert.firedAt()))
-        .put("resolved_at", time(alert.resolvedAt()))
+        .put("created_at", ResponseEnvelope.timeOrNull(alert.createdAt()))
+        .put("fired_at", ResponseEnvelope.timeOrNull(alert.firedAt()))
+        .put("resolved_at", ResponseEnvelope.timeOrNull(alert.resolvedAt()))
         .put("resolved_by", alert.resolvedBy());
   }
 
   /// Returns the labels sorted by name.
   public static JsonObject labels(Map<String, String> labels) {
     return new JsonObject(new TreeMap<String, Object>(labels));
-  }
-
-  public static @Nullable String time(@Nullable Instant time) {
-    return time == null ? null : ResponseEnvelope.time(time);
   }
 }

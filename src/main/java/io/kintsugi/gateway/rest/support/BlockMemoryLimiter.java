@@ -1,7 +1,6 @@
 package io.kintsugi.gateway.rest.support;
 
 import io.kintsugi.common.transfer.FairQueue;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -143,10 +142,7 @@ public final class BlockMemoryLimiter {
     context.request().resume();
     rejectHandler.accept(
         context,
-        KintsugiException.of(
-                FailureCode.UNAVAILABLE,
-                "Too many concurrent block requests",
-                FailureReason.SLOW_DOWN)
+        KintsugiException.unavailable("Too many concurrent block requests", FailureReason.SLOW_DOWN)
             .withDetails(
                 Map.of(
                     "limit_bytes",

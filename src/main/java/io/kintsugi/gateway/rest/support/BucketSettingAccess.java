@@ -127,8 +127,7 @@ public final class BucketSettingAccess {
     if (BucketAccessRules.DEFAULT.decide(request, null) == AccessDecision.DENIED_BY_DEFAULT) {
       throw AccessPolicy.denied(action.level(), bucket);
     }
-    throw KintsugiException.of(
-        FailureCode.FORBIDDEN, "You are denied " + action.policyName() + " in " + bucket);
+    throw KintsugiException.forbidden("You are denied " + action.policyName() + " in " + bucket);
   }
 
   /// Throws FORBIDDEN for a writer, whom S3 only tells whether the bucket exists.

@@ -138,7 +138,11 @@ public final class CidBlockStore {
             Map.of(),
             Map.of(),
             WritePrecondition.NONE,
-            sink.offer());
+            sink.offer(),
+            Map.of(),
+            null,
+            null,
+            null);
     var stored = env.bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request);
     if (bytes.length() > 0) {
       // The block is small and already in memory, so backpressure would save nothing.
@@ -190,7 +194,7 @@ public final class CidBlockStore {
     source.endHandler(_ -> done.tryComplete(content));
     source.handler(content::appendBuffer);
     onAbandoned.accept(() -> {
-      var failure = KintsugiException.of(FailureCode.CANCELLED, "The client disconnected");
+      var failure = KintsugiException.cancelled("The client disconnected");
       if (done.tryFail(failure)) {
         source.cancel(failure);
       }
@@ -222,8 +226,7 @@ public final class CidBlockStore {
   /// Reports a missing system bucket or key as a missing block.
   private static Throwable mapNotFound(Cid cid, Throwable cause) {
     return KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
-        ? KintsugiException.of(
-            FailureCode.NOT_FOUND, "Block " + cid.toBase32() + " not found", FailureReason.BLOCK)
+        ? KintsugiException.notFound("Block " + cid.toBase32() + " not found", FailureReason.BLOCK)
         : cause;
   }
 

@@ -93,12 +93,11 @@ public final class PoolJsonMapper {
   }
 
   public static JsonObject toJson(DrainView drain) {
-    var startedAt = drain.startedAt();
     return new JsonObject()
         .put("id", drain.originId())
         .put("state", drain.state().label())
         .put("blocked_reason", drain.blockedReason())
-        .put("started_at", startedAt == null ? null : ResponseEnvelope.time(startedAt))
+        .put("started_at", ResponseEnvelope.timeOrNull(drain.startedAt()))
         .put("segments_left", drain.segmentsLeft())
         .put("bytes_left", drain.bytesLeft())
         .put("moved", drain.movedSegments())
@@ -108,11 +107,10 @@ public final class PoolJsonMapper {
   public static JsonObject toJson(RebalanceView view) {
     var fill = new JsonObject();
     new TreeMap<>(view.utilization()).forEach(fill::put);
-    var startedAt = view.startedAt();
     return new JsonObject()
         .put("state", view.state().label())
         .put("origin", view.originId())
-        .put("started_at", startedAt == null ? null : ResponseEnvelope.time(startedAt))
+        .put("started_at", ResponseEnvelope.timeOrNull(view.startedAt()))
         .put("moved", view.movedSegments())
         .put("bytes_moved", view.movedBytes())
         .put("fill", fill);
@@ -238,7 +236,12 @@ public final class PoolJsonMapper {
             Instant.EPOCH,
             origin.reason(),
             null,
-            List.of(OriginState.MISCONFIGURED));
+            List.of(OriginState.MISCONFIGURED),
+            null,
+            null,
+            null,
+            null,
+            false);
     return toJson(state)
         .put("kind", kind == null ? null : kind.label())
         .put("role", role(origin.holdsFiles()));

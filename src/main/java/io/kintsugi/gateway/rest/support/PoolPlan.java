@@ -13,7 +13,6 @@ import io.kintsugi.contract.origin.OriginCapacityContract.PoolSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
@@ -142,7 +141,7 @@ public record PoolPlan(PoolCapacity pool, List<LayoutPlan> layouts, boolean data
         .replace()
         .forEach((id, sizeBytes) -> {
           if (change.remove().contains(id)) {
-            throw invalid("Cannot both remove and replace origin " + id);
+            throw KintsugiException.invalid("Cannot both remove and replace origin " + id);
           }
           var old = require(origins.get(id), id);
           var state = old.state();
@@ -180,21 +179,17 @@ public record PoolPlan(PoolCapacity pool, List<LayoutPlan> layouts, boolean data
             .distinct()
             .toList();
     if (nodes.size() > 1) {
-      throw invalid("Name the node of each new disk: a new one, or " + String.join(", ", nodes));
+      throw KintsugiException.invalid(
+          "Name the node of each new disk: a new one, or " + String.join(", ", nodes));
     }
     return nodes.isEmpty() ? null : nodes.getFirst();
   }
 
   private static OriginSpace require(@Nullable OriginSpace origin, String id) {
     if (origin == null) {
-      throw KintsugiException.of(
-          FailureCode.NOT_FOUND, "The pool has no origin " + id, FailureReason.ORIGIN);
+      throw KintsugiException.notFound("The pool has no origin " + id, FailureReason.ORIGIN);
     }
     return origin;
-  }
-
-  private static KintsugiException invalid(String message) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, message);
   }
 
   private static OriginState toState(
@@ -218,6 +213,11 @@ public record PoolPlan(PoolCapacity pool, List<LayoutPlan> layouts, boolean data
         Instant.EPOCH,
         null,
         null,
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 }

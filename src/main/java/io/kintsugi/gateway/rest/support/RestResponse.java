@@ -61,6 +61,10 @@ public sealed interface RestResponse {
     return new Data(OK, data, Map.of());
   }
 
+  static RestResponse created(JsonObject data) {
+    return new Data(CREATED, data, Map.of());
+  }
+
   static RestResponse text(String contentType, String text) {
     return new Text(OK, contentType, text);
   }

@@ -101,8 +101,7 @@ public final class MinioAdminHandler {
             .filter(each -> each.name().equals(name) && each.method().equals(head.method()))
             .findFirst()
             .orElseThrow(() ->
-                S3GatewayException.of(
-                    S3ErrorCode.NOT_IMPLEMENTED,
+                S3GatewayException.notImplemented(
                     "Kintsugi has not implemented this call of MinIO's admin API. It has those for info, users, groups, policies, access keys and quotas; for all else, see kintsugi --help."));
     // A presigned URL does not cover the body, and a temporary key must not outlive its expiry.
     if (AccessPolicy.allows(caller, Permission.ADMIN)
@@ -131,8 +130,7 @@ public final class MinioAdminHandler {
     return UnauthorizedBody.holdDuring(context.exchange(), recorded)
         .compose(_ ->
             Future.failedFuture(
-                S3GatewayException.of(
-                    S3ErrorCode.ACCESS_DENIED,
+                S3GatewayException.accessDenied(
                     "Access denied. Only the key that is configured in KINTSUGI_S3_ACCESS_KEY may administer.")));
   }
 

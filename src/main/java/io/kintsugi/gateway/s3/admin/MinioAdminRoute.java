@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.vertx.core.Future;
@@ -46,7 +45,7 @@ record MinioAdminRoute(
       try {
         return DatabindCodec.mapper().readTree(body);
       } catch (JsonProcessingException _) {
-        throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not valid JSON.");
+        throw KintsugiException.invalid("The body is not valid JSON.");
       }
     }
 

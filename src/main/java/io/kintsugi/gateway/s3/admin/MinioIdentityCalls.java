@@ -116,8 +116,7 @@ final class MinioIdentityCalls {
 
   private static boolean isDisabled(String status) {
     if (!status.matches("enabled|disabled")) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "The status must be enabled or disabled.");
+      throw KintsugiException.invalid("The status must be enabled or disabled.");
     }
     return status.equals("disabled");
   }
@@ -135,7 +134,7 @@ final class MinioIdentityCalls {
     var body = call.json();
     var accessKey = call.param("accessKey");
     if (accessKey.equals(call.rootKey())) {
-      throw KintsugiException.of(FailureCode.CONFLICT, "This is the access key of the root user.");
+      throw KintsugiException.conflict("This is the access key of the root user.");
     }
     var key = new ChosenKey(accessKey, body.path("secretKey").asText());
     boolean disabled = isDisabled(body.path("status").asText("enabled"));
@@ -149,8 +148,7 @@ final class MinioIdentityCalls {
                   new FindUserReference(AccessSyntax.toUserName(accessKey)))
               .compose(found -> {
                 if (found.place() != null) {
-                  throw KintsugiException.of(
-                      FailureCode.CONFLICT,
+                  throw KintsugiException.conflict(
                       "A removed user had this name, and %s still names it. Change that, or choose another name."
                           .formatted(found.place()));
                 }

@@ -20,7 +20,6 @@ import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.ReplaceKey;
 import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
 import io.kintsugi.contract.access.Principal;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.s3.admin.MinioAdminRoute.Call;
@@ -77,8 +76,7 @@ final class MinioKeyCalls {
     var accessKey = textOf(body, "accessKey");
     if (accessKey != null
         && (accessKey.equals(call.rootKey()) || AccessSyntax.toUserName(accessKey).equals(user))) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
+      throw KintsugiException.conflict(
           "A service account needs another access key than its user and the root user.");
     }
     var request =
@@ -156,7 +154,7 @@ final class MinioKeyCalls {
           time.isTextual() ? OffsetDateTime.parse(time.asText()).toInstant() : Instant.EPOCH;
       return expires.isAfter(Instant.EPOCH) ? expires : null;
     } catch (DateTimeException _) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The expiration is not a time.");
+      throw KintsugiException.invalid("The expiration is not a time.");
     }
   }
 

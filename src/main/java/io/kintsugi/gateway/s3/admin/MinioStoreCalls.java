@@ -70,7 +70,8 @@ final class MinioStoreCalls {
     return env.bus()
         .request(
             CatalogContract.UPDATE_BUCKET,
-            new UpdateBucket(bucketOf(call), null, null, null, null, null, null, quota))
+            new UpdateBucket(
+                bucketOf(call), null, null, null, null, null, null, quota, null, null, null))
         .mapEmpty();
   }
 

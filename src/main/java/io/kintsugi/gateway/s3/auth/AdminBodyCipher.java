@@ -2,7 +2,6 @@ package io.kintsugi.gateway.s3.auth;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.buffer.Buffer;
 import java.security.GeneralSecurityException;
@@ -58,9 +57,7 @@ public final class AdminBodyCipher {
       }
       return apply(Cipher.DECRYPT_MODE, body, Arrays.copyOfRange(body, HEADER_BYTES, body.length));
     } catch (GeneralSecurityException e) {
-      throw KintsugiException.of(
-              FailureCode.INVALID_REQUEST,
-              "The body is not encrypted with the caller's secret key.")
+      throw KintsugiException.invalid("The body is not encrypted with the caller's secret key.")
           .withCause(e);
     }
   }

@@ -41,16 +41,18 @@ record FormSignature(
 
   private static FormSignature parseV4(Map<String, String> fields, S3Region region) {
     if (!require(fields, "x-amz-algorithm").equals(SigV4.ALGORITHM)) {
-      throw invalid("x-amz-algorithm only supports " + SigV4.ALGORITHM + ".");
+      throw S3GatewayException.invalidArgument(
+          "x-amz-algorithm only supports " + SigV4.ALGORITHM + ".");
     }
     var credential = CREDENTIAL.matcher(require(fields, "x-amz-credential"));
     if (!credential.matches() || !region.accepts(credential.group(3))) {
-      throw invalid(
+      throw S3GatewayException.invalidArgument(
           "x-amz-credential must be <access key>/<date>/%s/s3/aws4_request."
               .formatted(Objects.toString(region.configured(), "<region>")));
     }
     if (!require(fields, "x-amz-date").startsWith(credential.group(2) + "T")) {
-      throw invalid("The date of x-amz-credential does not match x-amz-date.");
+      throw S3GatewayException.invalidArgument(
+          "The date of x-amz-credential does not match x-amz-date.");
     }
     return new FormSignature(
         credential.group(1),
@@ -63,13 +65,10 @@ record FormSignature(
   private static String require(Map<String, String> fields, String name) {
     var value = fields.get(name);
     if (value == null) {
-      throw invalid("Bucket POST must contain a field named '" + name + "' before the file.");
+      throw S3GatewayException.invalidArgument(
+          "Bucket POST must contain a field named '" + name + "' before the file.");
     }
     return value;
-  }
-
-  private static S3GatewayException invalid(String message) {
-    return S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, message);
   }
 
   void verify(S3Credentials credentials) {

@@ -2,7 +2,6 @@ package io.kintsugi.gateway.s3.auth;
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.core.Pure;
-import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import org.jspecify.annotations.Nullable;
@@ -48,8 +47,7 @@ public sealed interface PayloadSigningMode {
     var text = head.header("x-amz-content-sha256");
     var mode = text == null ? new Unsigned() : parse(text);
     if (mode instanceof Streaming(var signed, _) && signed) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST, "Signed chunks require Signature Version 4.");
+      throw S3GatewayException.invalidRequest("Signed chunks require Signature Version 4.");
     }
     return mode;
   }
@@ -63,8 +61,7 @@ public sealed interface PayloadSigningMode {
         && head.headers().getOrDefault("content-length", "0").equals("0")) {
       return new Hashed(Digests.EMPTY_SHA256);
     }
-    throw S3GatewayException.of(
-        S3ErrorCode.INVALID_REQUEST,
+    throw S3GatewayException.invalidRequest(
         "Missing required header for this request: x-amz-content-sha256");
   }
 
@@ -79,10 +76,8 @@ public sealed interface PayloadSigningMode {
           yield new Hashed(text);
         }
         throw text.startsWith("STREAMING-")
-            ? S3GatewayException.of(
-                S3ErrorCode.NOT_IMPLEMENTED, "This streaming payload format is not implemented.")
-            : S3GatewayException.of(
-                S3ErrorCode.INVALID_ARGUMENT,
+            ? S3GatewayException.notImplemented("This streaming payload format is not implemented.")
+            : S3GatewayException.invalidArgument(
                 "x-amz-content-sha256 must be UNSIGNED-PAYLOAD, a STREAMING- form, or a valid"
                     + " sha256 value.");
       }
@@ -103,8 +98,7 @@ public sealed interface PayloadSigningMode {
       return null;
     }
     if (text.isEmpty() || text.length() > 18 || !text.chars().allMatch(Character::isDigit)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "The length must be a non-negative integer.");
+      throw S3GatewayException.invalidArgument("The length must be a non-negative integer.");
     }
     return Long.parseLong(text);
   }

@@ -2,7 +2,6 @@ package io.kintsugi.gateway.s3.auth;
 
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Principal;
-import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Region;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
@@ -109,8 +108,7 @@ public final class S3Authenticator {
               head, bodySha256, credentials.stsSigningKey(signature.date(), signature.region()));
           credentials.principalAt(clock.instant());
           if (key.sessionToken() != null) {
-            throw S3GatewayException.of(
-                S3ErrorCode.ACCESS_DENIED, "A temporary key cannot call AssumeRole.");
+            throw S3GatewayException.accessDenied("A temporary key cannot call AssumeRole.");
           }
           return credentials;
         });

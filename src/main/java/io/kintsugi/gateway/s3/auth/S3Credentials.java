@@ -6,7 +6,6 @@ import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.contract.access.LoginContract.ParentKey;
 import io.kintsugi.contract.access.Principal;
-import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import java.security.GeneralSecurityException;
 import java.time.Instant;
@@ -62,7 +61,7 @@ public final class S3Credentials {
   /// Returns the owner of the key. Throws AccessDenied if the key has expired.
   Principal principalAt(Instant now) {
     if (principal.hasExpiredAt(now)) {
-      throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "The access key has expired.");
+      throw S3GatewayException.accessDenied("The access key has expired.");
     }
     return principal;
   }

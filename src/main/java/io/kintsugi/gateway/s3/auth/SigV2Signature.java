@@ -76,8 +76,7 @@ record SigV2Signature(
   /// parameter such as `versionId` in another one.
   private static void requireUnambiguous(S3RequestHead head, String rawPath) {
     if (!rawPath.startsWith("/") || head.params().stream().anyMatch(SigV2Signature::hidesParam)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT,
+      throw S3GatewayException.invalidArgument(
           "The path or a parameter is ambiguous in Signature Version 2. Use Version 4.");
     }
   }
@@ -120,8 +119,7 @@ record SigV2Signature(
     var signature = head.param("Signature");
     var expires = head.param("Expires");
     if (accessKey == null || signature == null || expires == null) {
-      throw S3GatewayException.of(
-          S3ErrorCode.ACCESS_DENIED,
+      throw S3GatewayException.accessDenied(
           "Query-string authentication requires the Signature, Expires and AWSAccessKeyId"
               + " parameters.");
     }
@@ -139,8 +137,7 @@ record SigV2Signature(
     try {
       return Instant.ofEpochSecond(Long.parseLong(text));
     } catch (NumberFormatException | DateTimeException e) {
-      throw S3GatewayException.of(
-          S3ErrorCode.ACCESS_DENIED, "Invalid date (should be seconds since epoch).");
+      throw S3GatewayException.accessDenied("Invalid date (should be seconds since epoch).");
     }
   }
 

@@ -91,8 +91,7 @@ public record SigV4Signature(
   }
 
   static S3GatewayException multipleMechanisms() {
-    return S3GatewayException.of(
-        S3ErrorCode.INVALID_ARGUMENT, "Only one auth mechanism is allowed.");
+    return S3GatewayException.invalidArgument("Only one auth mechanism is allowed.");
   }
 
   private static SigV4Signature fromHeader(
@@ -128,8 +127,7 @@ public record SigV4Signature(
   }
 
   static S3GatewayException unsupported() {
-    return S3GatewayException.of(
-        S3ErrorCode.INVALID_REQUEST,
+    return S3GatewayException.invalidRequest(
         "The authorization mechanism that you have provided is not supported. Please use "
             + SigV4.ALGORITHM
             + " (signature_version = s3v4).");
@@ -267,7 +265,7 @@ public record SigV4Signature(
   void checkTime(Instant now) {
     if (presigned) {
       if (now.isBefore(signedAt.minus(MAX_CLOCK_SKEW))) {
-        throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "Request is not yet valid.");
+        throw S3GatewayException.accessDenied("Request is not yet valid.");
       }
       checkExpiry(signedAt.plusSeconds(expiresSeconds), now);
     } else {
@@ -363,8 +361,7 @@ public record SigV4Signature(
   }
 
   static S3GatewayException invalidDate() {
-    return S3GatewayException.of(
-        S3ErrorCode.ACCESS_DENIED,
+    return S3GatewayException.accessDenied(
         "AWS authentication requires a valid Date or x-amz-date header.");
   }
 

@@ -60,8 +60,7 @@ public final class AclCodec {
       return entries.isEmpty() ? null : toAcl(entries);
     }
     if (!entries.isEmpty()) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST,
+      throw S3GatewayException.invalidRequest(
           "Specifying both Canned ACLs and Header Grants is not allowed.");
     }
     entries.addAll(cannedEntries(canned, bucketOwner));
@@ -149,8 +148,7 @@ public final class AclCodec {
       var ownerElement = root.child("Owner");
       var ownerId = ownerElement == null ? null : ownerElement.childText("ID");
       if (ownerId != null && !ownerId.isBlank() && !ownerId.strip().equals(owner)) {
-        throw S3GatewayException.of(
-            S3ErrorCode.ACCESS_DENIED, "The owner cannot be changed by an ACL.");
+        throw S3GatewayException.accessDenied("The owner cannot be changed by an ACL.");
       }
       var list = root.child("AccessControlList");
       return toAcl(
@@ -207,7 +205,7 @@ public final class AclCodec {
         return group.getKey();
       }
     }
-    throw S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, "Invalid group uri.");
+    throw S3GatewayException.invalidArgument("Invalid group uri.");
   }
 
   static boolean isGroup(String grantee) {

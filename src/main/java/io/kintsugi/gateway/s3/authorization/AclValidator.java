@@ -21,8 +21,8 @@ public record AclValidator(RuntimeEnvironment env, Principal caller) {
   /// @param owner the owner of the bucket or object that the ACL is for
   public Future<Void> validate(BucketAccessRules rules, AccessControlList acl, String owner) {
     if (acl.isPublic() && rules.blocks(PublicAccessBlock.Flag.BLOCK_PUBLIC_ACLS)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.ACCESS_DENIED, "Public ACLs are blocked by the BlockPublicAcls setting.");
+      throw S3GatewayException.accessDenied(
+          "Public ACLs are blocked by the BlockPublicAcls setting.");
     }
     var unknown = new TreeSet<String>();
     acl.entries().forEach(entry -> unknown.add(entry.grantee()));

@@ -202,8 +202,8 @@ public final class S3AccessControl {
       S3RequestContext context, String header, BucketDocuments stored, BucketAccessRules rules) {
     var expected = context.head().header(header);
     if (expected != null && stored.exists() && !expected.equals(rules.owner())) {
-      throw S3GatewayException.of(
-          S3ErrorCode.ACCESS_DENIED, "The bucket is not owned by the user in " + header + ".");
+      throw S3GatewayException.accessDenied(
+          "The bucket is not owned by the user in " + header + ".");
     }
   }
 
@@ -212,8 +212,7 @@ public final class S3AccessControl {
     if (context.authenticated().principal().isAnonymous()
         && operation instanceof S3Operation.GetObject
         && context.head().params().stream().anyMatch(p -> p.name().startsWith("response-"))) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST,
+      throw S3GatewayException.invalidRequest(
           "Request specific response headers cannot be used for anonymous GET requests.");
     }
   }

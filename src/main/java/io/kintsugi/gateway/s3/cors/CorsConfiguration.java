@@ -2,7 +2,6 @@ package io.kintsugi.gateway.s3.cors;
 
 import io.kintsugi.core.Pure;
 import io.kintsugi.gateway.s3.protocol.HttpHeaderFormat;
-import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.XmlElement;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
@@ -70,7 +69,8 @@ public record CorsConfiguration(List<CorsRule> rules) {
         "ID", "AllowedOrigin", "AllowedMethod", "AllowedHeader", "ExposeHeader", "MaxAgeSeconds");
     var id = element.childText("ID");
     if (id != null && (id.length() > MAX_ID_LENGTH || hasControlCharacters(id))) {
-      throw invalid("The ID of a rule must have at most 255 printable characters.");
+      throw S3GatewayException.invalidRequest(
+          "The ID of a rule must have at most 255 printable characters.");
     }
     var rule =
         new CorsRule(
@@ -85,7 +85,8 @@ public record CorsConfiguration(List<CorsRule> rules) {
     }
     for (var method : rule.methods()) {
       if (!METHODS.contains(method)) {
-        throw invalid("Found unsupported HTTP method in CORS config: " + method + ".");
+        throw S3GatewayException.invalidRequest(
+            "Found unsupported HTTP method in CORS config: " + method + ".");
       }
     }
     rule.exposedHeaders().forEach(name -> HttpHeaderFormat.validateHeader(name, ""));
@@ -96,11 +97,11 @@ public record CorsConfiguration(List<CorsRule> rules) {
     var values = rule.children(name).stream().map(c -> c.allowOnly().text().strip()).toList();
     for (var value : values) {
       if (value.chars().filter(c -> c == '*').count() > maxWildcards) {
-        throw invalid(
+        throw S3GatewayException.invalidRequest(
             "%s \"%s\" can have at most %d wildcards.".formatted(name, value, maxWildcards));
       }
       if (hasControlCharacters(value)) {
-        throw invalid(name + " must not contain control characters.");
+        throw S3GatewayException.invalidRequest(name + " must not contain control characters.");
       }
     }
     return values;
@@ -115,10 +116,6 @@ public record CorsConfiguration(List<CorsRule> rules) {
       throw XmlElement.malformed("MaxAgeSeconds must be a non-negative integer.");
     }
     return text == null ? null : Integer.valueOf(text.strip());
-  }
-
-  private static S3GatewayException invalid(String message) {
-    return S3GatewayException.of(S3ErrorCode.INVALID_REQUEST, message);
   }
 
   public XmlWriter toXml() {

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.kintsugi.contract.object.CorsContract.CorsDocument;
 import io.kintsugi.contract.object.CorsContract.CorsRuleFields;
 import io.kintsugi.contract.object.CorsContract.CorsRuleList;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
@@ -19,12 +18,13 @@ public final class CorsConverter {
     var rules = list.rules().stream().map(CorsConverter::toRule).toList();
     var unchecked = new CorsConfiguration(rules).toXml().toString().getBytes(UTF_8);
     if (unchecked.length > CorsHandlers.MAX_DOCUMENT_BYTES) {
-      throw invalid("The CORS rules exceed " + CorsHandlers.MAX_DOCUMENT_BYTES + " bytes");
+      throw KintsugiException.invalid(
+          "The CORS rules exceed " + CorsHandlers.MAX_DOCUMENT_BYTES + " bytes");
     }
     try {
       return new CorsDocument(CorsConfiguration.parse(unchecked).toXml().toString());
     } catch (S3GatewayException e) {
-      throw invalid("The CORS rules are not valid: " + e.text());
+      throw KintsugiException.invalid("The CORS rules are not valid: " + e.text());
     }
   }
 
@@ -51,9 +51,5 @@ public final class CorsConverter {
         rule.allowedHeaders().stream().map(CorsPattern::text).toList(),
         rule.exposedHeaders(),
         rule.maxAgeSeconds());
-  }
-
-  private static KintsugiException invalid(String message) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, message);
   }
 }

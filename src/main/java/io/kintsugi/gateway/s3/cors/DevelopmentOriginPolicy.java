@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.s3.cors;
 
-import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
 import io.vertx.core.http.HttpServerResponse;
@@ -58,8 +57,7 @@ final class DevelopmentOriginPolicy {
   }
 
   private static S3GatewayException denied(String reason) {
-    return S3GatewayException.of(
-        S3ErrorCode.ACCESS_DENIED,
+    return S3GatewayException.accessDenied(
         "With the development credentials, " + reason + ". Set secret_file in [s3] to lift this.");
   }
 }

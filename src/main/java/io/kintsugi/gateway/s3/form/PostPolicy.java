@@ -170,7 +170,6 @@ record PostPolicy(Instant expiration, List<Condition> conditions, SizeRange size
   }
 
   private static S3GatewayException denied(String reason) {
-    return S3GatewayException.of(
-        S3ErrorCode.ACCESS_DENIED, "Invalid according to Policy: " + reason);
+    return S3GatewayException.accessDenied("Invalid according to Policy: " + reason);
   }
 }

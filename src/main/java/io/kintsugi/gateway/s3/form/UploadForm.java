@@ -94,8 +94,8 @@ record UploadForm(Map<String, String> fields) {
     headers.keySet().retainAll(RETAINED_HEADERS);
     fields.forEach((name, value) -> {
       if (FORBIDDEN_FIELDS.contains(name)) {
-        throw S3GatewayException.of(
-            S3ErrorCode.INVALID_ARGUMENT, "The field " + name + " is not allowed in a form.");
+        throw S3GatewayException.invalidArgument(
+            "The field " + name + " is not allowed in a form.");
       }
       // Browsers also submit the inputs that were left empty.
       if (value.isEmpty() && !name.startsWith("x-amz-meta-")) {
@@ -117,8 +117,7 @@ record UploadForm(Map<String, String> fields) {
   private static void putHeader(Map<String, String> headers, String name, String value) {
     HttpHeaderFormat.validateHeader(name, value);
     if (headers.put(name, value.strip()) != null) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "The form specifies " + name + " twice.");
+      throw S3GatewayException.invalidArgument("The form specifies " + name + " twice.");
     }
   }
 

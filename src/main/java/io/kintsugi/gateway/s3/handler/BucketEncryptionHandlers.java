@@ -60,8 +60,7 @@ public final class BucketEncryptionHandlers {
     var blocked = rule.child(BLOCKED);
     if (blocked != null
         && blocked.children().stream().anyMatch(type -> !type.text().equals("NONE"))) {
-      throw S3GatewayException.of(
-          S3ErrorCode.NOT_IMPLEMENTED,
+      throw S3GatewayException.notImplemented(
           "Blocking encryption types is not supported. Use a bucket policy instead.");
     }
     var byDefault = rule.requiredChild(DEFAULT).allowOnly("SSEAlgorithm", "KMSMasterKeyID");

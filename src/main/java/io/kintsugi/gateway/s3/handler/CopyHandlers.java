@@ -56,8 +56,7 @@ public final class CopyHandlers {
     ObjectHeaders.rejectUnsupported(head);
     boolean replacesMetadata = ObjectHeaders.replacesMetadata(head);
     if (!replacesMetadata && isSelfCopy(copy) && !changesSettings(head)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST,
+      throw S3GatewayException.invalidRequest(
           "This copy request is illegal because it is trying to copy an object to itself without"
               + " changing the object's metadata, storage class, website redirect location or"
               + " encryption attributes.");
@@ -233,8 +232,7 @@ public final class CopyHandlers {
     }
     return Future.failedFuture(
         failure.is(FailureReason.DELETE_MARKER)
-            ? S3GatewayException.of(
-                S3ErrorCode.INVALID_REQUEST,
+            ? S3GatewayException.invalidRequest(
                 "The source of a copy request may not specifically refer to a delete marker by"
                     + " version id.")
             : S3GatewayException.of(S3ErrorCode.NO_SUCH_KEY));

@@ -153,8 +153,8 @@ public final class DeleteHandlers {
   public static Future<XmlRequestParser.DeleteRequest> readDeleteRequest(
       RuntimeEnvironment env, S3RequestContext context) {
     if (!context.hasIntegrityCheck()) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST, "Missing required header for this request: Content-MD5");
+      throw S3GatewayException.invalidRequest(
+          "Missing required header for this request: Content-MD5");
     }
     var exchange = context.exchange();
     return BufferedRequestBody.parse(

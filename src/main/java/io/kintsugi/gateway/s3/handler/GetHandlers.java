@@ -240,8 +240,8 @@ public final class GetHandlers {
     var customerKey = EncryptionHeaders.customerKey(context.head());
     var window = new DownloadWindow(env, exchange.request().connection(), context.caller());
     var source = window.source();
-    exchange.onDisconnect(() ->
-        source.cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")));
+    exchange.onDisconnect(
+        () -> source.cancel(KintsugiException.cancelled("The client disconnected")));
     var get = plan.get();
     var range = plan.range();
     var request =
@@ -262,8 +262,7 @@ public final class GetHandlers {
             sendBody(context, plan, opened, window);
             return Future.<Void>succeededFuture();
           }
-          source.cancel(
-              KintsugiException.of(FailureCode.CANCELLED, "The object changed during the read"));
+          source.cancel(KintsugiException.cancelled("The object changed during the read"));
           return attempt < MAX_ATTEMPTS
               ? read(context, get, attempt + 1)
               : Future.<Void>failedFuture(S3GatewayException.of(S3ErrorCode.OPERATION_ABORTED));
@@ -280,9 +279,7 @@ public final class GetHandlers {
     exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, opened.publicId());
     var result = ReadPreconditions.parse(context.head(), "").evaluate(opened.info());
     if (result != ReadPreconditions.Result.PROCEED) {
-      window
-          .source()
-          .cancel(KintsugiException.of(FailureCode.CANCELLED, "A precondition is not met"));
+      window.source().cancel(KintsugiException.cancelled("A precondition is not met"));
       respondToUnmetCondition(context, result, opened.info());
       return;
     }

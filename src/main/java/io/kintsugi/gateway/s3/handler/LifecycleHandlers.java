@@ -97,9 +97,7 @@ public final class LifecycleHandlers {
           boolean invalid =
               failure.is(FailureCode.INVALID_REQUEST) || failure.is(FailureCode.VALIDATION_ERROR);
           return Future.failedFuture(
-              invalid
-                  ? S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, failure.text())
-                  : cause);
+              invalid ? S3GatewayException.invalidArgument(failure.text()) : cause);
         })
         .mapEmpty();
   }

@@ -131,7 +131,8 @@ public final class MultipartHandlers {
                 condition,
                 sizeBytes,
                 checksum,
-                checksumType));
+                checksumType,
+                null));
   }
 
   public static XmlWriter completeResult(

@@ -139,8 +139,7 @@ public final class ObjectLockHandlers {
 
   static void requireEnabled(S3RequestContext context) {
     if (context.documents().requireExists().text(BucketDocumentKind.OBJECT_LOCK) == null) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST, "Bucket is missing Object Lock Configuration");
+      throw S3GatewayException.invalidRequest("Bucket is missing Object Lock Configuration");
     }
   }
 

@@ -177,7 +177,7 @@ public final class PutHandlers {
     var sink = env.streams().offer();
     var pump = new RequestBodyPump(exchange, verifier, new SinkTarget(sink));
     exchange.onDisconnect(() -> {
-      pump.stop(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
+      pump.stop(KintsugiException.cancelled("The client disconnected"));
       abandon(sink);
     });
     var stored = sendRequest.apply(sink);
@@ -210,8 +210,7 @@ public final class PutHandlers {
 
   private static KintsugiException toAbortReason(Throwable cause) {
     return cause instanceof S3GatewayException error
-        ? KintsugiException.of(
-            FailureCode.CANCELLED, "The request body was rejected: " + error.code().wireName())
+        ? KintsugiException.cancelled("The request body was rejected: " + error.code().wireName())
         : KintsugiException.from(cause);
   }
 

@@ -13,7 +13,6 @@ import io.kintsugi.contract.model.object.EncryptionRequest;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.EncryptionHeaders;
-import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
@@ -39,8 +38,7 @@ public final class RequestEncryption {
       throw treeUnsupported();
     }
     if (!confidential && EncryptionHeaders.hasCustomerKey(head)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST,
+      throw S3GatewayException.invalidRequest(
           "Requests specifying Server Side Encryption with Customer provided keys must be made"
               + " over a secure connection.");
     }
@@ -72,8 +70,7 @@ public final class RequestEncryption {
   }
 
   private static S3GatewayException treeUnsupported() {
-    return S3GatewayException.of(
-        S3ErrorCode.NOT_IMPLEMENTED,
+    return S3GatewayException.notImplemented(
         "Trees store ordinary files and do not support server-side encryption.");
   }
 

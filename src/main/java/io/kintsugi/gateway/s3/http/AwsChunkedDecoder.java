@@ -78,8 +78,7 @@ final class AwsChunkedDecoder {
           state = State.CHUNK_END;
         }
       } else if (++framingBytes > decodedBytes + payloadBytes + MAX_EXCESS_FRAMING_BYTES) {
-        throw S3GatewayException.of(
-            S3ErrorCode.INVALID_REQUEST,
+        throw S3GatewayException.invalidRequest(
             "The chunks of the body are too small. Send at least 8 KiB in each.");
       } else {
         parseFraming((char) (bytes[position++] & 0xff));

@@ -73,8 +73,7 @@ public final class RequestBodyVerifier {
         && head.header("x-amz-decoded-content-length") != null
         && encoding.toLowerCase(Locale.ROOT).contains("aws-chunked")
         && !(payload instanceof PayloadSigningMode.Streaming)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST,
+      throw S3GatewayException.invalidRequest(
           "Content-Encoding aws-chunked needs a STREAMING- form of x-amz-content-sha256.");
     }
     return new RequestBodyVerifier(head, payload, signer, lengthBytes, verifyChecksum);
@@ -86,8 +85,7 @@ public final class RequestBodyVerifier {
     if (declared == null) {
       declared = new DeclaredChecksum(algorithm, null, false);
     } else if (declared.algorithm() != algorithm) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST,
+      throw S3GatewayException.invalidRequest(
           "Checksum type mismatch: expected "
               + algorithm
               + ", but the request has "
@@ -179,8 +177,7 @@ public final class RequestBodyVerifier {
     var trailer = head.header("x-amz-trailer");
     if (trailer != null) {
       if (!(payload instanceof PayloadSigningMode.Streaming(_, var hasTrailer) && hasTrailer)) {
-        throw S3GatewayException.of(
-            S3ErrorCode.INVALID_REQUEST,
+        throw S3GatewayException.invalidRequest(
             "x-amz-trailer needs a -TRAILER form of x-amz-content-sha256.");
       }
       if (inHeader != null) {

@@ -212,7 +212,7 @@ public final class S3Exchange {
   /// Throws CANCELLED if the client has left. Can be called from any thread.
   public void requireConnected() {
     if (disconnected) {
-      throw KintsugiException.of(FailureCode.CANCELLED, "The client disconnected");
+      throw KintsugiException.cancelled("The client disconnected");
     }
   }
 

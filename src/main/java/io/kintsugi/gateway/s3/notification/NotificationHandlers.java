@@ -11,7 +11,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.http.BufferedRequestBody;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
-import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
 import io.vertx.core.Future;
@@ -65,7 +64,7 @@ public final class NotificationHandlers {
             Future.failedFuture(
                 cause instanceof KintsugiException failure
                         && failure.is(FailureCode.INVALID_REQUEST)
-                    ? S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, failure.text() + ".")
+                    ? S3GatewayException.invalidArgument(failure.text() + ".")
                     : cause))
         .onSuccess(_ -> context.exchange().respond(200))
         .mapEmpty();

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.notification.EventFilter;
 import io.kintsugi.contract.notification.NotificationRule;
-import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.XmlElement;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
@@ -57,7 +56,7 @@ final class NotificationXml {
       }
     }
     throw element.equals("EventBridgeConfiguration")
-        ? S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "EventBridge is not available.")
+        ? S3GatewayException.notImplemented("EventBridge is not available.")
         : XmlElement.malformed(ROOT + " must not contain " + element + ".");
   }
 

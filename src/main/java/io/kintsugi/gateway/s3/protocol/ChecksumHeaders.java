@@ -45,14 +45,14 @@ public final class ChecksumHeaders {
   }
 
   public static S3GatewayException multipleChecksums() {
-    return invalid(
+    return S3GatewayException.invalidRequest(
         "Expecting a single x-amz-checksum- header. Multiple checksum types are not allowed.");
   }
 
   public static ChecksumAlgorithm algorithmOfHeader(String header) {
     var algorithm = ChecksumAlgorithm.fromHeader(header);
     if (algorithm == null) {
-      throw invalid("The checksum " + header + " is not supported.");
+      throw S3GatewayException.invalidRequest("The checksum " + header + " is not supported.");
     }
     return algorithm;
   }
@@ -61,7 +61,8 @@ public final class ChecksumHeaders {
   public static ObjectChecksum normalize(ChecksumAlgorithm algorithm, String text) {
     var bytes = decodeBase64(text);
     if (bytes == null || bytes.length != algorithm.widthBytes()) {
-      throw invalid("Value for " + algorithm.header() + " header is invalid.");
+      throw S3GatewayException.invalidRequest(
+          "Value for " + algorithm.header() + " header is invalid.");
     }
     return new ObjectChecksum(algorithm, Base64.getEncoder().encodeToString(bytes));
   }
@@ -90,7 +91,7 @@ public final class ChecksumHeaders {
     var type = parseType(head);
     if (algorithm == null) {
       if (type != null) {
-        throw invalid(
+        throw S3GatewayException.invalidRequest(
             "The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm"
                 + " header.");
       }
@@ -101,7 +102,7 @@ public final class ChecksumHeaders {
       type = composite ? ChecksumType.COMPOSITE : ChecksumType.FULL_OBJECT;
     }
     if (!algorithm.supports(type)) {
-      throw invalid(
+      throw S3GatewayException.invalidRequest(
           "The " + type + " checksum type cannot be used with the " + algorithm + " algorithm.");
     }
     return new ChecksumScheme(algorithm, type);
@@ -123,7 +124,7 @@ public final class ChecksumHeaders {
         return value;
       }
     }
-    throw invalid(
+    throw S3GatewayException.invalidRequest(
         "Value for " + header + " header is invalid. Use one of " + Arrays.toString(values) + ".");
   }
 
@@ -153,9 +154,5 @@ public final class ChecksumHeaders {
     return scheme == null
         ? xml
         : xml.put("ChecksumAlgorithm", scheme.algorithm()).put("ChecksumType", scheme.type());
-  }
-
-  private static S3GatewayException invalid(String message) {
-    return S3GatewayException.of(S3ErrorCode.INVALID_REQUEST, message);
   }
 }

@@ -11,15 +11,14 @@ public record CopySource(String bucket, String key, @Nullable String versionId) 
     var path = queryStart < 0 ? header : header.substring(0, queryStart);
     var version = queryStart < 0 ? null : header.substring(queryStart + "?versionId=".length());
     if (version != null && version.isEmpty()) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "Version id cannot be the empty string.");
+      throw S3GatewayException.invalidArgument("Version id cannot be the empty string.");
     }
     var decoded = UriEncoding.decode(path, false);
     var text = decoded.startsWith("/") ? decoded.substring(1) : decoded;
     int slash = text.indexOf('/');
     if (slash < 1 || slash == text.length() - 1) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "Copy Source must mention the source bucket and key.");
+      throw S3GatewayException.invalidArgument(
+          "Copy Source must mention the source bucket and key.");
     }
     return new CopySource(
         S3NameValidator.validateBucket(text.substring(0, slash)),

@@ -61,8 +61,7 @@ public final class EncryptionHeaders {
   /// Returns whether this names SSE-S3. Throws `NotImplemented` if it names SSE-KMS.
   public static boolean isAes256(String algorithm) {
     if (algorithm.equals("aws:kms") || algorithm.equals("aws:kms:dsse")) {
-      throw S3GatewayException.of(
-          S3ErrorCode.NOT_IMPLEMENTED,
+      throw S3GatewayException.notImplemented(
           "SSE-KMS is not supported. Use AES256 (SSE-S3) or a customer-provided key (SSE-C).");
     }
     return algorithm.equals(AES256);

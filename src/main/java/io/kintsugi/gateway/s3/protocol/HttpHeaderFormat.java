@@ -40,8 +40,7 @@ public final class HttpHeaderFormat {
   /// Rejects a name and value from a query or a form that would not be a valid header.
   public static void validateHeader(String name, String value) {
     if (!NAME.matcher(name).matches()) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "Invalid header name: " + name + ".");
+      throw S3GatewayException.invalidArgument("Invalid header name: " + name + ".");
     }
     encodeValue(value);
   }
@@ -52,8 +51,7 @@ public final class HttpHeaderFormat {
     for (int i = 0; i < value.length(); i++) {
       char c = value.charAt(i);
       if ((c < ' ' && c != '\t') || c == DELETE) {
-        throw S3GatewayException.of(
-            S3ErrorCode.INVALID_ARGUMENT, "A header value has control characters in it.");
+        throw S3GatewayException.invalidArgument("A header value has control characters in it.");
       }
       ascii &= c < 0x80;
     }

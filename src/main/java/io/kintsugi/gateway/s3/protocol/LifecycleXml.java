@@ -66,7 +66,7 @@ public final class LifecycleXml {
       }
     }
     if (rules.isEmpty()) {
-      throw malformed("A lifecycle configuration needs at least one Rule.");
+      throw XmlElement.malformed("A lifecycle configuration needs at least one Rule.");
     }
     return new Parsed(rules, xml.body());
   }
@@ -164,7 +164,7 @@ public final class LifecycleXml {
     var id = text(rule.get("ID"));
     int keep = parseCount(noncurrent.get(KEEP));
     if (expiration.containsKey("Days") && expiration.containsKey("Date")) {
-      throw malformed("An Expiration has either Days or a Date.");
+      throw XmlElement.malformed("An Expiration has either Days or a Date.");
     }
     var conditions = findConditions(rule);
     boolean removesMarkers = parseFlag(expiration.get(MARKER));
@@ -210,7 +210,7 @@ public final class LifecycleXml {
     }
     var conditions = children(filter);
     if (conditions.size() > 1) {
-      throw malformed("A Filter can have only one element.");
+      throw XmlElement.malformed("A Filter can have only one element.");
     }
     var and = single(conditions, "And");
     conditions = and == null ? conditions : children(and);
@@ -223,7 +223,7 @@ public final class LifecycleXml {
       return conditions;
     }
     if (single(conditions, "Prefix") != null) {
-      throw malformed("A Rule has its Prefix either inside or outside the Filter.");
+      throw XmlElement.malformed("A Rule has its Prefix either inside or outside the Filter.");
     }
     return Stream.concat(conditions.stream(), Stream.of(prefix)).toList();
   }
@@ -231,7 +231,7 @@ public final class LifecycleXml {
   private static @Nullable XmlElement single(List<XmlElement> elements, String name) {
     var found = elements.stream().filter(element -> element.name().equals(name)).toList();
     if (found.size() > 1) {
-      throw malformed(name + " must not be repeated.");
+      throw XmlElement.malformed(name + " must not be repeated.");
     }
     return found.isEmpty() ? null : found.getFirst();
   }
@@ -242,11 +242,10 @@ public final class LifecycleXml {
       if (condition.name().equals("Tag")) {
         var tag = fields(condition, "Key", "Value");
         if (!tag.containsKey("Key")) {
-          throw malformed("A Tag needs a Key.");
+          throw XmlElement.malformed("A Tag needs a Key.");
         }
         if (tags.put(text(tag.get("Key")), text(tag.get("Value"))) != null) {
-          throw S3GatewayException.of(
-              S3ErrorCode.INVALID_REQUEST, "Duplicate Tag Keys are not allowed.");
+          throw S3GatewayException.invalidRequest("Duplicate Tag Keys are not allowed.");
         }
       }
     }
@@ -259,8 +258,7 @@ public final class LifecycleXml {
     }
     var text = text(element).strip();
     if (!text.matches("[0-9]{1,18}")) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, element.name() + " must be a number of bytes.");
+      throw S3GatewayException.invalidArgument(element.name() + " must be a number of bytes.");
     }
     return Long.parseLong(text);
   }
@@ -271,8 +269,7 @@ public final class LifecycleXml {
     }
     var date = HttpHeaderFormat.parseIsoTime(text(element));
     if (date == null || !date.truncatedTo(ChronoUnit.DAYS).equals(date)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "Date must be an ISO 8601 time at midnight UTC.");
+      throw S3GatewayException.invalidArgument("Date must be an ISO 8601 time at midnight UTC.");
     }
     return date;
   }
@@ -284,7 +281,7 @@ public final class LifecycleXml {
 
   private static boolean choice(String name, String value, String yes, String no) {
     if (!List.of(yes, no).contains(value.strip())) {
-      throw malformed(name + " must be " + yes + " or " + no + ".");
+      throw XmlElement.malformed(name + " must be " + yes + " or " + no + ".");
     }
     return value.strip().equals(yes);
   }
@@ -311,7 +308,7 @@ public final class LifecycleXml {
       return "";
     }
     if (!element.children().isEmpty()) {
-      throw malformed(element.name() + " must contain only text.");
+      throw XmlElement.malformed(element.name() + " must contain only text.");
     }
     return element.text();
   }
@@ -323,7 +320,7 @@ public final class LifecycleXml {
         throw unsupported(child);
       }
       if (fields.put(child.name(), child) != null) {
-        throw malformed(child.name() + " must not be repeated.");
+        throw XmlElement.malformed(child.name() + " must not be repeated.");
       }
     }
     return fields;
@@ -331,18 +328,13 @@ public final class LifecycleXml {
 
   private static List<XmlElement> children(XmlElement parent) {
     if (!parent.text().isBlank()) {
-      throw malformed(parent.name() + " must not contain text.");
+      throw XmlElement.malformed(parent.name() + " must not contain text.");
     }
     return parent.children();
   }
 
   private static S3GatewayException unsupported(XmlElement element) {
-    return S3GatewayException.of(
-        S3ErrorCode.NOT_IMPLEMENTED,
+    return S3GatewayException.notImplemented(
         "The lifecycle element " + element.name() + " is not implemented.");
-  }
-
-  private static S3GatewayException malformed(String message) {
-    return S3GatewayException.of(S3ErrorCode.MALFORMED_XML, message);
   }
 }

@@ -24,8 +24,7 @@ public record ObjectAttributesQuery(Set<String> names, int partNumberMarker, int
   public static ObjectAttributesQuery parse(S3RequestHead head) {
     var header = head.header(HEADER);
     if (header == null || header.isBlank()) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST, "The " + HEADER + " header is missing or empty.");
+      throw S3GatewayException.invalidRequest("The " + HEADER + " header is missing or empty.");
     }
     var names = Arrays.stream(header.split(",", -1)).map(String::strip).toList();
     if (!NAMES.containsAll(names)) {

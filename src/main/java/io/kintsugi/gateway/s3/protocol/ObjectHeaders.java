@@ -231,8 +231,7 @@ public final class ObjectHeaders {
     return switch (directive == null ? "COPY" : directive.toUpperCase(Locale.ROOT)) {
       case "COPY" -> false;
       case "REPLACE" -> true;
-      default ->
-          throw S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, "Unknown metadata directive.");
+      default -> throw S3GatewayException.invalidArgument("Unknown metadata directive.");
     };
   }
 }

@@ -34,8 +34,7 @@ public final class ObjectLockFormat {
       attributes.putAll(
           parseRetention(mode, until, now, S3ErrorCode.INVALID_ARGUMENT).toAttributes());
     } else if (mode != null || until != null) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT,
+      throw S3GatewayException.invalidArgument(
           MODE_HEADER + " and " + UNTIL_HEADER + " must both be supplied.");
     }
     var legalHold = head.header(LEGAL_HOLD_HEADER);
@@ -65,8 +64,7 @@ public final class ObjectLockFormat {
       throw S3GatewayException.of(syntaxError, "The retain until date must be in ISO 8601 format.");
     }
     if (!time.isAfter(now)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "The retain until date must be in the future.");
+      throw S3GatewayException.invalidArgument("The retain until date must be in the future.");
     }
     return new ObjectRetention(parsedMode, time);
   }

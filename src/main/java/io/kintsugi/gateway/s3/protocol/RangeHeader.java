@@ -47,8 +47,7 @@ public final class RangeHeader {
     var header = head.header("x-amz-copy-source-range");
     var range = parse(header);
     if (header != null && (range.first() == null || range.last() == null)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT,
+      throw S3GatewayException.invalidArgument(
           "The x-amz-copy-source-range value must be of the form bytes=first-last where first and"
               + " last are the zero-based offsets of the first and last bytes to copy.");
     }

@@ -22,8 +22,7 @@ final class RequestOptionValidator {
           rejectParam(head, "list-type", "Invalid List Type specified in Request.");
       case S3Operation.GetObject get -> {
         if (get.partNumber() != null && head.header("range") != null) {
-          throw S3GatewayException.of(
-              S3ErrorCode.INVALID_REQUEST,
+          throw S3GatewayException.invalidRequest(
               "Cannot specify both Range header and partNumber query parameter.");
         }
       }

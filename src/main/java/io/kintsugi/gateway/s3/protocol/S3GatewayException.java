@@ -55,6 +55,22 @@ public final class S3GatewayException extends RuntimeException {
     return cause instanceof S3GatewayException error ? error : of(KintsugiException.from(cause));
   }
 
+  public static S3GatewayException invalidRequest(String message) {
+    return of(S3ErrorCode.INVALID_REQUEST, message);
+  }
+
+  public static S3GatewayException accessDenied(String message) {
+    return of(S3ErrorCode.ACCESS_DENIED, message);
+  }
+
+  public static S3GatewayException notImplemented(String message) {
+    return of(S3ErrorCode.NOT_IMPLEMENTED, message);
+  }
+
+  public static S3GatewayException invalidArgument(String message) {
+    return of(S3ErrorCode.INVALID_ARGUMENT, message);
+  }
+
   public static S3GatewayException invalidArgument(String message, String name, String value) {
     return new S3GatewayException(
         S3ErrorCode.INVALID_ARGUMENT,

@@ -60,8 +60,7 @@ public final class S3NameValidator {
   /// PostgreSQL does not accept NUL characters in text.
   static String rejectNul(String text) {
     if (text.indexOf('\0') >= 0) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "The character NUL is not allowed.");
+      throw S3GatewayException.invalidArgument("The character NUL is not allowed.");
     }
     return text;
   }

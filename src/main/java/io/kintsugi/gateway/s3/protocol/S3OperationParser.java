@@ -354,8 +354,7 @@ public final class S3OperationParser {
   static S3GatewayException notImplemented(@Nullable String subResource) {
     return subResource == null
         ? S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED)
-        : S3GatewayException.of(
-            S3ErrorCode.NOT_IMPLEMENTED,
+        : S3GatewayException.notImplemented(
             "The sub-resource " + subResource + " is not implemented.");
   }
 
@@ -388,7 +387,7 @@ public final class S3OperationParser {
             requireNonNullElse(head.param("suffix"), ""));
     var problem = filter.findProblem();
     if (problem != null) {
-      throw S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, problem + ".");
+      throw S3GatewayException.invalidArgument(problem + ".");
     }
     return new S3Operation.ListenOptions(
         filter,
@@ -449,8 +448,7 @@ public final class S3OperationParser {
   private static @Nullable String parseVersionId(S3RequestHead head) {
     var text = head.param("versionId");
     if (text != null && text.isEmpty()) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "Version id cannot be the empty string.");
+      throw S3GatewayException.invalidArgument("Version id cannot be the empty string.");
     }
     return parseVersionId(text);
   }

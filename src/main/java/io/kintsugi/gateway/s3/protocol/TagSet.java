@@ -87,8 +87,7 @@ public final class TagSet {
       case "REPLACE" -> true;
       case "COPY" -> false;
       case null -> false;
-      default ->
-          throw S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, "Unknown tagging directive.");
+      default -> throw S3GatewayException.invalidArgument("Unknown tagging directive.");
     };
   }
 

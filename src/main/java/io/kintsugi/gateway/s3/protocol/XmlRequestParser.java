@@ -48,8 +48,7 @@ public final class XmlRequestParser {
     var root = new RootElement("CreateBucketConfiguration", document, MAX_SETTINGS_ELEMENTS);
     for (var element : List.of("Location", "Bucket")) {
       if (root.children(element).stream().anyMatch(leaves -> !leaves.isEmpty())) {
-        throw S3GatewayException.of(
-            S3ErrorCode.NOT_IMPLEMENTED,
+        throw S3GatewayException.notImplemented(
             "The " + element + " element of CreateBucketConfiguration is not implemented.");
       }
     }
@@ -75,7 +74,7 @@ public final class XmlRequestParser {
   }
 
   public static S3GatewayException mfaDeleteUnsupported() {
-    return S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "MFA delete is not implemented.");
+    return S3GatewayException.notImplemented("MFA delete is not implemented.");
   }
 
   public static DeleteRequest parseDelete(byte[] document) {
@@ -91,7 +90,7 @@ public final class XmlRequestParser {
       var versionId = object.get("VersionId");
       try {
         if (key.isEmpty()) {
-          throw S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, "The key must not be empty.");
+          throw S3GatewayException.invalidArgument("The key must not be empty.");
         }
         keys.add(
             new CatalogContract.DeleteKey(
@@ -168,8 +167,7 @@ public final class XmlRequestParser {
     } catch (NumberFormatException e) {
       throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
     }
-    throw S3GatewayException.of(
-        S3ErrorCode.INVALID_ARGUMENT, "Part number must be between 1 and 10000.");
+    throw S3GatewayException.invalidArgument("Part number must be between 1 and 10000.");
   }
 
   /// A root element with two levels of children, which suffices for all supported requests.

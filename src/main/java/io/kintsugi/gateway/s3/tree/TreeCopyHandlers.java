@@ -13,7 +13,6 @@ import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.tree.TreeContract.Entry;
 import io.kintsugi.contract.tree.TreeWriteContract;
 import io.kintsugi.contract.tree.TreeWriteContract.UpdateEntry;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
@@ -82,8 +81,7 @@ public final class TreeCopyHandlers {
         && !replacesMetadata
         && !CopyHandlers.changesSettings(head)
         && source.versionId() == null) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST,
+      throw S3GatewayException.invalidRequest(
           "This copy request is illegal because it is trying to copy an object to itself.");
     }
     var info = replacesMetadata ? ObjectHeaders.parseInfo(head, 0, env.clock().instant()) : null;
@@ -294,8 +292,7 @@ public final class TreeCopyHandlers {
                                 copied,
                                 () -> {
                                   sink.abort(
-                                      KintsugiException.of(
-                                          FailureCode.CANCELLED, "The client disconnected"));
+                                      KintsugiException.cancelled("The client disconnected"));
                                   env.bus().publish(ObjectContract.PUT_ABANDONED, abandoned);
                                 });
                         return copied;

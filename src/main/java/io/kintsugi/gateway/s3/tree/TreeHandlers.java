@@ -97,16 +97,14 @@ public final class TreeHandlers {
       case S3Operation.AbortUpload abort -> multipartHandlers.abort(context, abort);
       case S3Operation.ListParts list -> multipartHandlers.listParts(context, list);
       case S3Operation.DeleteBucket(var bucket) ->
-          throw S3GatewayException.of(
-              S3ErrorCode.NOT_IMPLEMENTED,
+          throw S3GatewayException.notImplemented(
               "A tree cannot be deleted through S3. Run 'kintsugi trees remove " + bucket + "'.");
       case S3Operation.CreateBucket create -> {
         BucketHandlers.respondToRepeatedCreate(context, create.bucket(), region);
         yield Future.succeededFuture();
       }
       default ->
-          throw S3GatewayException.of(
-              S3ErrorCode.NOT_IMPLEMENTED,
+          throw S3GatewayException.notImplemented(
               operation.getClass().getSimpleName() + " is not supported on trees.");
     };
   }
@@ -116,8 +114,7 @@ public final class TreeHandlers {
     if (!TagSet.fromHeader(head).isEmpty()
         || head.headers().keySet().stream()
             .anyMatch(name -> name.startsWith(ObjectLockFormat.HEADER_PREFIX))) {
-      throw S3GatewayException.of(
-          S3ErrorCode.NOT_IMPLEMENTED, "Trees support neither object tags nor Object Lock.");
+      throw S3GatewayException.notImplemented("Trees support neither object tags nor Object Lock.");
     }
   }
 
@@ -130,7 +127,7 @@ public final class TreeHandlers {
     return findTree(bucket)
         .map(tree -> {
           if (!tree.writes()) {
-            throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "This tree is read-only.");
+            throw S3GatewayException.accessDenied("This tree is read-only.");
           }
           PathExclusions.requireIncluded(tree, key);
           return tree;

@@ -9,7 +9,6 @@ import io.kintsugi.common.authorization.PublicAccessBlock;
 import io.kintsugi.common.document.CompiledDocumentCache;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import java.util.HashMap;
@@ -68,8 +67,7 @@ public final class BucketDocuments {
   /// Throws NOT_FOUND unless the bucket exists.
   public BucketDocuments requireExists() {
     if (!exists()) {
-      throw KintsugiException.of(
-          FailureCode.NOT_FOUND, "The bucket does not exist", FailureReason.BUCKET);
+      throw KintsugiException.notFound("The bucket does not exist", FailureReason.BUCKET);
     }
     return this;
   }

@@ -129,7 +129,7 @@ final class LayoutFollower {
   /// Never fails. The expected version keeps a concurrent choice of the operator.
   private Future<Void> change(Bucket bucket, ErasureLayout layout) {
     var request =
-        new UpdateBucket(bucket.name(), null, null, null, null, null)
+        new UpdateBucket(bucket.name(), null, null, null, null, null, null)
             .withAutomaticLayout(layout, bucket.version());
     return env.bus()
         .request(CatalogContract.UPDATE_BUCKET, request)

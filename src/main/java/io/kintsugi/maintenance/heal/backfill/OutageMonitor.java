@@ -28,7 +28,6 @@ import io.kintsugi.contract.origin.OutageContract;
 import io.kintsugi.contract.origin.OutageContract.OriginOutage;
 import io.kintsugi.contract.origin.OutageContract.OutageReport;
 import io.kintsugi.contract.origin.OutageContract.SetLost;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -253,12 +252,11 @@ public final class OutageMonitor {
           var id = request.originId();
           var availability = observed.get(id);
           if (availability == null && !storedOutages.containsKey(id)) {
-            throw KintsugiException.of(
-                FailureCode.NOT_FOUND, "Origin " + id + " does not exist", FailureReason.ORIGIN);
+            throw KintsugiException.notFound(
+                "Origin " + id + " does not exist", FailureReason.ORIGIN);
           }
           if (request.lost() && availability != null && availability.up()) {
-            throw KintsugiException.of(
-                FailureCode.CONFLICT,
+            throw KintsugiException.conflict(
                 "Cannot mark origin " + id + " as lost: it is responding. Drain it instead.",
                 FailureReason.ORIGIN);
           }

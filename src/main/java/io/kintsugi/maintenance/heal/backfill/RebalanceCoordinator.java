@@ -245,7 +245,8 @@ public final class RebalanceCoordinator {
     return env.bus()
         .request(
             OriginContract.PLACE_SHARDS,
-            new PlacementRequest(0, List.of(), PlacementStrategy.REPLICATED, 0, 0, null, true))
+            new PlacementRequest(
+                0, List.of(), PlacementStrategy.REPLICATED, 0, 0, null, true, null))
         .map(Placement::requiredAcks)
         .otherwiseEmpty();
   }

@@ -46,7 +46,7 @@ final class ExcessReplicaPolicy {
       if (damaged || redundant) {
         trims.add(
             new ShardTrim(
-                copy.index(), copy.location().attemptId(), retained.location().attemptId()));
+                copy.index(), copy.location().attemptId(), retained.location().attemptId(), null));
       }
     }
     return trims;

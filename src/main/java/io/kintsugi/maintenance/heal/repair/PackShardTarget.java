@@ -65,9 +65,7 @@ final class PackShardTarget extends ShardTarget {
     }
     var record = response.records().getFirst();
     if (record.failureCode() != null) {
-      fail(
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE, record.failureCode() + ": " + record.failureMessage()));
+      fail(KintsugiException.unavailable(record.failureCode() + ": " + record.failureMessage()));
       return;
     }
     var target = location();

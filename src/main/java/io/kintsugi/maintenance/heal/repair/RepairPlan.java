@@ -51,12 +51,6 @@ sealed interface RepairPlan {
         .thenComparingInt(ShardObservation::index);
   }
 
-  /// Decides with all origins ranked equally.
-  static RepairPlan decide(
-      ErasureLayout layout, Collection<ShardObservation> shards, Set<Integer> excludedShards) {
-    return decide(layout, shards, excludedShards, _ -> OriginRank.of(null));
-  }
-
   /// Decides the next step.
   ///
   /// @param shards one observation per shard index

@@ -15,7 +15,6 @@ import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.StoragePaths;
@@ -368,8 +367,7 @@ final class SegmentShardSet {
 
   /// Stops waiting for the verifications on a stalled origin.
   void abandonVerifications(String originId) {
-    var stalled =
-        KintsugiException.of(FailureCode.UNAVAILABLE, "Origin " + originId + " has stalled");
+    var stalled = KintsugiException.unavailable("Origin " + originId + " has stalled");
     Map.copyOf(verifications)
         .forEach((verified, origin) -> {
           if (origin.equals(originId)) {

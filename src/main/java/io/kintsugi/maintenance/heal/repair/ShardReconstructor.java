@@ -250,7 +250,7 @@ final class ShardReconstructor {
   }
 
   private void fail(Set<Integer> badSources) {
-    var reason = KintsugiException.of(FailureCode.CANCELLED, "Shard reconstruction was aborted");
+    var reason = KintsugiException.cancelled("Shard reconstruction was aborted");
     var failed = failedTargets();
     sources.values().forEach(SourceShardReader::cancel);
     targets.forEach(target -> target.abandon(reason));

@@ -131,7 +131,7 @@ final class SourceShardReader {
   }
 
   void cancel() {
-    var reason = KintsugiException.of(FailureCode.CANCELLED, "Source shard read was cancelled");
+    var reason = KintsugiException.cancelled("Source shard read was cancelled");
     source.cancel(reason);
     buffered.forEach(BufferLease::release);
     buffered.clear();

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.contract.access.OidcSettings;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -104,8 +103,7 @@ final class OidcDiscovery {
 
   /// Leaves the cause to the log, because anybody can see this error.
   static KintsugiException unavailable() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE,
+    return KintsugiException.unavailable(
         "The identity provider cannot be reached or is misconfigured. See the node's log.",
         FailureReason.PROVIDER);
   }

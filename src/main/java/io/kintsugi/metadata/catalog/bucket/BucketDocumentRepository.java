@@ -232,9 +232,9 @@ public final class BucketDocumentRepository {
           }
           if (kind == BucketDocumentKind.OBJECT_LOCK
               && (bucket == null || bucket.versioning() != VersioningMode.ENABLED)) {
-            throw CatalogErrors.conflict(
-                FailureReason.BUCKET_STATE,
-                "Cannot enable Object Lock on bucket " + name + ": enable versioning first");
+            throw KintsugiException.conflict(
+                "Cannot enable Object Lock on bucket " + name + ": enable versioning first",
+                FailureReason.BUCKET_STATE);
           }
           return Future.succeededFuture();
         });
@@ -249,9 +249,9 @@ public final class BucketDocumentRepository {
             BucketDocumentKind.OBJECT_LOCK.storedName())
         .map(rows -> {
           if (rows.size() > 0) {
-            throw CatalogErrors.conflict(
-                FailureReason.BUCKET_STATE,
-                "Cannot suspend the versioning of bucket " + bucket + ": it has Object Lock");
+            throw KintsugiException.conflict(
+                "Cannot suspend the versioning of bucket " + bucket + ": it has Object Lock",
+                FailureReason.BUCKET_STATE);
           }
           return rows;
         });
@@ -290,18 +290,18 @@ public final class BucketDocumentRepository {
 
   static void requireValid(BucketDocumentKind kind, @Nullable String content) {
     if (kind == BucketDocumentKind.LIFECYCLE) {
-      throw CatalogErrors.invalid("Lifecycle rules are changed through the expiry policy");
+      throw KintsugiException.invalid("Lifecycle rules are changed through the expiry policy");
     }
     if (kind == BucketDocumentKind.OBJECT_LOCK) {
       if (content == null) {
-        throw CatalogErrors.invalid("Object Lock cannot be disabled");
+        throw KintsugiException.invalid("Object Lock cannot be disabled");
       }
       // Every commit parses this document, so a malformed one would fail entire batches.
       StoredPolicyCodec.decodeObjectLock(content);
     }
     SqlIds.requireText("document", content);
     if (content != null && content.getBytes(StandardCharsets.UTF_8).length > MAX_CONTENT_BYTES) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "A bucket document is limited to " + MAX_CONTENT_BYTES + " bytes");
     }
   }

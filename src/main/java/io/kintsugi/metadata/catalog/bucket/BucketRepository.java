@@ -227,7 +227,7 @@ public final class BucketRepository {
     return Database.run(tx, "SELECT FROM tree WHERE name = $1", name)
         .map(rows -> {
           if (rows.size() > 0) {
-            throw CatalogErrors.invalid(
+            throw KintsugiException.invalid(
                 "Cannot set a quota on "
                     + name
                     + ": it is a tree, whose files can change outside Kintsugi. Use the quotas of"
@@ -263,9 +263,9 @@ public final class BucketRepository {
             bucketId)
         .compose(rows -> {
           if (rows.rowCount() == 0) {
-            throw CatalogErrors.conflict(
-                FailureReason.BUCKET_NOT_EMPTY,
-                "Cannot delete bucket " + request.name() + ": it is not empty");
+            throw KintsugiException.conflict(
+                "Cannot delete bucket " + request.name() + ": it is not empty",
+                FailureReason.BUCKET_NOT_EMPTY);
           }
           var sequencer = new ChangeSequencer();
           return MultipartUploadRepository.abortAll(tx, sequencer, bucketId, request.name())
@@ -328,7 +328,7 @@ public final class BucketRepository {
 
   private static Row requireInserted(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
-      throw CatalogErrors.conflict(FailureReason.BUCKET, "Bucket " + name + " already exists");
+      throw KintsugiException.conflict("Bucket " + name + " already exists", FailureReason.BUCKET);
     }
     return rows.iterator().next();
   }
@@ -376,8 +376,8 @@ public final class BucketRepository {
         .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", name))
         .map(rows -> {
           if (rows.size() > 0) {
-            throw CatalogErrors.conflict(
-                FailureReason.BUCKET, "Bucket " + name + " already exists");
+            throw KintsugiException.conflict(
+                "Bucket " + name + " already exists", FailureReason.BUCKET);
           }
           return rows;
         });

@@ -6,8 +6,8 @@ import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
 import java.util.Objects;
 import java.util.Set;
@@ -43,7 +43,7 @@ public final class BucketValidator {
                 && !INVALID_IN_HOSTNAME.matcher(name).find()
                 && !IPV4.matcher(name).matches());
     if (!valid) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "Invalid bucket name: use 3 to 63 characters from a-z, 0-9, '.' and '-'. Each"
               + " dot-separated label must start and end with a letter or digit, and the name must"
               + " not be an IP address.");
@@ -64,11 +64,11 @@ public final class BucketValidator {
       requireOneOf("on_shortage", update.onShortage(), SHORTAGE_POLICIES);
     }
     if (update.remoteWrites() != null && isNegative(update.remoteWrites().maxBacklogBytes())) {
-      throw CatalogErrors.invalid("The limit on the backlog must not be negative");
+      throw KintsugiException.invalid("The limit on the backlog must not be negative");
     }
     var quota = update.quota();
     if (quota != null && (isNegative(quota.maxBytes()) || isNegative(quota.maxObjects()))) {
-      throw CatalogErrors.invalid("A quota must not be negative");
+      throw KintsugiException.invalid("A quota must not be negative");
     }
   }
 
@@ -93,12 +93,12 @@ public final class BucketValidator {
       change = "layout %s would replace the copies on every origin".formatted(layout);
     }
     if (change != null) {
-      throw CatalogErrors.conflict(
-          FailureReason.LOWERS_PROTECTION,
+      throw KintsugiException.conflict(
           ("Cannot lower the protection of bucket %s without confirmation: %s, and existing objects"
                   + " are re-encoded. Repeat with --confirm-lower-protection (REST:"
                   + " confirm_lower_protection).")
-              .formatted(bucket.name(), change));
+              .formatted(bucket.name(), change),
+          FailureReason.LOWERS_PROTECTION);
     }
   }
 
@@ -108,7 +108,8 @@ public final class BucketValidator {
 
   private static void requireOneOf(String field, String value, Set<String> allowed) {
     if (!allowed.contains(value)) {
-      throw CatalogErrors.invalid(field + " must be one of " + allowed.stream().sorted().toList());
+      throw KintsugiException.invalid(
+          field + " must be one of " + allowed.stream().sorted().toList());
     }
   }
 }

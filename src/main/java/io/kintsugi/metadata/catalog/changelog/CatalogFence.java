@@ -8,7 +8,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
@@ -71,8 +70,8 @@ public final class CatalogFence {
   /// Throws CONFLICT unless the catalog is fenced, which protects a live catalog from a rebuild.
   public void requireFenced() {
     if (state.isUnfenced()) {
-      throw CatalogErrors.conflict(
-          FailureReason.CATALOG, "Cannot rebuild the catalog while it is in use");
+      throw KintsugiException.conflict(
+          "Cannot rebuild the catalog while it is in use", FailureReason.CATALOG);
     }
   }
 
@@ -120,8 +119,8 @@ public final class CatalogFence {
             clusterId)
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw CatalogErrors.conflict(
-                FailureReason.CLUSTER, "The catalog belongs to a different cluster");
+            throw KintsugiException.conflict(
+                "The catalog belongs to a different cluster", FailureReason.CLUSTER);
           }
           return rows;
         });

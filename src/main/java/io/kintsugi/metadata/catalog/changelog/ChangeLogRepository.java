@@ -22,7 +22,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
@@ -110,7 +109,7 @@ public final class ChangeLogRepository {
   /// rolled back, which an additional read before it reveals.
   public Future<ChangePage> read(ReadChanges request) {
     if (request.max() < 1 || request.max() > MAX_PAGE_SIZE || request.maxBytes() < 1) {
-      throw CatalogErrors.invalid("max must be 1 to " + MAX_PAGE_SIZE);
+      throw KintsugiException.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
     var pending =
         fence.state().isUnfenced() ? JournaledTables.hasPending(db) : Future.succeededFuture(false);

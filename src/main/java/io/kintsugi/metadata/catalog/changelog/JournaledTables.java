@@ -3,10 +3,10 @@ package io.kintsugi.metadata.catalog.changelog;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.RowChanged;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
@@ -140,7 +140,7 @@ public final class JournaledTables {
             Future.failedFuture(
                 cause instanceof PgException failure
                         && RAISE_EXCEPTION.equals(failure.getSqlState())
-                    ? CatalogErrors.invalid(failure.getErrorMessage())
+                    ? KintsugiException.invalid(failure.getErrorMessage())
                     : cause));
   }
 

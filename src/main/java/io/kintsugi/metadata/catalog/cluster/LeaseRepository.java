@@ -5,11 +5,9 @@ import io.kintsugi.contract.catalog.CatalogLeaseContract.CheckLeaseEpoch;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.LeaseStatus;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.ReleaseLease;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.vertx.core.Future;
@@ -108,12 +106,11 @@ public final class LeaseRepository {
     SqlIds.requireText("name", request.name());
     SqlIds.requireText("holder", request.holder());
     if (request.holder().isEmpty()) {
-      throw CatalogErrors.invalid("holder must not be empty");
+      throw KintsugiException.invalid("holder must not be empty");
     }
     // Retries would pile up during an outage, until each waits longer than its caller does.
     if (!attempts.add(request)) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
+      throw KintsugiException.unavailable(
           "An earlier request for the " + request.name() + " lease still waits for the database",
           FailureReason.LEASE);
     }
@@ -152,8 +149,7 @@ public final class LeaseRepository {
         .map(rows -> {
           long live = rows.iterator().next().getLong("nodes");
           if (2 * connected < live) {
-            throw KintsugiException.of(
-                FailureCode.UNAVAILABLE,
+            throw KintsugiException.unavailable(
                 "This node reaches only %d of %d live nodes".formatted(connected, live),
                 FailureReason.LEASE);
           }
@@ -209,9 +205,9 @@ public final class LeaseRepository {
         .compose(rows ->
             rows.size() == 0
                 ? Future.failedFuture(
-                    CatalogErrors.conflict(
-                        FailureReason.LEASE,
-                        "The " + name + " lease has expired or was taken over by another node"))
+                    KintsugiException.conflict(
+                        "The " + name + " lease has expired or was taken over by another node",
+                        FailureReason.LEASE))
                 : Future.succeededFuture());
   }
 
@@ -230,10 +226,8 @@ public final class LeaseRepository {
 
   private static EmptyResponse requireFound(int rows, String name) {
     if (rows == 0) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
-          "The " + name + " lease was taken over by another node",
-          FailureReason.LEASE);
+      throw KintsugiException.unavailable(
+          "The " + name + " lease was taken over by another node", FailureReason.LEASE);
     }
     return new EmptyResponse();
   }

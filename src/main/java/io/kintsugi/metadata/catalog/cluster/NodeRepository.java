@@ -9,7 +9,7 @@ import io.kintsugi.contract.catalog.CatalogNodeContract.RecordNodes;
 import io.kintsugi.contract.catalog.CatalogNodeContract.RenewNode;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureReason;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.vertx.core.Future;
@@ -117,9 +117,9 @@ public final class NodeRepository {
             RENEW, request.name(), request.generation(), request.running(), async, expirySeconds)
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw CatalogErrors.conflict(
-                FailureReason.NODE,
-                "Node " + request.name() + " was removed or replaced by another process");
+            throw KintsugiException.conflict(
+                "Node " + request.name() + " was removed or replaced by another process",
+                FailureReason.NODE);
           }
           return new EmptyResponse();
         });
@@ -154,9 +154,9 @@ public final class NodeRepository {
     return db.query(DROP, request.name())
         .map(live -> {
           if (live.size() > 0) {
-            throw CatalogErrors.conflict(
-                FailureReason.NODE,
-                "Cannot remove node " + request.name() + ": it is running. Stop it first.");
+            throw KintsugiException.conflict(
+                "Cannot remove node " + request.name() + ": it is running. Stop it first.",
+                FailureReason.NODE);
           }
           return new EmptyResponse();
         });

@@ -1,7 +1,6 @@
 package io.kintsugi.metadata.catalog.counter;
 
 import io.kintsugi.common.job.IdlePacer;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -224,8 +223,7 @@ public final class CounterUpdater {
   }
 
   private static KintsugiException notCounted() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE,
+    return KintsugiException.unavailable(
         "Durability and usage are unknown: the catalog is still counting objects after an upgrade, a"
             + " rebuild or a mass change. Try again in a few minutes.",
         FailureReason.CATALOG);

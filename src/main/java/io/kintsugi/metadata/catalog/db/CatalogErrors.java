@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog.db;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
@@ -13,29 +12,17 @@ public final class CatalogErrors {
 
   public static void requirePageSize(int size, int min, int max) {
     if (size < min || size > max) {
-      throw invalid("max must be " + min + " to " + max);
+      throw KintsugiException.invalid("max must be " + min + " to " + max);
     }
   }
 
   public static void requireAtMost(int max, Collection<?> items, String itemName) {
     if (items.size() > max) {
-      throw invalid("A request can contain at most " + max + " " + itemName);
+      throw KintsugiException.invalid("A request can contain at most " + max + " " + itemName);
     }
   }
 
-  public static KintsugiException invalid(String message) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, message);
-  }
-
-  public static KintsugiException notFound(FailureReason reason, String message) {
-    return KintsugiException.of(FailureCode.NOT_FOUND, message, reason);
-  }
-
   public static KintsugiException bucketNotFound(String name) {
-    return notFound(FailureReason.BUCKET, "Bucket " + name + " does not exist");
-  }
-
-  public static KintsugiException conflict(FailureReason reason, String message) {
-    return KintsugiException.of(FailureCode.CONFLICT, message, reason);
+    return KintsugiException.notFound("Bucket " + name + " does not exist", FailureReason.BUCKET);
   }
 }

@@ -180,15 +180,12 @@ public final class CatalogIntegrityMonitor {
             } else {
               env.bus().publish(DatabaseContract.DAMAGED, new DatabaseDamaged(damage));
               result.completeExceptionally(
-                  KintsugiException.of(
-                      FailureCode.UNAVAILABLE,
-                      "The database is damaged: " + damage,
-                      FailureReason.CATALOG));
+                  KintsugiException.unavailable(
+                      "The database is damaged: " + damage, FailureReason.CATALOG));
             }
           } catch (SQLException | RuntimeException e) {
             result.completeExceptionally(
-                KintsugiException.of(
-                        FailureCode.UNAVAILABLE,
+                KintsugiException.unavailable(
                         "Cannot check the database for damage: " + e.getMessage())
                     .withCause(e));
           }

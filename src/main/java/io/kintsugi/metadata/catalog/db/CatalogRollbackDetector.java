@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog.db;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import java.time.Instant;
@@ -130,10 +129,8 @@ public final class CatalogRollbackDetector {
   public void requireNoRollback() {
     var reason = rollbackReason;
     if (reason != null) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
-          "The catalog is fenced: " + reason,
-          FailureReason.CATALOG_BEHIND);
+      throw KintsugiException.unavailable(
+          "The catalog is fenced: " + reason, FailureReason.CATALOG_BEHIND);
     }
   }
 }

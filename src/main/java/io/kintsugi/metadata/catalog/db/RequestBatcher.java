@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog.db;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -37,7 +36,7 @@ public final class RequestBatcher<Q, A> {
   public Future<A> submit(String group, Q request) {
     if (waitingCount == MAX_WAITING) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "The catalog is overloaded. Retry later."));
+          KintsugiException.unavailable("The catalog is overloaded. Retry later."));
     }
     boolean running = queues.containsKey(group);
     var queue = queues.computeIfAbsent(group, _ -> new ArrayDeque<>());

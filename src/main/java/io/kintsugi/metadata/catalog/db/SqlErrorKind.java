@@ -89,20 +89,15 @@ enum SqlErrorKind {
           KintsugiException.of(
               FailureCode.INTERNAL_ERROR, "Internal catalog error; see the server log");
       case TRANSACTION_CONFLICT ->
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE,
+          KintsugiException.unavailable(
               "Too many concurrent updates to the same catalog rows. Try again.");
       case UNIQUE_VIOLATION ->
-          KintsugiException.of(
-              FailureCode.CONFLICT,
-              "A catalog entry with this id already exists",
-              FailureReason.ID);
+          KintsugiException.conflict(
+              "A catalog entry with this id already exists", FailureReason.ID);
       case CONNECTION_LOST ->
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE, "The database connection was lost. Try again.");
+          KintsugiException.unavailable("The database connection was lost. Try again.");
       case UNAVAILABLE ->
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE,
+          KintsugiException.unavailable(
               cause instanceof PgException pg && DISK_FULL.equals(pg.getSqlState())
                   ? "The database disk is full"
                   : "The database is unavailable (" + describeUnavailability(cause) + ")");

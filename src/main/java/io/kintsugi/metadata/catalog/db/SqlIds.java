@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.db;
 
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.format.WriteId;
 import java.nio.charset.StandardCharsets;
@@ -20,7 +21,7 @@ public final class SqlIds {
   /// Parses an internal id; throws INVALID_REQUEST if it is malformed.
   public static UUID uuid(String hex) {
     if (!WriteId.isValid(hex)) {
-      throw CatalogErrors.invalid("Invalid id '" + hex + "': expected 32 hex digits");
+      throw KintsugiException.invalid("Invalid id '" + hex + "': expected 32 hex digits");
     }
     return new UUID(
         HexFormat.fromHexDigitsToLong(hex, 0, 16), HexFormat.fromHexDigitsToLong(hex, 16, 32));
@@ -49,11 +50,11 @@ public final class SqlIds {
 
   public static void requireKey(String key) {
     if (key.isEmpty()) {
-      throw CatalogErrors.invalid("The key must not be empty");
+      throw KintsugiException.invalid("The key must not be empty");
     }
     requireText("key", key);
     if (key.getBytes(StandardCharsets.UTF_8).length > MAX_KEY_BYTES) {
-      throw CatalogErrors.invalid("The key is longer than " + MAX_KEY_BYTES + " bytes");
+      throw KintsugiException.invalid("The key is longer than " + MAX_KEY_BYTES + " bytes");
     }
   }
 
@@ -68,7 +69,7 @@ public final class SqlIds {
   /// become `?`.
   public static void requireText(String field, @Nullable String text) {
     if (text != null && !isStorable(text)) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "Invalid " + field + ": contains a NUL character or malformed Unicode");
     }
   }
@@ -78,7 +79,7 @@ public final class SqlIds {
     requireText(field, json);
     // Remove escaped backslashes first, because they do not start an escape sequence.
     if (json.replace("\\\\", "").contains("\\u0000")) {
-      throw CatalogErrors.invalid("Invalid " + field + ": contains a NUL character");
+      throw KintsugiException.invalid("Invalid " + field + ": contains a NUL character");
     }
   }
 

@@ -17,6 +17,7 @@ import io.kintsugi.contract.catalog.CatalogGcContract.SparsePacks;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
@@ -119,7 +120,7 @@ public final class PackCompactionRepository {
   public Future<SparsePacks> findSparse(FindSparsePacks request) {
     CatalogErrors.requireAtMost(MAX_PACKS, request.packs(), "packs");
     if (request.livePercent() < 0 || request.livePercent() > 100) {
-      throw CatalogErrors.invalid("livePercent must be between 0 and 100");
+      throw KintsugiException.invalid("livePercent must be between 0 and 100");
     }
     return db.query(
             FIND,

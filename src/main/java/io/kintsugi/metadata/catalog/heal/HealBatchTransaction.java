@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.heal.HealOutcome;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
@@ -93,7 +94,7 @@ public final class HealBatchTransaction {
     CommitDecision.requireValidLocations(request.sessionId(), locations);
     if (moves.stream()
         .anyMatch(move -> move.oldAttemptId() == null || !move.location().durable())) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "Each move in a batch must replace an existing copy with a durable one");
     }
     return db.inTransaction(tx -> complete(tx, request, locations))

@@ -188,7 +188,7 @@ public final class HealClaimRepository {
   /// Claims due tasks. Not retried if the outcome is unknown; such claims expire with their lease.
   public Future<ClaimedHeals> claim(ClaimHeals request) {
     if (request.max() < 1 || request.leaseMillis() < 1) {
-      throw CatalogErrors.invalid("max and leaseMillis must be positive");
+      throw KintsugiException.invalid("max and leaseMillis must be positive");
     }
     return db.inTransactionAtMostOnce(
         tx -> requireOpenSession(tx, request.owner()).compose(_ -> claim(tx, request)));
@@ -392,8 +392,8 @@ public final class HealClaimRepository {
   }
 
   static KintsugiException claimLost(long taskId) {
-    return CatalogErrors.conflict(
-        FailureReason.CLAIM, "The claim on heal task " + taskId + " was lost");
+    return KintsugiException.conflict(
+        "The claim on heal task " + taskId + " was lost", FailureReason.CLAIM);
   }
 
   public Future<HealTasks> listTasks(ListHealTasks request) {

@@ -77,7 +77,7 @@ public final class HealRequestCreator {
   public Future<HealRequest> create(CreateHealRequest request) {
 
     if (request.maxRetries() < 0) {
-      throw CatalogErrors.invalid("max_retries must not be negative");
+      throw KintsugiException.invalid("max_retries must not be negative");
     }
     SqlIds.requireText("key", request.key());
     SqlIds.requireText("bucket", request.bucket());
@@ -110,8 +110,8 @@ public final class HealRequestCreator {
     var versionId =
         request.versionId() == null || nullVersion ? null : SqlIds.uuidOrNull(request.versionId());
     if (request.versionId() != null && versionId == null && !nullVersion) {
-      throw CatalogErrors.notFound(
-          FailureReason.VERSION, "Version " + request.versionId() + " does not exist");
+      throw KintsugiException.notFound(
+          "Version " + request.versionId() + " does not exist", FailureReason.VERSION);
     }
     return Database.run(tx, FIND_VERSION, request.bucket(), request.key(), versionId, nullVersion)
         .map(rows -> {
@@ -122,8 +122,8 @@ public final class HealRequestCreator {
           if (version == null) {
             throw request.versionId() == null
                 ? ObjectRepository.keyNotFound(request.bucket(), request.key())
-                : CatalogErrors.notFound(
-                    FailureReason.VERSION, "Version " + request.versionId() + " does not exist");
+                : KintsugiException.notFound(
+                    "Version " + request.versionId() + " does not exist", FailureReason.VERSION);
           }
           return version;
         });

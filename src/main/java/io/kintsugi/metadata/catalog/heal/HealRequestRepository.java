@@ -142,9 +142,9 @@ public final class HealRequestRepository {
     if (existing.size() == 0) {
       throw requestNotFound(requestId);
     }
-    throw CatalogErrors.conflict(
-        FailureReason.REQUEST,
-        "Cannot cancel heal request " + requestId + ": it has already ended");
+    throw KintsugiException.conflict(
+        "Cannot cancel heal request " + requestId + ": it has already ended",
+        FailureReason.REQUEST);
   }
 
   private static long parseId(String requestId) {
@@ -156,8 +156,8 @@ public final class HealRequestRepository {
   }
 
   private static KintsugiException requestNotFound(String requestId) {
-    return CatalogErrors.notFound(
-        FailureReason.REQUEST, "Heal request " + requestId + " does not exist");
+    return KintsugiException.notFound(
+        "Heal request " + requestId + " does not exist", FailureReason.REQUEST);
   }
 
   private static HealRequest toRequest(Row row) {

@@ -5,8 +5,8 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.heal.HealOutcome;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -127,7 +127,7 @@ public final class HealTaskCompleter {
 
   public Future<EmptyResponse> complete(CompleteHeal request) {
     if (request.outcome() == HealOutcome.CLAIM_LOST) {
-      throw CatalogErrors.invalid("Cannot complete a heal task whose claim was lost");
+      throw KintsugiException.invalid("Cannot complete a heal task whose claim was lost");
     }
     SqlIds.requireText("reason", request.reason());
     return db.<EmptyResponse>inTransaction(
@@ -145,8 +145,8 @@ public final class HealTaskCompleter {
 
   private static boolean isAlreadyCompleted(RowSet<Row> rows, CompleteHeal request) {
     if (rows.size() == 0) {
-      throw CatalogErrors.notFound(
-          FailureReason.TASK, "Heal task " + request.taskId() + " does not exist");
+      throw KintsugiException.notFound(
+          "Heal task " + request.taskId() + " does not exist", FailureReason.TASK);
     }
     var row = rows.iterator().next();
     if (row.getInteger("completed_attempt") == request.attempt()) {

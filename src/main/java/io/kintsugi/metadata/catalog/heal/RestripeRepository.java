@@ -16,7 +16,6 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ShardChanges.SegmentRestriped;
 import io.kintsugi.core.format.ErasureGeometry;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
@@ -259,7 +258,7 @@ public final class RestripeRepository {
       throw HealClaimRepository.claimLost(request.taskId());
     }
     if (request.segment().sizeBytes() != old.getLong("size_bytes")) {
-      throw CatalogErrors.invalid("The replacement segment differs in size from the original");
+      throw KintsugiException.invalid("The replacement segment differs in size from the original");
     }
   }
 

@@ -6,9 +6,9 @@ import io.kintsugi.contract.notification.BucketEvent;
 import io.kintsugi.contract.notification.CatalogNotificationContract.EventPage;
 import io.kintsugi.contract.notification.CatalogNotificationContract.ReadEvents;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
 import io.vertx.core.Future;
@@ -57,9 +57,9 @@ final class EventLogReader {
               .compose(changes -> env.compute(() -> toPage(afterSeq, changes)))
               .map(read -> {
                 if (read.page().lastSeq() == afterSeq || read.firstSeq() != afterSeq + 1) {
-                  throw CatalogErrors.conflict(
-                      FailureReason.JOURNAL_GAP,
-                      "The change log does not continue after change " + afterSeq);
+                  throw KintsugiException.conflict(
+                      "The change log does not continue after change " + afterSeq,
+                      FailureReason.JOURNAL_GAP);
                 }
                 return read.page();
               });

@@ -140,11 +140,11 @@ final class NotificationRuleRepository {
   private static void requireWithinLimits(List<NotificationRule> rules) {
     CatalogErrors.requireAtMost(MAX_RULES, rules, "notification rules");
     if (rules.stream().mapToInt(NotificationRule::countCharacters).sum() > MAX_CHARACTERS) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "The rules of a bucket must not have more than " + MAX_CHARACTERS + " characters");
     }
     if (rules.stream().mapToInt(rule -> rule.filter().countWildcards()).sum() > MAX_WILDCARDS) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "The rules of a bucket must not have more than " + MAX_WILDCARDS + " wildcards");
     }
   }
@@ -152,15 +152,15 @@ final class NotificationRuleRepository {
   private static void requireValid(NotificationRule rule) {
     SqlIds.requireText("id", rule.id());
     if (rule.id().length() > MAX_ID_LENGTH) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "The id of a rule must not exceed " + MAX_ID_LENGTH + " characters");
     }
     var problem = rule.filter().findProblem();
     if (problem != null) {
-      throw CatalogErrors.invalid(problem);
+      throw KintsugiException.invalid(problem);
     }
     if (rule.findTarget() == null) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "The destination '%s' is not of the form %s"
               .formatted(UntrustedText.truncate(rule.arn(), 200), NotificationRule.arnOf("NAME")));
     }
@@ -235,7 +235,7 @@ final class NotificationRuleRepository {
             owner.getString("revision"))
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw CatalogErrors.invalid(
+            throw KintsugiException.invalid(
                 "The destination "
                     + rule.arn()
                     + " does not exist, or you may not use it. An administrator"

@@ -12,7 +12,6 @@ import io.kintsugi.contract.notification.CatalogNotificationContract.SaveTarget;
 import io.kintsugi.contract.notification.CatalogNotificationContract.StoredTarget;
 import io.kintsugi.contract.notification.CatalogNotificationContract.TargetList;
 import io.kintsugi.contract.notification.CatalogNotificationContract.TargetStatus;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -185,15 +184,13 @@ final class NotificationTargetRepository {
     var stored = secretsByName.get(name);
     if (!Objects.equals(stored, request.replacedSecrets())
         && !request.target().secrets().equals(stored)) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
+      throw KintsugiException.conflict(
           request.replacedSecrets() == null
               ? "A notification target named '" + name + "' already exists"
               : "Another request has changed the notification target '" + name + "'. Try again.");
     }
     if (stored == null && secretsByName.size() >= MAX_TARGETS) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
+      throw KintsugiException.conflict(
           "There are " + MAX_TARGETS + " notification targets. Remove one first.");
     }
   }
@@ -211,8 +208,7 @@ final class NotificationTargetRepository {
                         name))
                 .compose(users -> {
                   if (users.size() > 0 && !request.force()) {
-                    throw KintsugiException.of(
-                        FailureCode.CONFLICT,
+                    throw KintsugiException.conflict(
                         "Cannot remove the notification target '%s': rules of %s name it. Remove them first, or force the removal."
                             .formatted(name, String.join(", ", SqlRows.strings(users))));
                   }

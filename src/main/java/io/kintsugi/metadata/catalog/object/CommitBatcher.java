@@ -183,8 +183,7 @@ public final class CommitBatcher {
       case Outcome.Retry() -> {
         if (++commit.retries > MAX_RETRIES) {
           commit.promise.fail(
-              KintsugiException.of(
-                  FailureCode.UNAVAILABLE,
+              KintsugiException.unavailable(
                   "Too many concurrent writes to the same key or bucket. Try again."));
         } else {
           pending.addFirst(commit);

@@ -70,8 +70,8 @@ public sealed interface CommitDecision {
       return existing.bucketAndKey().equals(request.bucket() + "/" + request.key())
           ? new AlreadyCommitted(existing.committed())
           : new Rejected(
-              CatalogErrors.conflict(
-                  FailureReason.VERSION, "The version id is already used by another key"));
+              KintsugiException.conflict(
+                  "The version id is already used by another key", FailureReason.VERSION));
     }
     var sessionFailure =
         checkSession(request.sessionId(), request.segments(), state.lowWatermark());
@@ -113,9 +113,9 @@ public sealed interface CommitDecision {
       if (isBelowWatermark(segment.writeId(), lowWatermark)
           || segment.locations().stream()
               .anyMatch(l -> isBelowWatermark(l.attemptId(), lowWatermark))) {
-        return CatalogErrors.conflict(
-            FailureReason.SESSION,
-            "Cannot commit: the write is below the low watermark of session " + sessionId);
+        return KintsugiException.conflict(
+            "Cannot commit: the write is below the low watermark of session " + sessionId,
+            FailureReason.SESSION);
       }
     }
     return null;
@@ -144,7 +144,7 @@ public sealed interface CommitDecision {
     requireSize(request.segments(), EncryptionMetadata.storedBytes(request.info()));
     requireIdOfSession(request.sessionId(), request.versionId());
     if (request.versionId().compareTo(request.segments().getFirst().writeId()) > 0) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "The version id must not follow the write id of the first segment");
     }
   }
@@ -164,7 +164,7 @@ public sealed interface CommitDecision {
       bytes += (attribute.getKey() + attribute.getValue()).getBytes(StandardCharsets.UTF_8).length;
     }
     if (bytes > VersionAttributes.MAX_BYTES) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "The attributes of a version are limited to " + VersionAttributes.MAX_BYTES + " bytes");
     }
   }
@@ -172,12 +172,12 @@ public sealed interface CommitDecision {
   static void requireSegments(String sessionId, List<Segment> segments) {
     long offset = 0;
     if (segments.isEmpty()) {
-      throw CatalogErrors.invalid("At least one segment is required");
+      throw KintsugiException.invalid("At least one segment is required");
     }
     for (int i = 0; i < segments.size(); i++) {
       var segment = segments.get(i);
       if (segment.ordinal() != i || segment.offset() != offset || segment.sizeBytes() < 0) {
-        throw CatalogErrors.invalid("Segments must be ordered and contiguous");
+        throw KintsugiException.invalid("Segments must be ordered and contiguous");
       }
       offset += segment.sizeBytes();
       requireIdOfSession(sessionId, segment.writeId());
@@ -188,7 +188,7 @@ public sealed interface CommitDecision {
   static void requireSize(List<Segment> segments, long storedBytes) {
     long total = segments.stream().mapToLong(Segment::sizeBytes).sum();
     if (total != storedBytes) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "The segments total " + total + " bytes, expected " + storedBytes);
     }
   }
@@ -199,13 +199,13 @@ public sealed interface CommitDecision {
     for (ShardLocation location : segment.locations()) {
       requireIdOfSession(sessionId, location.attemptId());
       if (location.index() < 0 || location.index() >= shards || !indexes.add(location.index())) {
-        throw CatalogErrors.invalid(
+        throw KintsugiException.invalid(
             "Shard index " + location.index() + " is out of range or duplicated");
       }
       requirePackLocation(location);
     }
     if (indexes.size() != shards || segment.shardSha256().size() != shards) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "A segment with layout " + segment.layout() + " must have " + shards + " shards");
     }
     requireDigest(segment.footerSha256());
@@ -215,7 +215,7 @@ public sealed interface CommitDecision {
   static void requirePackLocation(ShardLocation location) {
     var packed = location.packed();
     if (packed != null && (!packed.pack().startsWith("packs/") || packed.offset() < 0)) {
-      throw CatalogErrors.invalid("Invalid pack location: " + packed);
+      throw KintsugiException.invalid("Invalid pack location: " + packed);
     }
   }
 
@@ -224,14 +224,14 @@ public sealed interface CommitDecision {
         hex.length() == 64
             && hex.chars().allMatch(c -> (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'));
     if (!valid) {
-      throw CatalogErrors.invalid("A SHA-256 digest must have 64 hex digits");
+      throw KintsugiException.invalid("A SHA-256 digest must have 64 hex digits");
     }
   }
 
   static void requireIdOfSession(String sessionId, String id) {
     SqlIds.uuid(id);
     if (!id.startsWith(sessionId.toLowerCase(Locale.ROOT)) || sessionId.length() != 16) {
-      throw CatalogErrors.invalid("Id " + id + " does not belong to session " + sessionId);
+      throw KintsugiException.invalid("Id " + id + " does not belong to session " + sessionId);
     }
   }
 

@@ -216,7 +216,8 @@ public final class DeletePlan {
       if (existed || !transition.deleted().isEmpty()) {
         sequencer.exemptMarker();
       } else if (quotas.admit(bucketName, BucketUsage.MARKER) != null) {
-        results.add(new DeletedKey(request.key(), false, FailureCode.QUOTA_EXCEEDED.name()));
+        results.add(
+            new DeletedKey(request.key(), false, FailureCode.QUOTA_EXCEEDED.name(), null, null));
         return;
       }
       marker = newDeleteMarker(request.key(), transition.nullVersion());

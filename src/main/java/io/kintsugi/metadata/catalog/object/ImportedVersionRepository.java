@@ -10,6 +10,7 @@ import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
@@ -143,7 +144,7 @@ final class ImportedVersionRepository {
       @Nullable VersionRef head,
       @Nullable VersionRef noncurrentNull) {
     if (bucket.versioning() == VersioningMode.NEVER) {
-      throw CatalogErrors.invalid("A bucket without versioning has no delete markers");
+      throw KintsugiException.invalid("A bucket without versioning has no delete markers");
     }
     var given =
         new ObjectInfo(0, "", null, Map.of(), Map.of(), Instant.EPOCH, request.attributes());

@@ -8,7 +8,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
@@ -39,8 +38,7 @@ public final class ImportedVersionRules {
     }
     var expectedEtag = attributes.get(ImportAttributes.EXPECTED_ETAG);
     if (expectedEtag != null && !expectedEtag.equals(info.etag())) {
-      return KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      return KintsugiException.invalid(
           "The received data has the ETag " + info.etag() + " instead of " + expectedEtag,
           FailureReason.CHECKSUM_MISMATCH);
     }
@@ -50,11 +48,11 @@ public final class ImportedVersionRules {
           FailureCode.PRECONDITION_FAILED, "The key was changed here during its import");
     }
     if (!isNullVersion(attributes) && bucket.versioning() == VersioningMode.NEVER) {
-      return CatalogErrors.invalid("The version has an id, but its bucket has no versioning");
+      return KintsugiException.invalid("The version has an id, but its bucket has no versioning");
     }
     boolean replaces = !transition(bucket, attributes, head, noncurrentNull).deleted().isEmpty();
     return replaces && bucket.objectLock() != null
-        ? CatalogErrors.invalid("No version can be replaced in a bucket with Object Lock")
+        ? KintsugiException.invalid("No version can be replaced in a bucket with Object Lock")
         : null;
   }
 

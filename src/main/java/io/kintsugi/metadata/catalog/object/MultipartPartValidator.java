@@ -3,7 +3,6 @@ package io.kintsugi.metadata.catalog.object;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
@@ -67,8 +66,7 @@ public final class MultipartPartValidator {
     for (var ref : requested.subList(0, requested.size() - 1)) {
       var part = stored.get(ref.number());
       if (part != null && part.sizeBytes() < MIN_PART_BYTES) {
-        return KintsugiException.of(
-            FailureCode.INVALID_REQUEST,
+        return KintsugiException.invalid(
             "Part " + ref.number() + " is smaller than 5 MiB and is not the last part",
             FailureReason.ENTITY_TOO_SMALL);
       }
@@ -101,6 +99,6 @@ public final class MultipartPartValidator {
   }
 
   private static KintsugiException failure(FailureReason reason, String message) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, message, reason);
+    return KintsugiException.invalid(message, reason);
   }
 }

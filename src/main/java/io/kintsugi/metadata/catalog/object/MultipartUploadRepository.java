@@ -298,11 +298,11 @@ public final class MultipartUploadRepository {
 
   private static void requirePart(CommitPart request) {
     if (request.number() < 1 || request.number() > MultipartPartValidator.MAX_PARTS) {
-      throw CatalogErrors.invalid(
+      throw KintsugiException.invalid(
           "The part number must be between 1 and " + MultipartPartValidator.MAX_PARTS);
     }
     if (!MultipartPartValidator.isMd5(request.etag())) {
-      throw CatalogErrors.invalid("The part ETag must be an MD5 digest of 32 hex digits");
+      throw KintsugiException.invalid("The part ETag must be an MD5 digest of 32 hex digits");
     }
     CommitDecision.requireSegments(request.sessionId(), request.segments());
   }
@@ -455,8 +455,8 @@ public final class MultipartUploadRepository {
   }
 
   static KintsugiException uploadNotFound(String uploadId) {
-    return CatalogErrors.notFound(
-        FailureReason.UPLOAD, "Upload " + uploadId + " does not exist or has ended");
+    return KintsugiException.notFound(
+        "Upload " + uploadId + " does not exist or has ended", FailureReason.UPLOAD);
   }
 
   private static Row requireOpen(RowSet<Row> rows, String uploadId) {

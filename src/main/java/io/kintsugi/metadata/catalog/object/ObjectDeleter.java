@@ -121,8 +121,7 @@ public final class ObjectDeleter {
 
   private DeleteResult requireInTime(DeleteResult result, long receivedNanos) {
     if (!isInTime(receivedNanos)) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
+      throw KintsugiException.unavailable(
           "The delete waited too long for the catalog and was not applied. Retry the request.");
     }
     return result;

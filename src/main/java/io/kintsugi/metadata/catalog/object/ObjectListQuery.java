@@ -4,6 +4,7 @@ import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListedObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectPage;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -158,7 +159,7 @@ public final class ObjectListQuery {
     int last = delimiter.codePointBefore(delimiter.length());
     var next = Utf8Order.prefixUpperBound(Character.toString(last));
     if (next == null) {
-      throw CatalogErrors.invalid("The delimiter must not end with U+10FFFF");
+      throw KintsugiException.invalid("The delimiter must not end with U+10FFFF");
     }
     return next;
   }

@@ -3,10 +3,8 @@ package io.kintsugi.metadata.catalog.object;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.object.VersionAttributes;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import java.time.Instant;
 import java.util.HashMap;
@@ -43,8 +41,7 @@ public final class ObjectLockDecision {
         && (next == null
             || next.mode() != current.mode()
             || next.until().isBefore(current.until()))) {
-      throw KintsugiException.of(
-          FailureCode.FORBIDDEN,
+      throw KintsugiException.forbidden(
           "Cannot shorten the retention or change its mode: the version is locked in %s mode until %s"
               .formatted(current.mode(), current.until()));
     }
@@ -68,7 +65,7 @@ public final class ObjectLockDecision {
             || attributes.isEmpty()
             || VersionAttributes.select(attributes, LOCK_PREFIXES).isEmpty()
         ? null
-        : CatalogErrors.invalid("Cannot lock the version: its bucket has no Object Lock");
+        : KintsugiException.invalid("Cannot lock the version: its bucket has no Object Lock");
   }
 
   static void requireSupported(LockedBucket bucket, Map<String, String> attributes) {

@@ -256,13 +256,13 @@ public final class ObjectRepository {
   }
 
   public static KintsugiException keyNotFound(String bucket, String key) {
-    return CatalogErrors.notFound(
-        FailureReason.KEY, "Object " + key + " does not exist in bucket " + bucket);
+    return KintsugiException.notFound(
+        "Object " + key + " does not exist in bucket " + bucket, FailureReason.KEY);
   }
 
   private static KintsugiException versionNotFound(String bucket, String key, String versionId) {
-    return CatalogErrors.notFound(
-        FailureReason.VERSION,
-        "Version " + versionId + " of object " + key + " does not exist in bucket " + bucket);
+    return KintsugiException.notFound(
+        "Version " + versionId + " of object " + key + " does not exist in bucket " + bucket,
+        FailureReason.VERSION);
   }
 }

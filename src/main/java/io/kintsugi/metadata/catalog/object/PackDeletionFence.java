@@ -3,7 +3,6 @@ package io.kintsugi.metadata.catalog.object;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -64,8 +63,8 @@ public final class PackDeletionFence {
   }
 
   public static KintsugiException packMarkedForDeletion() {
-    return CatalogErrors.conflict(
-        FailureReason.SESSION, "Cannot commit the shard: its pack is marked for deletion");
+    return KintsugiException.conflict(
+        "Cannot commit the shard: its pack is marked for deletion", FailureReason.SESSION);
   }
 
   private static PackKey toPackKey(ShardLocation location) {

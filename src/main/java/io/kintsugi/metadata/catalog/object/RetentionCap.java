@@ -2,7 +2,6 @@ package io.kintsugi.metadata.catalog.object;
 
 import io.kintsugi.contract.model.bucket.ObjectLockConfiguration;
 import io.kintsugi.contract.model.object.ObjectRetention;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
@@ -78,8 +77,7 @@ public final class RetentionCap {
     if (max.isZero() || period.compareTo(max) <= 0) {
       return null;
     }
-    return KintsugiException.of(
-        FailureCode.INVALID_REQUEST,
+    return KintsugiException.invalid(
         "%s exceeds the maximum of %s days that the administrator has set (s3.max_lock_retention). Choose a shorter one."
             .formatted(subject, max.toDays()),
         FailureReason.RETENTION_TOO_LONG);

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
 import io.kintsugi.contract.catalog.CatalogContract.ListedVersion;
 import io.kintsugi.contract.catalog.CatalogContract.VersionPage;
 import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -121,7 +122,7 @@ public final class VersionListQuery {
     }
     boolean nullVersion = version.equals(VersioningMode.NULL_ID);
     if (!nullVersion && !ImportAttributes.isVersionId(version)) {
-      throw CatalogErrors.invalid("Invalid version id '" + version + "'");
+      throw KintsugiException.invalid("Invalid version id '" + version + "'");
     }
     var rows =
         nullVersion

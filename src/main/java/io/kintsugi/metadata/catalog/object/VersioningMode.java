@@ -1,8 +1,8 @@
 package io.kintsugi.metadata.catalog.object;
 
 import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
 import java.util.List;
@@ -50,7 +50,7 @@ public enum VersioningMode {
 
   public static void requireValidStatus(@Nullable String status) {
     if (status != null && fromStatus(status) == NEVER) {
-      throw CatalogErrors.invalid("versioning must be one of [Enabled, Suspended]");
+      throw KintsugiException.invalid("versioning must be one of [Enabled, Suspended]");
     }
   }
 

@@ -14,7 +14,6 @@ import io.kintsugi.contract.catalog.CatalogGcContract.WrittenShard;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -165,9 +164,9 @@ public final class WriteSessionRepository {
         .compose(rows ->
             rows.rowCount() == 0
                 ? Future.failedFuture(
-                    CatalogErrors.conflict(
-                        FailureReason.SESSION,
-                        "Cannot open a write session: the generated id is already in use"))
+                    KintsugiException.conflict(
+                        "Cannot open a write session: the generated id is already in use",
+                        FailureReason.SESSION))
                 : Future.succeededFuture());
   }
 
@@ -175,7 +174,7 @@ public final class WriteSessionRepository {
   /// on its expiry.
   public Future<Session> renew(RenewSession request) {
     if (request.lowWatermark() < 0) {
-      throw CatalogErrors.invalid("The low watermark must not be negative");
+      throw KintsugiException.invalid("The low watermark must not be negative");
     }
     boolean advanced =
         request.lowWatermark() > loggedWatermarks.getOrDefault(request.sessionId(), 0L);
@@ -297,8 +296,8 @@ public final class WriteSessionRepository {
   /// The failure is transient, because an earlier attempt may have committed a version that has
   /// been deleted since.
   public static KintsugiException writeRefused() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Cannot commit: the write has ended and its shards are discarded");
+    return KintsugiException.unavailable(
+        "Cannot commit: the write has ended and its shards are discarded");
   }
 
   /// Closes expired sessions, releases their heal claims and returns their ids for [#logClosed].
@@ -353,8 +352,8 @@ public final class WriteSessionRepository {
   }
 
   public static KintsugiException sessionClosed(String sessionId) {
-    return CatalogErrors.conflict(
-        FailureReason.SESSION, "Write session " + sessionId + " is closed or has expired");
+    return KintsugiException.conflict(
+        "Write session " + sessionId + " is closed or has expired", FailureReason.SESSION);
   }
 
   /// Fails with CONFLICT unless the session, as returned by [#lock], can commit the locations.
@@ -366,9 +365,9 @@ public final class WriteSessionRepository {
     long lowWatermark = locked.iterator().next().getLong(1);
     for (var location : locations) {
       if (CommitDecision.isBelowWatermark(location.attemptId(), lowWatermark)) {
-        throw CatalogErrors.conflict(
-            FailureReason.SESSION,
-            "Cannot move the shard: it is below the low watermark of session " + sessionId);
+        throw KintsugiException.conflict(
+            "Cannot move the shard: it is below the low watermark of session " + sessionId,
+            FailureReason.SESSION);
       }
     }
   }

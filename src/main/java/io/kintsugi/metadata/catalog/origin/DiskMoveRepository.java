@@ -7,7 +7,7 @@ import io.kintsugi.contract.catalog.CatalogDirectoryContract.MoveDisk;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.MoveStamp;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureReason;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.vertx.core.Future;
@@ -76,7 +76,8 @@ final class DiskMoveRepository {
 
   private static void require(boolean condition, String id, String reason) {
     if (!condition) {
-      throw CatalogErrors.conflict(FailureReason.ORIGIN, "Cannot move disk " + id + ": " + reason);
+      throw KintsugiException.conflict(
+          "Cannot move disk " + id + ": " + reason, FailureReason.ORIGIN);
     }
   }
 }

@@ -13,6 +13,7 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.origin.CatalogRegistryContract.MovesEnqueued;
 import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.origin.DrainState;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -255,7 +256,7 @@ public final class DrainRepository {
   public Future<DrainList> save(SaveDrain request) {
     var state = request.state();
     if (state == DrainState.NONE || state == DrainState.DRAINED || state == DrainState.BLOCKED) {
-      throw CatalogErrors.invalid("The drain state must be running, paused or done");
+      throw KintsugiException.invalid("The drain state must be running, paused or done");
     }
     var cause =
         request.originId().equals(CatalogRegistryContract.REBALANCE)
@@ -280,7 +281,7 @@ public final class DrainRepository {
   public Future<MovesEnqueued> enqueueMoves(EnqueueMoves request) {
     CatalogErrors.requirePageSize(request.max(), 1, MAX_TASKS);
     if (!request.cause().isMove()) {
-      throw CatalogErrors.invalid("The move cause must be drain or rebalance");
+      throw KintsugiException.invalid("The move cause must be drain or rebalance");
     }
     var candidates = new UnnestParameters(TEXT, TEXT, BOOL, TEXT);
     request

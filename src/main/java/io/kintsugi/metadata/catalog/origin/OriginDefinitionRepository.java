@@ -10,7 +10,6 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDefinitions;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginLifecycle;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -19,7 +18,6 @@ import io.kintsugi.core.changelog.OriginChanges.OriginReference;
 import io.kintsugi.core.changelog.OriginChanges.StoredOriginDefinition;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -110,9 +108,9 @@ public final class OriginDefinitionRepository {
         .compose(rows -> {
           if (rows.size() > 0
               && rows.iterator().next().getString(0).equals(OriginLifecycle.REMOVED.label())) {
-            throw CatalogErrors.conflict(
-                FailureReason.ORIGIN,
-                "Origin " + id + " was removed and its id cannot be reused. Choose another id.");
+            throw KintsugiException.conflict(
+                "Origin " + id + " was removed and its id cannot be reused. Choose another id.",
+                FailureReason.ORIGIN);
           }
           return compareAndSet(tx, id, json, request.expectedVersion());
         })
@@ -166,11 +164,11 @@ public final class OriginDefinitionRepository {
             JsonCodec.encodeToString(StoredOriginMapper.toStored(request.definition())))
         .map(rows -> {
           if (rows.size() == 0) {
-            throw CatalogErrors.conflict(
-                FailureReason.ORIGIN,
+            throw KintsugiException.conflict(
                 request.expectedVersion() == 0
                     ? "Origin " + id + " already exists"
-                    : "Origin " + id + " was modified concurrently. Reload it and try again.");
+                    : "Origin " + id + " was modified concurrently. Reload it and try again.",
+                FailureReason.ORIGIN);
           }
           return new DefinitionRow(request.definition(), null, version(rows));
         });
@@ -201,8 +199,7 @@ public final class OriginDefinitionRepository {
             .compose(rows -> {
               long segments = rows.size() == 0 ? 0 : rows.iterator().next().getLong(1);
               if (segments > 0 && !request.force()) {
-                throw KintsugiException.of(
-                        FailureCode.CONFLICT,
+                throw KintsugiException.conflict(
                         "Cannot remove the origin: %d segments still have a shard on %s"
                             .formatted(segments, id),
                         FailureReason.ORIGIN)
@@ -226,8 +223,7 @@ public final class OriginDefinitionRepository {
     return TreeRepository.findNamesByOrigin(tx, request.originId())
         .map(names -> {
           if (!names.isEmpty() && !request.force()) {
-            throw KintsugiException.of(
-                    FailureCode.CONFLICT,
+            throw KintsugiException.conflict(
                     "Cannot remove origin %s: it is used by the trees %s"
                         .formatted(request.originId(), String.join(", ", names)),
                     FailureReason.ORIGIN)

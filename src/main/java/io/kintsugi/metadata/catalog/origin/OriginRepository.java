@@ -12,7 +12,6 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -20,7 +19,6 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.db.TransactionConflictException;
@@ -126,9 +124,9 @@ public final class OriginRepository {
                 case WRITE ->
                     requireReplaceable(tx, current, request).compose(_ -> write(tx, request));
                 case REJECT ->
-                    throw CatalogErrors.conflict(
-                        FailureReason.ORIGIN,
-                        "Origin " + request.originId() + " was modified concurrently");
+                    throw KintsugiException.conflict(
+                        "Origin " + request.originId() + " was modified concurrently",
+                        FailureReason.ORIGIN);
               };
             }));
   }
@@ -161,8 +159,7 @@ public final class OriginRepository {
             .map(rows -> {
               long segments = rows.iterator().next().getLong(0);
               if (segments > 0) {
-                throw KintsugiException.of(
-                        FailureCode.CONFLICT,
+                throw KintsugiException.conflict(
                         "Cannot replace origin %s: %d segments would be lost permanently"
                             .formatted(request.originId(), segments),
                         FailureReason.ORIGIN)

@@ -21,11 +21,11 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.UnknownWrites;
 import io.kintsugi.contract.catalog.CatalogJournalContract.UnreadableCount;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.MissingRowQuery;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -187,9 +187,9 @@ public final class CatalogRebuildRepository {
                       ? CatalogJournalContract.NO_EPOCH
                       : rows.iterator().next().getLong(0);
               if (current != epoch) {
-                throw CatalogErrors.conflict(
-                    FailureReason.LEASE,
-                    "Cannot continue the rebuild: another node has taken over the journal");
+                throw KintsugiException.conflict(
+                    "Cannot continue the rebuild: another node has taken over the journal",
+                    FailureReason.LEASE);
               }
               return step.apply(tx);
             }));
@@ -236,13 +236,13 @@ public final class CatalogRebuildRepository {
     long previousSeq = lastSeq;
     for (var change : changes) {
       if (change.seq() <= previousSeq || (change.seq() > previousSeq + 1 && !acceptGap)) {
-        throw CatalogErrors.conflict(
-            FailureReason.JOURNAL_GAP,
+        throw KintsugiException.conflict(
             "Cannot replay the journal: change "
                 + previousSeq
                 + " is followed by "
                 + change.seq()
-                + ", so changes are missing");
+                + ", so changes are missing",
+            FailureReason.JOURNAL_GAP);
       }
       previousSeq = change.seq();
     }

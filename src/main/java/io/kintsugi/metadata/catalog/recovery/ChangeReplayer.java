@@ -8,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.BucketChanges.BucketDeleted;
 import io.kintsugi.core.changelog.BucketChanges.BucketDocumentSet;
@@ -36,7 +37,6 @@ import io.kintsugi.core.changelog.TreeChanges.TreeObjectSaved;
 import io.kintsugi.metadata.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
@@ -196,13 +196,13 @@ public final class ChangeReplayer {
       case ROW_CHANGED -> changeRow(decode(change, RowChanged.class));
       case UNKNOWN ->
           Future.failedFuture(
-              CatalogErrors.conflict(
-                  FailureReason.CHANGE,
+              KintsugiException.conflict(
                   "Cannot replay change "
                       + change.seq()
                       + ": unknown kind "
                       + change.kind()
-                      + ". Use a newer version of Kintsugi."));
+                      + ". Use a newer version of Kintsugi.",
+                  FailureReason.CHANGE));
     };
   }
 

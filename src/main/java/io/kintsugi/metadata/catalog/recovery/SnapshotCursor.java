@@ -5,7 +5,6 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotCreated;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -129,8 +128,7 @@ final class SnapshotCursor {
   }
 
   static KintsugiException abandoned(String reason) {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Cannot complete the journal snapshot: " + reason);
+    return KintsugiException.unavailable("Cannot complete the journal snapshot: " + reason);
   }
 
   private <T> Future<T> serve(Future<T> response) {

@@ -8,9 +8,9 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotCreated;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.tree.TreeRepository;
 import io.vertx.core.Future;
@@ -90,7 +90,7 @@ public final class SnapshotRepository {
 
   public Future<SnapshotPage> read(ReadSnapshot request) {
     if (request.max() < 1 || request.max() > MAX_PAGE_SIZE || request.maxBytes() < 1) {
-      throw CatalogErrors.invalid("max must be 1 to " + MAX_PAGE_SIZE);
+      throw KintsugiException.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
     if (cursor == null || cursor.id() != request.snapshotId()) {
       throw SnapshotCursor.abandoned("another one has replaced it, or the catalog has restarted");
@@ -114,7 +114,7 @@ public final class SnapshotRepository {
     var byTable = new LinkedHashMap<String, List<String>>();
     for (var row : request.rows()) {
       if (!TABLES.contains(row.table())) {
-        throw CatalogErrors.invalid("Cannot load snapshot: unknown table " + row.table());
+        throw KintsugiException.invalid("Cannot load snapshot: unknown table " + row.table());
       }
       byTable.computeIfAbsent(row.table(), _ -> new ArrayList<>()).add(row.rowJson());
     }
@@ -147,7 +147,7 @@ public final class SnapshotRepository {
           var columns = row.getString(0);
           var unknown = row.getString(1);
           if (unknown != null) {
-            throw CatalogErrors.invalid(
+            throw KintsugiException.invalid(
                 ("Cannot restore snapshot: unknown columns in table \"%s\": %s."
                         + " Use the Kintsugi version that wrote it, or a newer one.")
                     .formatted(table, unknown));

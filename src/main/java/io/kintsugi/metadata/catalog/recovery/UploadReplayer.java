@@ -10,10 +10,10 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
@@ -111,9 +111,9 @@ final class UploadReplayer {
     for (var part : body.parts()) {
       var storedPart = stored.get(SqlIds.uuid(part.partId()));
       if (storedPart == null) {
-        throw CatalogErrors.conflict(
-            FailureReason.CHANGE,
-            "Cannot replay change " + change.seq() + ": a part of the completed upload is missing");
+        throw KintsugiException.conflict(
+            "Cannot replay change " + change.seq() + ": a part of the completed upload is missing",
+            FailureReason.CHANGE);
       }
       parts.add(storedPart);
     }

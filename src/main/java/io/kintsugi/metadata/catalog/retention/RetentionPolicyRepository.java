@@ -106,7 +106,7 @@ public final class RetentionPolicyRepository {
     return Database.run(tx, SUM_OTHERS_OF_OWNER, bucket, MAX_UNCOUNTED_BYTES)
         .map(rows -> {
           if (rows.iterator().next().getLong(0) + sizeBytes > MAX_BYTES_PER_OWNER) {
-            throw CatalogErrors.invalid(
+            throw KintsugiException.invalid(
                 "The lifecycle rules of one owner's buckets are limited to %d bytes in all. Use fewer rules."
                     .formatted(MAX_BYTES_PER_OWNER));
           }

@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -188,13 +189,14 @@ public final class PartitionScanRepository {
 
   static void requireDepth(String depth) {
     if (!DEPTHS.contains(depth)) {
-      throw CatalogErrors.invalid("The scan depth must be quick, normal or deep");
+      throw KintsugiException.invalid("The scan depth must be quick, normal or deep");
     }
   }
 
   public static int parsePartition(String name) {
     if (!StoragePaths.isPartition(name)) {
-      throw CatalogErrors.invalid("Invalid partition '" + name + "': expected three hex digits");
+      throw KintsugiException.invalid(
+          "Invalid partition '" + name + "': expected three hex digits");
     }
     return Integer.parseInt(name, 16);
   }

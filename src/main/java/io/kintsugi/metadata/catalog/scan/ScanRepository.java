@@ -110,13 +110,13 @@ public final class ScanRepository {
                   && current.status().equals(request.status())
                   && request.stateJson().equals(current.stateJson());
           if (!isRetry) {
-            throw CatalogErrors.conflict(
-                FailureReason.SCAN,
+            throw KintsugiException.conflict(
                 "Cannot save "
                     + request.scanId()
                     + ": expected version "
                     + request.version()
-                    + ", but it was modified concurrently");
+                    + ", but it was modified concurrently",
+                FailureReason.SCAN);
           }
           return current;
         });
@@ -243,6 +243,6 @@ public final class ScanRepository {
   }
 
   private static KintsugiException scanNotFound(String scanId) {
-    return CatalogErrors.notFound(FailureReason.SCAN, "Scan " + scanId + " does not exist");
+    return KintsugiException.notFound("Scan " + scanId + " does not exist", FailureReason.SCAN);
   }
 }

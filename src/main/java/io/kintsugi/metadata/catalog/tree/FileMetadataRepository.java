@@ -11,7 +11,6 @@ import io.kintsugi.contract.tree.CatalogTreeContract.FindFileRecords;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetBlockChecksums;
 import io.kintsugi.contract.tree.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.tree.CatalogTreeContract.SaveFileRecord;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -114,8 +113,8 @@ public final class FileMetadataRepository {
             request.blockCount() * BlockChecksums.CHECKSUM_BYTES)
         .map(rows -> {
           if (rows.size() == 0) {
-            throw KintsugiException.of(
-                FailureCode.NOT_FOUND, "No block checksums are recorded for " + request.sha256());
+            throw KintsugiException.notFound(
+                "No block checksums are recorded for " + request.sha256());
           }
           return new BlockChecksums(request.firstBlock(), rows.iterator().next().getString(0));
         });

@@ -19,7 +19,6 @@ import io.kintsugi.metadata.catalog.bucket.BucketDocumentRepository;
 import io.kintsugi.metadata.catalog.bucket.BucketRepository;
 import io.kintsugi.metadata.catalog.bucket.BucketValidator;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -69,11 +68,11 @@ public final class TreeRepository {
             .compose(_ -> Database.run(tx, "SELECT FROM bucket WHERE name = $1", name))
             .compose(rows -> {
               if (rows.size() > 0) {
-                throw CatalogErrors.conflict(
-                    FailureReason.BUCKET,
+                throw KintsugiException.conflict(
                     "Cannot create tree "
                         + name
-                        + ": a regular bucket with this name already exists");
+                        + ": a regular bucket with this name already exists",
+                    FailureReason.BUCKET);
               }
               return Database.run(tx, "SELECT " + COLUMNS + " FROM tree WHERE name = $1", name);
             })

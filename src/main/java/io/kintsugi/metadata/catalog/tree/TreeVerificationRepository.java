@@ -11,7 +11,7 @@ import io.kintsugi.contract.tree.CatalogTreeVerificationContract.VerificationLis
 import io.kintsugi.contract.tree.TreeMaintenanceContract.Verification;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -48,9 +48,9 @@ public final class TreeVerificationRepository {
             json)
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw CatalogErrors.conflict(
-                FailureReason.LEASE,
-                "Another node is verifying tree " + request.verification().bucket());
+            throw KintsugiException.conflict(
+                "Another node is verifying tree " + request.verification().bucket(),
+                FailureReason.LEASE);
           }
           return new EmptyResponse();
         });

@@ -20,6 +20,7 @@ import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntentList;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.TreeChanges.IntentCompleted;
 import io.kintsugi.core.changelog.TreeChanges.IntentRetained;
@@ -159,9 +160,9 @@ public final class WriteIntentRepository {
           // previous state would be unknown.
           boolean busy = row.getBoolean(10) || request.open();
           if (intent.open() && busy && !intent.id().equals(request.id())) {
-            throw CatalogErrors.conflict(
-                FailureReason.KEY_BUSY,
-                "Another write to key " + request.key() + " is in progress. Try again.");
+            throw KintsugiException.conflict(
+                "Another write to key " + request.key() + " is in progress. Try again.",
+                FailureReason.KEY_BUSY);
           }
           // An open intent may not have taken effect, so an undo restores its predecessor.
           return new ExistingIntent(

@@ -95,7 +95,7 @@ final class LocalDirectoryWatcher implements StorageDriver.WatchHandle, Closeabl
             driver.callInDirectory(directory, handle -> register(directory, handle, emitEvents)));
       } catch (DriverException e) {
         // If it is already deleted, the parent's watch reports that.
-        if (!(e.error() instanceof DriverError.NotFound)) {
+        if (!e.isNotFound()) {
           throw e;
         }
       }

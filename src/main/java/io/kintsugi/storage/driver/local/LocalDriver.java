@@ -562,7 +562,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     try {
       return callOnFile(name, file -> condition.test(file.path()));
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound || DirectoryWalker.isPathSpecific(e.error())) {
+      if (e.isNotFound() || DirectoryWalker.isPathSpecific(e.error())) {
         return false;
       }
       throw e;

@@ -6,7 +6,6 @@ import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static java.nio.file.StandardOpenOption.READ;
 
 import io.kintsugi.contract.origin.UserFileAttributes;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.OpenFileRegistry;
@@ -63,7 +62,7 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   public void copy(long position, long lengthBytes) throws DriverException {
     var source = base;
     if (source == null) {
-      throw new DriverException(new DriverError.Io(name, "no base file to copy from"));
+      throw DriverException.io(name, "no base file to copy from");
     }
     runIo(
         name,

@@ -83,8 +83,8 @@ final class S3BucketOperations {
     errorMapper = new S3ErrorMapper(settings);
     // Cloudflare R2 requires parts of equal size, which copied ranges do not have.
     rangeCopySupported = !settings.endpoint().getHost().endsWith(".r2.cloudflarestorage.com");
-    uploadPermits = new Semaphore(settings.connections() / 2);
-    downloadPermits = new Semaphore(settings.connections() / 4);
+    uploadPermits = new Semaphore(S3DriverSettings.MAX_CONNECTIONS / 2);
+    downloadPermits = new Semaphore(S3DriverSettings.MAX_CONNECTIONS / 4);
   }
 
   S3DriverSettings settings() {
@@ -207,8 +207,7 @@ final class S3BucketOperations {
     if (response.status() == 206
         && !range.isEmpty()
         && !range.startsWith("bytes " + position + "-")) {
-      throw new DriverException(
-          new DriverError.Io(name, "the server returned another range than requested"));
+      throw DriverException.io(name, "the server returned another range than requested");
     }
   }
 
@@ -223,8 +222,7 @@ final class S3BucketOperations {
   /// which another origin may have reported.
   static int requireBufferable(String name, long partBytes) throws DriverException {
     if (partBytes > MemoryBudgets.PROCESS.maxUploadPartBytes()) {
-      throw new DriverException(
-          new DriverError.Io(name, "the object's parts are too large for this node's heap"));
+      throw DriverException.io(name, "the object's parts are too large for this node's heap");
     }
     return (int) partBytes;
   }
@@ -284,14 +282,13 @@ final class S3BucketOperations {
   }
 
   private static DriverException unexpectedResponse(String name) {
-    return new DriverException(
-        new DriverError.Io(
-            name, "the response did not come from an S3 server; check for a proxy or firewall"));
+    return DriverException.io(
+        name, "the response did not come from an S3 server; check for a proxy or firewall");
   }
 
   DriverException mapErrorResponse(String name, S3ClientResponse response) {
     var exception = errorMapper.fromResponse(name, response);
-    if (exception.error() instanceof DriverError.NotFound) {
+    if (exception.isNotFound()) {
       lastNotFoundNanos = System.nanoTime();
     }
     return exception;
@@ -349,8 +346,7 @@ final class S3BucketOperations {
     seaweedFs = response.header("server").startsWith("SeaweedFS");
     var listing = parse(directory, response, S3ResponseParser::parseListing);
     if (listing.token() != null && listing.token().equals(params.get("continuation-token"))) {
-      throw new DriverException(
-          new DriverError.Io(directory, "the server repeats its continuation token"));
+      throw DriverException.io(directory, "the server repeats its continuation token");
     }
     return listing;
   }

@@ -100,7 +100,6 @@ public final class S3Driver implements StorageDriver {
   @Override
   public void createRoot() throws DriverException {
     if (directories.refreshRoot() == null) {
-      requireWritable("");
       var request = S3ClientRequest.of(HttpMethod.PUT, bucket.markerKey(""));
       var id = UUID.randomUUID().toString().getBytes(UTF_8);
       var response = bucket.send("", request.withHeader("if-none-match", "*").withBody(id));
@@ -165,14 +164,12 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public void createDirectory(String directory) throws DriverException {
-    requireWritable(directory);
     directories.create(directory);
   }
 
   /// Deletes the marker only if this driver created it; another client may still want it.
   @Override
   public void removeDirectory(String directory) throws DriverException {
-    requireWritable(directory);
     if (!list(directory, "", 1).entries().isEmpty()) {
       throw new DriverException(new DriverError.AlreadyExists(directory));
     }
@@ -188,7 +185,6 @@ public final class S3Driver implements StorageDriver {
   @Override
   public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
     bucket.key(name);
-    requireWritable(name);
     directories.createParent(name);
     boolean conditional = probe.isSupported();
     if (!conditional && bucket.isFile(name)) {
@@ -205,7 +201,6 @@ public final class S3Driver implements StorageDriver {
 
   private S3ObjectWriter newReplacingWriter(String name, long sizeBytes) throws DriverException {
     bucket.key(name);
-    requireWritable(name);
     directories.createParent(name);
     if (bucket.hasKeys(name)) {
       throw new DriverException(new DriverError.AlreadyExists(name));
@@ -269,7 +264,7 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public AppendHandle createAppending(String name) throws DriverException {
-    throw new DriverException(new DriverError.Io(name, "S3 objects cannot be appended to"));
+    throw DriverException.io(name, "S3 objects cannot be appended to");
   }
 
   @Override
@@ -281,7 +276,7 @@ public final class S3Driver implements StorageDriver {
 
   private static long requireSize(String name, S3ClientResponse response) throws DriverException {
     if (response.contentLength() < 0) {
-      throw new DriverException(new DriverError.Io(name, "the response has no Content-Length"));
+      throw DriverException.io(name, "the response has no Content-Length");
     }
     return RemoteValues.requireSize(name, response.contentLength());
   }
@@ -327,7 +322,6 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public void rewriteSmall(String name, byte[] content) throws DriverException {
-    requireWritable(name);
     flushFile(name);
     write(newWriter(name, content.length, WriteMode.UNCONDITIONAL), content);
     versions.purgeOld(name);
@@ -342,7 +336,6 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public void remove(String name) throws DriverException {
-    requireWritable(name);
     versions.remove(name);
     usage.recordRemoval();
   }
@@ -350,7 +343,6 @@ public final class S3Driver implements StorageDriver {
   @Override
   public void move(String from, String to) throws DriverException {
     bucket.key(to);
-    requireWritable(to);
     var source = bucket.requireSuccess(from, bucket.head(from));
     directories.createParent(to);
     if (bucket.isFile(to)) {
@@ -362,9 +354,7 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public int abortStaleUploads(Instant before, Predicate<String> isOwned) throws DriverException {
-    return bucket.settings().readOnly()
-        ? 0
-        : new S3StaleUploadCleaner(bucket).abortStale(before, isOwned) + versions.sweep();
+    return new S3StaleUploadCleaner(bucket).abortStale(before, isOwned) + versions.sweep();
   }
 
   @Override
@@ -374,16 +364,7 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public boolean isWritable(String directory) throws DriverException {
-    return !bucket.settings().readOnly()
-        && (directory.isEmpty()
-            ? directories.refreshRoot() != null
-            : directories.exists(directory));
-  }
-
-  private void requireWritable(String name) throws DriverException {
-    if (bucket.settings().readOnly()) {
-      throw new DriverException(new DriverError.ReadOnly(name));
-    }
+    return directory.isEmpty() ? directories.refreshRoot() != null : directories.exists(directory);
   }
 
   private static DriverException notFound(String name) {

@@ -1,7 +1,6 @@
 package io.kintsugi.storage.driver.s3;
 
 import io.kintsugi.common.key.Utf8Order;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.StorageDriver.Entry;
@@ -42,7 +41,7 @@ final class S3FlatListing implements StorageDriver.FlatListing {
       }
     }
     if (listing.token() != null && entries.isEmpty()) {
-      throw new DriverException(new DriverError.Io(directory, "the listing makes no progress"));
+      throw DriverException.io(directory, "the listing makes no progress");
     }
     return new Page(
         List.copyOf(entries.values()), listing.token() == null ? null : entries.lastKey());

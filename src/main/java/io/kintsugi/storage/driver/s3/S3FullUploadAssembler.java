@@ -1,7 +1,6 @@
 package io.kintsugi.storage.driver.s3;
 
 import io.kintsugi.contract.origin.UserFileAttributes;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import java.nio.ByteBuffer;
@@ -22,7 +21,7 @@ record S3FullUploadAssembler(S3Driver driver, String name, S3ObjectWriter writer
 
   @Override
   public void copy(long position, long lengthBytes) throws DriverException {
-    throw new DriverException(new DriverError.Io(name, "no base file to copy from"));
+    throw DriverException.io(name, "no base file to copy from");
   }
 
   @Override

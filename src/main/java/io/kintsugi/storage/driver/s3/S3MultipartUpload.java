@@ -2,7 +2,6 @@ package io.kintsugi.storage.driver.s3;
 
 import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ResponseParser;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
@@ -74,8 +73,7 @@ final class S3MultipartUpload {
   void uploadPart(byte[] bytes) throws DriverException {
     var response = bucket.requireStored(name, bucket.send(name, nextPartRequest().withBody(bytes)));
     if (S3BucketOperations.isEtagMismatch(response, S3ClientRequest.digest("MD5", bytes))) {
-      throw new DriverException(
-          new DriverError.Io(name, "the ETag does not match the uploaded data"));
+      throw DriverException.io(name, "the ETag does not match the uploaded data");
     }
     partEtags.add(response.etag());
   }
@@ -93,8 +91,7 @@ final class S3MultipartUpload {
               .withHeader("x-amz-copy-source-range", "bytes=" + from + "-" + (from + length - 1));
       var response = bucket.sendCopy(name, part, base, sourceEtag, length);
       if (response.status() == 412) {
-        throw new DriverException(
-            new DriverError.Io(name, "the source object was replaced during the copy"));
+        throw DriverException.io(name, "the source object was replaced during the copy");
       }
       if (response.status() == S3BucketOperations.NOT_IMPLEMENTED) {
         bucket.disableRangeCopy();

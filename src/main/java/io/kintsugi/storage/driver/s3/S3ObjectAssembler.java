@@ -2,7 +2,6 @@ package io.kintsugi.storage.driver.s3;
 
 import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.contract.origin.UserFileAttributes;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import java.nio.ByteBuffer;
@@ -79,7 +78,7 @@ final class S3ObjectAssembler implements StorageDriver.AssembleHandle {
 
   private void requireOpen() throws DriverException {
     if (finished) {
-      throw new DriverException(new DriverError.Io(name, "the upload is already finished"));
+      throw DriverException.io(name, "the upload is already finished");
     }
   }
 

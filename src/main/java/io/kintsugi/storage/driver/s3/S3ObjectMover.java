@@ -2,7 +2,6 @@ package io.kintsugi.storage.driver.s3;
 
 import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ClientResponse;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
@@ -23,7 +22,7 @@ final class S3ObjectMover {
   void copy(String from, String to, S3ClientResponse source) throws DriverException {
     long size = source.contentLength();
     if (size > S3ObjectWriter.MAX_PARTS * PART_BYTES) {
-      throw new DriverException(new DriverError.Io(from, "the object is too large to copy"));
+      throw DriverException.io(from, "the object is too large to copy");
     }
     if (size <= PART_BYTES) {
       var request = S3ClientRequest.of(HttpMethod.PUT, bucket.key(to));
@@ -33,8 +32,7 @@ final class S3ObjectMover {
     }
     var copied = bucket.requireSuccess(to, bucket.head(to));
     if (copied.contentLength() != size) {
-      throw new DriverException(
-          new DriverError.Io(to, "the copy's length differs from the source's"));
+      throw DriverException.io(to, "the copy's length differs from the source's");
     }
   }
 

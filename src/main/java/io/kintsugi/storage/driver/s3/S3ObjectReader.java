@@ -4,7 +4,6 @@ import io.kintsugi.common.s3client.BlockingFutures;
 import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ClientResponse;
 import io.kintsugi.common.s3client.S3ResponseBody;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.vertx.core.http.HttpMethod;
@@ -78,7 +77,7 @@ final class S3ObjectReader implements StorageDriver.ReadHandle {
       var filled = target.slice();
       stream.download().read(filled);
       if (filled.hasRemaining()) {
-        throw new DriverException(new DriverError.Io(name, "the response body is truncated"));
+        throw DriverException.io(name, "the response body is truncated");
       }
       retain(new Prefetch(stream.download(), position + filled.position(), stream.end(), true));
       return true;
@@ -136,8 +135,7 @@ final class S3ObjectReader implements StorageDriver.ReadHandle {
           throw bucket.mapErrorResponse(name, opened.response());
         }
         if (opened.response().contentLength() > end - position) {
-          throw new DriverException(
-              new DriverError.Io(name, "the server returned more bytes than requested"));
+          throw DriverException.io(name, "the server returned more bytes than requested");
         }
         return new Prefetch(download, position, end, false);
       } catch (Exception e) {
@@ -177,7 +175,7 @@ final class S3ObjectReader implements StorageDriver.ReadHandle {
     var response = bucket.sendRangeRequest(name, rangeRequest(position, position + length), length);
     validateResponse(response, position);
     if (response.body().length() != length) {
-      throw new DriverException(new DriverError.Io(name, "the response body is truncated"));
+      throw DriverException.io(name, "the response body is truncated");
     }
     return response.body().getBytes();
   }
@@ -194,16 +192,13 @@ final class S3ObjectReader implements StorageDriver.ReadHandle {
     if (response.status() == 206 || fullObject) {
       S3BucketOperations.requireRangeStart(name, response, position);
       if (!etag.isEmpty() && !S3MultipartUpload.isSameEtag(etag, response.etag())) {
-        throw new DriverException(
-            new DriverError.Io(name, "the response's ETag does not match the opened object"));
+        throw DriverException.io(name, "the response's ETag does not match the opened object");
       }
       return;
     }
     throw switch (response.status()) {
-      case 200 ->
-          new DriverException(new DriverError.Io(name, "the server ignored the Range header"));
-      case 412, 416 ->
-          new DriverException(new DriverError.Io(name, "it was replaced while it was being read"));
+      case 200 -> DriverException.io(name, "the server ignored the Range header");
+      case 412, 416 -> DriverException.io(name, "it was replaced while it was being read");
       default -> bucket.mapErrorResponse(name, response);
     };
   }

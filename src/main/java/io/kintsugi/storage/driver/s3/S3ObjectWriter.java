@@ -6,7 +6,6 @@ import io.kintsugi.common.s3client.S3ClientResponse;
 import io.kintsugi.common.s3client.S3DriverSettings;
 import io.kintsugi.common.s3client.S3RequestBody;
 import io.kintsugi.contract.origin.UserFileAttributes;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.vertx.core.http.HttpMethod;
@@ -104,10 +103,10 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
     if (finished) {
-      throw new DriverException(new DriverError.Io(name, "the upload is already finished"));
+      throw DriverException.io(name, "the upload is already finished");
     }
     if (sizeBytes >= 0 && writtenBytes + bytes.remaining() > sizeBytes) {
-      throw new DriverException(new DriverError.Io(name, "more bytes written than declared"));
+      throw DriverException.io(name, "more bytes written than declared");
     }
     try {
       while (bytes.hasRemaining()) {
@@ -191,8 +190,7 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
       return withPrecondition(S3ClientRequest.of(HttpMethod.PUT, key).withHeaders(metadata));
     }
     if (part > MAX_PARTS) {
-      throw new DriverException(
-          new DriverError.Io(name, "the object exceeds the S3 limit of 10,000 parts"));
+      throw DriverException.io(name, "the object exceeds the S3 limit of 10,000 parts");
     }
     if (uploadId == null) {
       var createRequest =
@@ -216,8 +214,7 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
     var digest = md5.digest();
     bucket.requireStored(name, response);
     if (S3BucketOperations.isEtagMismatch(response, digest)) {
-      throw new DriverException(
-          new DriverError.Io(name, "the ETag does not match the uploaded data"));
+      throw DriverException.io(name, "the ETag does not match the uploaded data");
     }
     return response;
   }
@@ -236,11 +233,11 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
       return;
     }
     if (finished) {
-      throw new DriverException(new DriverError.Io(name, "the upload was aborted"));
+      throw DriverException.io(name, "the upload was aborted");
     }
     if (sizeBytes >= 0 && writtenBytes != sizeBytes) {
       abort();
-      throw new DriverException(new DriverError.Io(name, "fewer bytes written than declared"));
+      throw DriverException.io(name, "fewer bytes written than declared");
     }
     try {
       commit();

@@ -164,7 +164,7 @@ public final class SftpDriver implements StorageDriver {
         "",
         connection -> {
           if (!connection.sftp().stat(path("")).isDirectory()) {
-            throw new DriverException(new DriverError.Io("", "not a directory"));
+            throw DriverException.io("", "not a directory");
           }
           return RemoteValues.identity(
               settings.host()

@@ -1,7 +1,6 @@
 package io.kintsugi.storage.driver.sftp;
 
 import io.kintsugi.contract.origin.UserFileAttributes;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import java.io.IOException;
@@ -77,7 +76,7 @@ final class SftpFileAssembler implements StorageDriver.AssembleHandle {
   public void copy(long position, long lengthBytes) throws DriverException {
     var source = base;
     if (source == null) {
-      throw new DriverException(new DriverError.Io(name, "no base file to copy from"));
+      throw DriverException.io(name, "no base file to copy from");
     }
     for (long copiedBytes = 0; copiedBytes < lengthBytes; ) {
       long pos = position + copiedBytes;

@@ -33,18 +33,4 @@ public record SftpSettings(
       throw new IllegalArgumentException("a password or a key file is required");
     }
   }
-
-  /// Creates settings that read the private key and the host keys from files.
-  public SftpSettings(
-      String host,
-      int port,
-      String user,
-      String root,
-      @Nullable Secret password,
-      @Nullable Path keyFile,
-      @Nullable Secret passphrase,
-      Path knownHosts,
-      ConnectionPoolSettings pool) {
-    this(host, port, user, root, password, keyFile, passphrase, knownHosts, pool, null, null);
-  }
 }

@@ -128,7 +128,7 @@ public final class SmbDriver implements StorageDriver {
         share -> {
           var info = share.getFileInformation(path(share, ""));
           if (!info.getStandardInformation().isDirectory()) {
-            throw new DriverException(new DriverError.Io("", "not a directory"));
+            throw DriverException.io("", "not a directory");
           }
           return new Identity(
               settings.host()
@@ -504,7 +504,7 @@ public final class SmbDriver implements StorageDriver {
     try {
       return stat(name).kind() == Kind.DIRECTORY;
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return false;
       }
       throw e;

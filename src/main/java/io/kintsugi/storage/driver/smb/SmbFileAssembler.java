@@ -8,7 +8,6 @@ import com.hierynomus.protocol.transport.TransportException;
 import com.hierynomus.smbj.common.SMBRuntimeException;
 import com.hierynomus.smbj.share.File;
 import io.kintsugi.contract.origin.UserFileAttributes;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.TempFileNames;
@@ -80,7 +79,7 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
   public void copy(long position, long lengthBytes) throws DriverException {
     var source = base;
     if (source == null) {
-      throw new DriverException(new DriverError.Io(name, "no base file to copy from"));
+      throw DriverException.io(name, "no base file to copy from");
     }
     for (long copiedBytes = 0; copiedBytes < lengthBytes; ) {
       long pos = position + copiedBytes;

@@ -45,8 +45,7 @@ public final class OperationBudget {
       throw new DriverException(new DriverError.Timeout(name));
     }
     if (!progress && ++idleResponses > MAX_IDLE_RESPONSES) {
-      throw new DriverException(
-          new DriverError.Io(name, "the server keeps responding but makes no progress"));
+      throw DriverException.io(name, "the server keeps responding but makes no progress");
     }
   }
 
@@ -55,8 +54,7 @@ public final class OperationBudget {
   public String retain(String entryName) throws DriverException {
     retainedBytes += NAME_OVERHEAD_BYTES + (long) Character.BYTES * entryName.length();
     if (retainedBytes > MemoryBudgets.PROCESS.maxListingBytes()) {
-      throw new DriverException(
-          new DriverError.Io(name, "the directory has too many entries for this node's heap"));
+      throw DriverException.io(name, "the directory has too many entries for this node's heap");
     }
     return entryName;
   }

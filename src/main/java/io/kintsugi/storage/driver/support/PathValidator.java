@@ -1,6 +1,5 @@
 package io.kintsugi.storage.driver.support;
 
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 
 /// Validates and splits the relative paths that drivers accept.
@@ -14,7 +13,7 @@ public final class PathValidator {
     }
     for (var segment : name.split("/", -1)) {
       if (!isSegment(segment)) {
-        throw new DriverException(new DriverError.Io(name, "not a valid path within the root"));
+        throw DriverException.io(name, "not a valid path within the root");
       }
     }
   }

@@ -1,6 +1,5 @@
 package io.kintsugi.storage.driver.support;
 
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import java.nio.ByteBuffer;
@@ -208,8 +207,7 @@ public final class ReadAheadBuffer<Q> implements StorageDriver.ReadHandle {
       var bytes = receive(pending.request());
       int missing = pending.lengthBytes() - bytes.remaining();
       if (missing < 0) {
-        throw new DriverException(
-            new DriverError.Io(name, "the server returned more bytes than requested"));
+        throw DriverException.io(name, "the server returned more bytes than requested");
       }
       if (bytes.hasRemaining() && missing > 0) {
         long from = pending.position() + bytes.remaining();

@@ -68,8 +68,7 @@ public final class RemoteValues {
   /// Returns the size, or fails with [DriverError.Io] if no file can have it.
   public static long requireSize(String name, long sizeBytes) throws DriverException {
     if (!isValidSize(sizeBytes)) {
-      throw new DriverException(
-          new DriverError.Io(name, "the server reported an invalid size: " + sizeBytes));
+      throw DriverException.io(name, "the server reported an invalid size: " + sizeBytes);
     }
     return sizeBytes;
   }

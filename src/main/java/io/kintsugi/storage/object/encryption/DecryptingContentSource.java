@@ -124,8 +124,7 @@ public final class DecryptingContentSource implements ContentSource {
     @Override
     public Future<List<Buffer>> next() {
       if (closed) {
-        return Future.failedFuture(
-            KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
+        return Future.failedFuture(KintsugiException.cancelled("The read was cancelled"));
       }
       if (ended || !plaintext.isEmpty()) {
         var buffers = plaintext;

@@ -34,8 +34,7 @@ public final class ManifestReader {
   /// Returns the manifest from the first shard with an intact footer, or fails with `UNAVAILABLE`.
   public Future<SegmentManifest> read(Segment segment) {
     var unavailable =
-        KintsugiException.of(
-            FailureCode.UNAVAILABLE, "Cannot read the segment manifest from any shard");
+        KintsugiException.unavailable("Cannot read the segment manifest from any shard");
     Future<SegmentManifest> manifest = Future.failedFuture("The segment has no durable shard");
     for (var location : segment.locations()) {
       if (location.durable()) {

@@ -3,7 +3,6 @@ package io.kintsugi.storage.object.read;
 import io.kintsugi.common.transfer.ContentReader;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.shard.Segment;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.stream.BufferLease;
@@ -57,8 +56,7 @@ public final class ObjectDataReader implements ContentReader {
   @Override
   public Future<List<Buffer>> next() {
     if (closed) {
-      return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
+      return Future.failedFuture(KintsugiException.cancelled("The read was cancelled"));
     }
     prefetch();
     if (!prefetched.isEmpty()) {

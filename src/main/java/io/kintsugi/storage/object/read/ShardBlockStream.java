@@ -198,7 +198,7 @@ final class ShardBlockStream {
   /// stream.
   private void failIfTruncated() {
     if (ended && opened && nextBlock <= lastBlock) {
-      fail(KintsugiException.of(FailureCode.UNAVAILABLE, "The shard stream ended prematurely"));
+      fail(KintsugiException.unavailable("The shard stream ended prematurely"));
     }
   }
 
@@ -214,7 +214,7 @@ final class ShardBlockStream {
   }
 
   void close() {
-    fail(KintsugiException.of(FailureCode.CANCELLED, "The shard is no longer needed"));
+    fail(KintsugiException.cancelled("The shard is no longer needed"));
     bufferedBlocks.values().forEach(BufferLease::release);
     bufferedBlocks.clear();
     partialBlock = null;

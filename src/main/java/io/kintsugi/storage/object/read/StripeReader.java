@@ -122,7 +122,7 @@ final class StripeReader {
 
   private void selectAndRead() {
     if (segment.isClosed()) {
-      done.tryFail(KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
+      done.tryFail(KintsugiException.cancelled("The read was cancelled"));
       return;
     }
     changed = true;

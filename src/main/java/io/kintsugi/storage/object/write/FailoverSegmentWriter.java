@@ -109,9 +109,7 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
         .recover(cause ->
             Future.failedFuture(
                 cause instanceof IllegalArgumentException
-                    ? KintsugiException.of(
-                            FailureCode.INVALID_REQUEST, String.valueOf(cause.getMessage()))
-                        .withCause(cause)
+                    ? KintsugiException.invalid(String.valueOf(cause.getMessage())).withCause(cause)
                     : cause));
   }
 
@@ -227,7 +225,8 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
     avoidedOrigins = lostOrigins;
     var info = new ObjectInfo(segment.sizeBytes(), "", null, Map.of(), Map.of(), Instant.EPOCH);
     var source =
-        new ObjectEntry(target.bucket(), target.key(), segment.writeId(), info, List.of(segment));
+        new ObjectEntry(
+            target.bucket(), target.key(), segment.writeId(), info, List.of(segment), null);
     var noHasher = new EtagHasher(context.env(), false);
     var readers = context.readers();
     return memory
@@ -248,8 +247,7 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
   /// Damage to uncommitted shards is a reason to send the object again, not a loss of data.
   private static KintsugiException toWriteFailure(KintsugiException failure) {
     return failure.is(FailureCode.CORRUPT) || failure.is(FailureCode.NOT_FOUND)
-        ? KintsugiException.of(
-                FailureCode.UNAVAILABLE,
+        ? KintsugiException.unavailable(
                 "Cannot move the write to other origins: "
                     + failure.text()
                     + ". Retry the request.",

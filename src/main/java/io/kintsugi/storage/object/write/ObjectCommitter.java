@@ -188,10 +188,8 @@ public final class ObjectCommitter {
           if (failure.is(FailureReason.SESSION)) {
             sessions.invalidate(session, failure.text());
             return Future.failedFuture(
-                KintsugiException.of(
-                        FailureCode.UNAVAILABLE,
-                        "The write session expired. Retry the request.",
-                        FailureReason.SESSION)
+                KintsugiException.unavailable(
+                        "The write session expired. Retry the request.", FailureReason.SESSION)
                     .withCause(failure));
           }
           return Future.failedFuture(failure);
@@ -204,7 +202,7 @@ public final class ObjectCommitter {
 
   /// An abandoned write must not commit, because its client may have written the key again.
   public static KintsugiException abandonedError() {
-    return KintsugiException.of(FailureCode.CANCELLED, "The client abandoned the write");
+    return KintsugiException.cancelled("The client abandoned the write");
   }
 
   private long requestTimeoutMillis() {

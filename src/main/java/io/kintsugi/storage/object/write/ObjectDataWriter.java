@@ -138,8 +138,7 @@ public final class ObjectDataWriter implements UploadTarget {
       return Future.failedFuture(e);
     } catch (IllegalArgumentException e) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.INVALID_REQUEST, String.valueOf(e.getMessage()))
-              .withCause(e));
+          KintsugiException.invalid(String.valueOf(e.getMessage())).withCause(e));
     }
   }
 
@@ -268,14 +267,12 @@ public final class ObjectDataWriter implements UploadTarget {
   }
 
   private static KintsugiException sessionLost() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE,
-        "The write session expired. Retry the request.",
-        FailureReason.SESSION);
+    return KintsugiException.unavailable(
+        "The write session expired. Retry the request.", FailureReason.SESSION);
   }
 
   private static KintsugiException wrongSize(String text) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, text, FailureReason.INCOMPLETE_BODY);
+    return KintsugiException.invalid(text, FailureReason.INCOMPLETE_BODY);
   }
 
   private static KintsugiException notOpen() {

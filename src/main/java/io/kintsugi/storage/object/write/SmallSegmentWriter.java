@@ -162,8 +162,7 @@ public final class SmallSegmentWriter implements SegmentSink {
       return previous.layout().shards() <= layout.shards()
           ? Future.succeededFuture(previous)
           : Future.failedFuture(
-              KintsugiException.of(
-                  FailureCode.UNAVAILABLE,
+              KintsugiException.unavailable(
                   "Cannot retry the write: fewer origins are writable than at the first attempt",
                   FailureReason.TOO_FEW_ORIGINS));
     }

@@ -77,7 +77,8 @@ public final class WriteJobFactory {
     } catch (KintsugiException e) {
       throw e.is(FailureCode.INTERNAL_ERROR)
           ? e
-          : invalid("The encryption parameters of the part do not match those of its upload.")
+          : KintsugiException.invalid(
+                  "The encryption parameters of the part do not match those of its upload.")
               .withCause(e);
     }
   }
@@ -92,7 +93,7 @@ public final class WriteJobFactory {
       @Nullable PartId part,
       @Nullable DataKey dataKey) {
     if (sizeBytes < 0) {
-      return Future.failedFuture(invalid("The body size must not be negative"));
+      return Future.failedFuture(KintsugiException.invalid("The body size must not be negative"));
     }
     try {
       var upload = part == null ? null : new Upload(part.uploadId(), part.number());
@@ -103,11 +104,8 @@ public final class WriteJobFactory {
       return Future.succeededFuture(
           new WriteJob(bucket, key, sizeBytes, attributes, upload, created, env.nanos(), dataKey));
     } catch (IllegalArgumentException e) {
-      return Future.failedFuture(invalid(String.valueOf(e.getMessage())).withCause(e));
+      return Future.failedFuture(
+          KintsugiException.invalid(String.valueOf(e.getMessage())).withCause(e));
     }
-  }
-
-  private static KintsugiException invalid(String text) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, text);
   }
 }

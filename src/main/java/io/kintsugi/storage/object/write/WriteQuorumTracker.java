@@ -302,11 +302,10 @@ final class WriteQuorumTracker {
             .toList();
     var text = reason + " " + causes;
     if (!lacksOnlySpace()) {
-      return KintsugiException.of(FailureCode.UNAVAILABLE, text);
+      return KintsugiException.unavailable(text);
     }
     return replaceable.result()
-        ? KintsugiException.of(
-            FailureCode.UNAVAILABLE, text + ". Other origins have room. Retry the request.")
+        ? KintsugiException.unavailable(text + ". Other origins have room. Retry the request.")
         : KintsugiException.of(FailureCode.STORAGE_ERROR, text);
   }
 

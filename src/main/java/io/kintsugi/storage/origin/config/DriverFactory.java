@@ -150,10 +150,8 @@ public final class DriverFactory {
   }
 
   private static KintsugiException invalidDefinition(OriginDefinition definition, String problem) {
-    return KintsugiException.of(
-        FailureCode.INVALID_REQUEST,
-        "Invalid origin " + definition.id() + ": " + problem,
-        FailureReason.ORIGIN);
+    return KintsugiException.invalid(
+        "Invalid origin " + definition.id() + ": " + problem, FailureReason.ORIGIN);
   }
 
   /// Returns the definition with a normalized path, or fails with INVALID_REQUEST.

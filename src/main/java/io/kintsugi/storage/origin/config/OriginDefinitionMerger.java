@@ -4,7 +4,6 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
@@ -29,8 +28,7 @@ public final class OriginDefinitionMerger {
             .settings(mergeEntries(current.settings(), change.settings()))
             .build();
     if (merged.encryptsAtRest() != current.encryptsAtRest()) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "Cannot change encrypt_at_rest of origin %s. Add another origin and drain this one."
               .formatted(current.id()));
     }

@@ -4,7 +4,6 @@ import io.kintsugi.common.filesystem.MountTable;
 import io.kintsugi.common.filesystem.RealPaths;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.OriginMarker;
@@ -286,8 +285,7 @@ public final class OriginLocationGuard {
   }
 
   private static KintsugiException refusal(OriginDefinition definition, String problem) {
-    return KintsugiException.of(
-            FailureCode.CONFLICT,
+    return KintsugiException.conflict(
             "Cannot use origin %s at %s: %s"
                 .formatted(definition.id(), DriverFactory.location(definition), problem),
             FailureReason.ORIGIN)

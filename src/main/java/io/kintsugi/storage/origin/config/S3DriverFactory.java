@@ -8,10 +8,11 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.Secret;
 import io.kintsugi.storage.driver.s3.S3Driver;
 import io.vertx.core.Vertx;
+import io.vertx.core.net.TrustOptions;
 import java.net.URI;
-import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Creates S3 drivers from origin settings.
 public final class S3DriverFactory {
@@ -23,36 +24,42 @@ public final class S3DriverFactory {
   public static DriverFactory.DriverProvider provider(Vertx vertx) {
     return (definition, credentials) ->
         new S3Driver(
-            vertx,
-            parseSettings(definition.settings(), credentials)
-                .withQuotaBytes(definition.capacityBytes()));
+            vertx, parseSettings(definition.settings(), credentials, definition.capacityBytes()));
   }
 
   /// Without an endpoint, uses the regional AWS endpoint and virtual-hosted addressing.
   static S3DriverSettings parseSettings(
-      Map<String, String> settings, OriginCredentials credentials) {
+      Map<String, String> settings, OriginCredentials credentials, long quotaBytes) {
     var region = settings.getOrDefault("region", DEFAULT_REGION);
     var endpoint = settings.get("endpoint");
     var token = credentials.values().get("session_token");
-    var certificates = settings.get("ca_file");
     var url = endpoint == null ? "https://s3." + region + ".amazonaws.com" : endpoint;
-    var parsed =
-        S3DriverSettings.of(
-                URI.create(url),
-                settings.getOrDefault("bucket", ""),
-                normalizePrefix(settings.getOrDefault("prefix", "")),
-                requireSecret(credentials, "access_key"),
-                requireSecret(credentials, "secret_key"))
-            .withRegion(region)
-            .withSessionToken(token == null ? null : new Secret(token))
-            .withPathStyle(parseBoolean(settings, "path_style", endpoint != null))
-            .withCertificates(certificates == null ? null : Path.of(certificates))
-            .withChecksums(
-                parseEnum(ChecksumMode.class, settings, "checksums", ChecksumMode.WHEN_REQUIRED))
-            .withPayloads(
-                parseEnum(PayloadSigning.class, settings, "payloads", PayloadSigning.UNSIGNED));
-    var storedCertificates = credentials.values().get(OriginKind.CA_CERTIFICATES);
-    return storedCertificates == null ? parsed : parsed.withCertificateText(storedCertificates);
+    return new S3DriverSettings(
+        URI.create(url),
+        region,
+        settings.getOrDefault("bucket", ""),
+        normalizePrefix(settings.getOrDefault("prefix", "")),
+        requireSecret(credentials, "access_key"),
+        requireSecret(credentials, "secret_key"),
+        token == null ? null : new Secret(token),
+        parseBoolean(settings, "path_style", endpoint != null),
+        findCertificates(settings, credentials),
+        parseEnum(PayloadSigning.class, settings, "payloads", PayloadSigning.UNSIGNED),
+        parseEnum(ChecksumMode.class, settings, "checksums", ChecksumMode.WHEN_REQUIRED),
+        S3DriverSettings.DEFAULT_MULTIPART_BYTES,
+        S3DriverSettings.DEFAULT_PART_BYTES,
+        quotaBytes,
+        S3DriverSettings.DEFAULT_TIMEOUT);
+  }
+
+  private static @Nullable TrustOptions findCertificates(
+      Map<String, String> settings, OriginCredentials credentials) {
+    var stored = credentials.values().get(OriginKind.CA_CERTIFICATES);
+    if (stored != null) {
+      return S3DriverSettings.trustText(stored);
+    }
+    var file = settings.get("ca_file");
+    return file == null ? null : S3DriverSettings.trustFile(file);
   }
 
   private static String normalizePrefix(String text) {

@@ -2,7 +2,6 @@ package io.kintsugi.storage.origin.file;
 
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.UserFileAttributes;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
@@ -58,7 +57,7 @@ public record AttributeInheritance(String path, PathAttributes counterpart, Purp
       var attributes = driver.readAttributes(name);
       return attributes != null && driver.stat(name).kind() == kind ? attributes : null;
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return null;
       }
       throw e;

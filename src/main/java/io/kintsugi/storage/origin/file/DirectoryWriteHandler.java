@@ -67,7 +67,7 @@ final class DirectoryWriteHandler {
       origin.removeDirectory(path);
       return true;
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return true;
       }
       // Backends have no common error for a directory that is not empty.

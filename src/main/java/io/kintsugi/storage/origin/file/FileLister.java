@@ -95,7 +95,7 @@ public final class FileLister {
 
   public Future<FilePage> list(ListFiles request) {
     if (request.max() < 1 || request.max() > MAX_PAGE_SIZE) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "max must be 1 to " + MAX_PAGE_SIZE);
+      throw KintsugiException.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
     var directory = request.directory();
     if (!directory.isEmpty()
@@ -119,7 +119,8 @@ public final class FileLister {
     if (DriverErrorMapper.driverError(cause) instanceof DriverError.AccessDenied denied
         && denied.name().length() > request.requiredDirectory().length()) {
       return Future.succeededFuture(
-          new FilePage(List.of(), null, List.of(new UnreadablePath("", denied.describe()))));
+          new FilePage(
+              List.of(), null, List.of(new UnreadablePath("", denied.describe())), List.of()));
     }
     return origin.confirmFailure(IoOperationType.LIST, cause, request.requiredDirectory());
   }

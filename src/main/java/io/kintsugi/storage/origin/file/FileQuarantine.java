@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.UserFileAttributes;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.delta.FileFingerprint;
 import io.kintsugi.storage.driver.DriverError;
@@ -204,8 +203,7 @@ public final class FileQuarantine {
       return;
     }
     if (cancelled.getAsBoolean()) {
-      done.fail(
-          KintsugiException.of(FailureCode.CANCELLED, "Quarantine of " + path + " was cancelled"));
+      done.fail(KintsugiException.cancelled("Quarantine of " + path + " was cancelled"));
       return;
     }
     var range = new CopyRange(offset, Math.min(stepBytes, fingerprint.sizeBytes() - offset));

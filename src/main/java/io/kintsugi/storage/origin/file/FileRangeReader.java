@@ -58,8 +58,7 @@ public final class FileRangeReader extends RangeStreamer {
     if (request.offset() < 0
         || request.lengthBytes() < 0
         || request.offset() > size - request.lengthBytes()) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Range is outside the file: " + request);
+      throw KintsugiException.invalid("Range is outside the file: " + request);
     }
     long startNanos = origin.env().nanos();
     return open(origin, request.path(), request.boundary(), request.fingerprint())

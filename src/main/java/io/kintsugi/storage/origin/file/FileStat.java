@@ -1,7 +1,6 @@
 package io.kintsugi.storage.origin.file;
 
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.delta.FileFingerprint;
@@ -77,7 +76,7 @@ public final class FileStat {
     try {
       return SymbolicLinkResolver.resolve(origin, path, boundary);
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound || DirectoryWalker.isPathSpecific(e.error())) {
+      if (e.isNotFound() || DirectoryWalker.isPathSpecific(e.error())) {
         return null;
       }
       throw e;
@@ -92,7 +91,7 @@ public final class FileStat {
           && origin.driver().list(directory, "", 1).entries().isEmpty()
           && origin.driver().list(directory).isEmpty();
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound || DirectoryWalker.isPathSpecific(e.error())) {
+      if (e.isNotFound() || DirectoryWalker.isPathSpecific(e.error())) {
         return false;
       }
       throw e;
@@ -122,7 +121,7 @@ public final class FileStat {
         throw new DriverException(new DriverError.AlreadyExists(directory));
       }
     } catch (DriverException e) {
-      if (!(e.error() instanceof DriverError.NotFound)) {
+      if (!e.isNotFound()) {
         throw e;
       }
       origin.directories().create(directory, inheritance.forNew(directory));
@@ -153,8 +152,7 @@ public final class FileStat {
   }
 
   public static KintsugiException fileChanged(FileOrigin origin, String path) {
-    return KintsugiException.of(
-        FailureCode.CONFLICT,
+    return KintsugiException.conflict(
         "File " + path + " on origin " + origin.id() + " was changed concurrently",
         FailureReason.FILE_CHANGED);
   }

@@ -75,8 +75,7 @@ public final class FileWriteHandler {
   private Future<StagingHandle> begin(BeginFile request) {
     UserFilePaths.requireValid(request.path());
     if (request.sizeBytes() < 0) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "File size must not be negative: " + request.sizeBytes());
+      throw KintsugiException.invalid("File size must not be negative: " + request.sizeBytes());
     }
     origin.markWritten();
     long reservedBytes =
@@ -127,10 +126,8 @@ public final class FileWriteHandler {
   private StagedFile requireStaged(String id) {
     var staged = stagedFiles.get(id);
     if (staged == null) {
-      throw KintsugiException.of(
-          FailureCode.NOT_FOUND,
-          "Origin " + origin.id() + " has no staged file " + id,
-          FailureReason.STAGED_FILE);
+      throw KintsugiException.notFound(
+          "Origin " + origin.id() + " has no staged file " + id, FailureReason.STAGED_FILE);
     }
     return staged;
   }
@@ -174,7 +171,7 @@ public final class FileWriteHandler {
     try {
       return FileStat.fingerprint(origin, path);
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return null;
       }
       throw e;
@@ -184,7 +181,7 @@ public final class FileWriteHandler {
   private Future<EmptyResponse> discard(DiscardFile request) {
     var staged = stagedFiles.get(request.stagingId());
     if (staged != null) {
-      staged.abort(KintsugiException.of(FailureCode.CANCELLED, "Staged file was discarded"));
+      staged.abort(KintsugiException.cancelled("Staged file was discarded"));
     }
     return Future.succeededFuture(new EmptyResponse());
   }

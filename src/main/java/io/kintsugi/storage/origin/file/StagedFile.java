@@ -2,7 +2,6 @@ package io.kintsugi.storage.origin.file;
 
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.ByteStreamSource;
@@ -132,8 +131,8 @@ final class StagedFile {
 
   private static KintsugiException pathConflict(
       FileOrigin origin, String message, FailureReason reason) {
-    return KintsugiException.of(
-        FailureCode.CONFLICT, "Cannot write to origin " + origin.id() + ": " + message, reason);
+    return KintsugiException.conflict(
+        "Cannot write to origin " + origin.id() + ": " + message, reason);
   }
 
   /// Returns false if the directory already exists.
@@ -161,7 +160,7 @@ final class StagedFile {
         return true;
       }
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return false;
       }
       throw e;
@@ -178,7 +177,7 @@ final class StagedFile {
             origin, path + " is a directory or a symbolic link", FailureReason.KEY_IS_DIRECTORY);
       }
     } catch (DriverException e) {
-      if (!(e.error() instanceof DriverError.NotFound)) {
+      if (!e.isNotFound()) {
         throw e;
       }
     }
@@ -223,10 +222,7 @@ final class StagedFile {
     lastActivityNanos = origin.env().nanos();
     writtenBytes += bytes.length();
     if (writtenBytes > request.sizeBytes()) {
-      abort(
-          KintsugiException.of(
-              FailureCode.INVALID_REQUEST,
-              "Received more bytes than declared for " + request.path()));
+      abort(KintsugiException.invalid("Received more bytes than declared for " + request.path()));
       return;
     }
     long endOffset = writtenBytes;
@@ -259,8 +255,7 @@ final class StagedFile {
         .compose(_ -> {
           if (writtenBytes != request.sizeBytes()) {
             return Future.failedFuture(
-                KintsugiException.of(
-                    FailureCode.INVALID_REQUEST,
+                KintsugiException.invalid(
                     "Received fewer bytes than declared for " + request.path()));
           }
           return origin
@@ -280,8 +275,7 @@ final class StagedFile {
   /// Makes the sealed file visible and its name durable. Blocks.
   Fingerprint publish() throws DriverException {
     if (!sealed) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
+      throw KintsugiException.conflict(
           "Cannot publish " + request.path() + ": the file is not sealed",
           FailureReason.STAGED_FILE);
     }

@@ -1,7 +1,6 @@
 package io.kintsugi.storage.origin.health;
 
 import io.kintsugi.contract.origin.OriginHealthContract;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -116,8 +115,7 @@ final class OriginCircuitBreaker {
   private <T> Future<T> reject() {
     rejected++;
     return Future.failedFuture(
-        KintsugiException.of(
-            FailureCode.UNAVAILABLE,
+        KintsugiException.unavailable(
             "Circuit breaker open for origin %s (operation %s); retry shortly"
                 .formatted(originId, operation.label()),
             FailureReason.ORIGIN));

@@ -1,6 +1,5 @@
 package io.kintsugi.storage.origin.io;
 
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 
 /// A blocking driver call with a result.
@@ -12,7 +11,7 @@ public interface IoTask<T> {
     try {
       return task.call();
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return fallback;
       }
       throw e;

@@ -251,8 +251,7 @@ public final class OriginIoExecutor {
   }
 
   private KintsugiException unavailable(String reason) {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Origin " + originId + " " + reason, FailureReason.ORIGIN);
+    return KintsugiException.unavailable("Origin " + originId + " " + reason, FailureReason.ORIGIN);
   }
 
   /// A submitted task. Of its mutable fields, only `state` and `progressNanos` are shared between

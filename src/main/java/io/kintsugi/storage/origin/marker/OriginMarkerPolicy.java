@@ -20,11 +20,7 @@ public final class OriginMarkerPolicy {
   /// @param row null if the origin is not in the catalog
   /// @param catalogEmpty whether the catalog has never stored data
   public record CatalogFacts(
-      String originId, @Nullable OriginRow row, boolean catalogEmpty, boolean catalogFenced) {
-    CatalogFacts(String originId, @Nullable OriginRow row, boolean catalogEmpty) {
-      this(originId, row, catalogEmpty, false);
-    }
-  }
+      String originId, @Nullable OriginRow row, boolean catalogEmpty, boolean catalogFenced) {}
 
   /// The contents of a root without a marker.
   public enum RootContent {

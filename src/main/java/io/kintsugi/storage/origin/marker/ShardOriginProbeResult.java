@@ -98,7 +98,7 @@ public record ShardOriginProbeResult(
       return markerDecoder.apply(
           driver.readSmall(OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1));
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return classifyContent(driver.list(""));
       }
       throw e;

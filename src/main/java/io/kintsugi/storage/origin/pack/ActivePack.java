@@ -5,7 +5,6 @@ import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.PackRecord;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import java.nio.ByteBuffer;
@@ -114,8 +113,7 @@ public final class ActivePack {
       CrashPoint.PACK_FLUSHED.hit();
       // An open file still accepts writes after it is unlinked or its disk is unmounted.
       if (!isUploaded() && driver.sizeOf(name) < end) {
-        throw new DriverException(
-            new DriverError.Io(name, "file is missing or truncated after a flush"));
+        throw DriverException.io(name, "file is missing or truncated after a flush");
       }
       succeeded = true;
     } finally {

@@ -3,7 +3,6 @@ package io.kintsugi.storage.origin.pack;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.origin.OriginContract.ReadRecords;
 import io.kintsugi.contract.origin.OriginContract.RecordsRead;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.storage.driver.DriverError;
@@ -38,8 +37,7 @@ public final class PackBatchReader {
       bytes += Math.min(location.sizeBytes(), MAX_REQUEST_BYTES + 1);
     }
     if (bytes > MAX_REQUEST_BYTES) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Cannot read more than 4 MiB of records in one request");
+      throw KintsugiException.invalid("Cannot read more than 4 MiB of records in one request");
     }
     origin.requireReadable(request.incarnation());
     return origin
@@ -90,7 +88,7 @@ public final class PackBatchReader {
       packs.put(name, pack);
       return pack;
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return null;
       }
       throw e;

@@ -101,12 +101,10 @@ public final class PackRecordCopier {
       bytes += record.sizeBytes();
     }
     if (bytes > MAX_BYTES) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Cannot copy more than 4 MiB of records in one request");
+      throw KintsugiException.invalid("Cannot copy more than 4 MiB of records in one request");
     }
     if (packs.isOpen(request.pack())) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "Cannot compact " + request.pack() + ": the pack is being written");
     }
     origin.requireWritableInReserve(request.incarnation(), bytes);

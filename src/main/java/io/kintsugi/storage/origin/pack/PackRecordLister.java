@@ -3,7 +3,6 @@ package io.kintsugi.storage.origin.pack;
 import io.kintsugi.contract.origin.OriginContract.ListPackedShards;
 import io.kintsugi.contract.origin.OriginContract.PackedShard;
 import io.kintsugi.contract.origin.OriginContract.PackedShards;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.PackRecord;
@@ -35,8 +34,7 @@ public final class PackRecordLister {
   public static Future<PackedShards> list(ShardOrigin origin, ListPackedShards request) {
     long startOffset = request.fromOffset();
     if (PackName.parse(request.pack()).isEmpty() || !PackRecord.isValidRange(startOffset, 1)) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "Invalid pack location: offset " + startOffset + " of " + request.pack());
     }
     origin.requireOwned(request.incarnation());

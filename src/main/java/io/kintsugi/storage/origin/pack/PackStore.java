@@ -10,14 +10,12 @@ import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
 import io.kintsugi.contract.origin.OriginContract.WriteRecords;
 import io.kintsugi.contract.origin.OriginGcContract.SealPack;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.PackRecord;
 import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.format.StoragePaths;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.OperationBudget;
@@ -90,13 +88,11 @@ public final class PackStore {
   public Future<RecordsWritten> write(WriteRecords request) {
     long bytes = totalBytes(request);
     if (bytes > MAX_REQUEST_BYTES) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Cannot write more than 4 MiB of records in one request");
+      throw KintsugiException.invalid("Cannot write more than 4 MiB of records in one request");
     }
     origin.requireWritableInReserve(request.incarnation(), bytes);
     if (pendingBytes + bytes > MAX_PENDING_BYTES) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
+      throw KintsugiException.unavailable(
           "Origin " + origin.id() + " has too many pending records; retry later",
           FailureReason.BUSY);
     }
@@ -124,8 +120,7 @@ public final class PackStore {
   private @Nullable KintsugiException validate(ShardRecord record) {
     var name = StoragePaths.parse(record.name());
     if (name.isEmpty()) {
-      return KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Invalid shard name: " + record.name());
+      return KintsugiException.invalid("Invalid shard name: " + record.name());
     }
     try {
       origin.requireKeyFor(name.get().writeId());
@@ -138,9 +133,7 @@ public final class PackStore {
     var violation = PackRecord.validate(name.get(), header, size);
     return violation == null
         ? null
-        : KintsugiException.of(
-            FailureCode.INVALID_REQUEST,
-            "Invalid record for shard " + record.name() + ": " + violation);
+        : KintsugiException.invalid("Invalid record for shard " + record.name() + ": " + violation);
   }
 
   public static long totalBytes(WriteRecords request) {
@@ -174,7 +167,7 @@ public final class PackStore {
           packs.add(new Pack(name, driver.sizeOf(name), false));
         } catch (DriverException e) {
           // Skip packs that were removed after the listing.
-          if (!(e.error() instanceof DriverError.NotFound)) {
+          if (!e.isNotFound()) {
             throw e;
           }
         }

@@ -23,7 +23,6 @@ import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -159,10 +158,8 @@ public final class PoolManager {
 
   private PlacementStrategy resolveStrategy(PlacementRequest request) {
     if (request.count() < 0 || request.shardBytes() < 0) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "Invalid placement request: " + request,
-          FailureReason.STRATEGY);
+      throw KintsugiException.invalid(
+          "Invalid placement request: " + request, FailureReason.STRATEGY);
     }
     return Objects.requireNonNullElse(request.strategy(), config.strategy());
   }
@@ -173,8 +170,7 @@ public final class PoolManager {
     if (!Boolean.TRUE.equals(request.repair())) {
       var rejection = PoolConstraints.rejectionReason(config, states);
       if (rejection != null) {
-        throw KintsugiException.of(
-            FailureCode.UNAVAILABLE, rejection, FailureReason.TOO_FEW_ORIGINS);
+        throw KintsugiException.unavailable(rejection, FailureReason.TOO_FEW_ORIGINS);
       }
     }
     var decision =

@@ -68,7 +68,8 @@ final class DrainFeasibilityCheck {
     var placement =
         bus.request(
             OriginContract.PLACE_SHARDS,
-            new PlacementRequest(0, List.of(), PlacementStrategy.REPLICATED, 0, 0, null, true));
+            new PlacementRequest(
+                0, List.of(), PlacementStrategy.REPLICATED, 0, 0, null, true, null));
     return Future.all(policies, placement)
         .compose(_ -> {
           var origins = registry.shardStates();

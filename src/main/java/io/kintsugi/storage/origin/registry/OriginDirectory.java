@@ -15,7 +15,6 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.DirectoryChanged;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -367,10 +366,8 @@ public final class OriginDirectory {
   }
 
   private KintsugiException refusal(Refused disk) {
-    return KintsugiException.of(
-        FailureCode.CONFLICT,
-        "Node %s cannot use a disk: %s".formatted(env.node(), disk.reason()),
-        FailureReason.ORIGIN);
+    return KintsugiException.conflict(
+        "Node %s cannot use a disk: %s".formatted(env.node(), disk.reason()), FailureReason.ORIGIN);
   }
 
   /// Completes if no other node can have taken the origin before this call, and otherwise fails
@@ -389,8 +386,7 @@ public final class OriginDirectory {
                 renewal.succeeded() && !stopped && claims.ids().contains(id)
                     ? Future.<Void>succeededFuture()
                     : Future.<Void>failedFuture(
-                        KintsugiException.of(
-                            FailureCode.UNAVAILABLE,
+                        KintsugiException.unavailable(
                             "Node %s cannot confirm that it still owns origin %s"
                                 .formatted(env.node(), id),
                             FailureReason.ORIGIN)))

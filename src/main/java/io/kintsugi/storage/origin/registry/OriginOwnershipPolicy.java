@@ -2,7 +2,6 @@ package io.kintsugi.storage.origin.registry;
 
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.OriginOwner;
 import io.kintsugi.contract.origin.OriginDefinition;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
@@ -37,8 +36,7 @@ final class OriginOwnershipPolicy {
     }
     if (directory.stream()
         .anyMatch(owner -> owner.node().equals(recordedName) && owner.validMillis() > 0)) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
+      throw KintsugiException.conflict(
           ("Cannot start node %s: its data directory belongs to node %s, which was running a few"
                   + " seconds ago. Give each node its own data directory; to rename a node, stop"
                   + " it and try again.")
@@ -63,8 +61,7 @@ final class OriginOwnershipPolicy {
         boolean shared =
             definition.kind().isShared() && definition.kind() == owner.report().definition().kind();
         if (owner.originId().equals(definition.id()) && !shared) {
-          throw KintsugiException.of(
-              FailureCode.CONFLICT,
+          throw KintsugiException.conflict(
               ("Cannot start %s: node %s owns an origin with this id. Origin ids must be unique in"
                       + " the cluster, and a disk can be used by only one node.")
                   .formatted(OriginRegistry.describe(definition), owner.node()),

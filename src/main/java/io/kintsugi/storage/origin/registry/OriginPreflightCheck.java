@@ -19,7 +19,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.OriginMarker;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.ShardOriginFiles;
 import io.kintsugi.storage.driver.StorageDriver;
@@ -213,7 +212,7 @@ public final class OriginPreflightCheck {
             boolean intact = Arrays.equals(driver.readSmall(name, content.length), content);
             driver.remove(name);
             if (!intact) {
-              throw new DriverException(new DriverError.Io(name, "it reads back differently"));
+              throw DriverException.io(name, "it reads back differently");
             }
             return true;
           } catch (DriverException e) {
@@ -278,8 +277,7 @@ public final class OriginPreflightCheck {
       @Nullable OriginRow row,
       ShardOriginProbeResult probe) {
     if (facts.catalogFenced()) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
+      throw KintsugiException.unavailable(
           "Cannot check origin " + definition.id() + ": the catalog is fenced");
     }
     if (probe.observation() instanceof Observation.NotMounted notMounted) {

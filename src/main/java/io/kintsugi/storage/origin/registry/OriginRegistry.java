@@ -17,7 +17,6 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -149,8 +148,7 @@ public final class OriginRegistry {
   OriginRegistryEntry require(String id) {
     var entry = entries.get(id);
     if (entry == null) {
-      throw KintsugiException.of(
-          FailureCode.NOT_FOUND, "Origin " + id + " does not exist", FailureReason.ORIGIN);
+      throw KintsugiException.notFound("Origin " + id + " does not exist", FailureReason.ORIGIN);
     }
     return entry;
   }
@@ -411,7 +409,7 @@ public final class OriginRegistry {
   }
 
   private static KintsugiException conflict(String message) {
-    return KintsugiException.of(FailureCode.CONFLICT, message, FailureReason.ORIGIN);
+    return KintsugiException.conflict(message, FailureReason.ORIGIN);
   }
 
   /// A misconfigured local disk from the configuration file fails startup, before data is written

@@ -148,16 +148,12 @@ public final class OriginRestorer {
   }
 
   private static boolean hasDiskSettings(OriginDefinition definition) {
-    return isDisk(definition) && !isPlainDisk(definition);
-  }
-
-  private static boolean isDisk(OriginDefinition definition) {
-    return definition.kind() == OriginKind.LOCAL && !definition.holdsFiles();
+    return DiskIdentifier.isDisk(definition) && !isPlainDisk(definition);
   }
 
   private Future<Backend> withFoundPath(Backend backend) {
     var definition = backend.definition();
-    if (!isDisk(definition) || !registry.contains(definition.id())) {
+    if (!DiskIdentifier.isDisk(definition) || !registry.contains(definition.id())) {
       return Future.succeededFuture(backend);
     }
     var running = registry.require(definition.id()).definition();

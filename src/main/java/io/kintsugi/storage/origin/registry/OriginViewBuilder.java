@@ -195,12 +195,13 @@ public final class OriginViewBuilder {
         List.copyOf(new TreeSet<>(entry.credentials().values().keySet())),
         counters,
         entry.usage(),
-        drains.get(definition.id()));
+        drains.get(definition.id()),
+        List.of());
   }
 
   static DrainView toDrainView(String id, @Nullable Drain drain) {
     if (drain == null) {
-      return new DrainView(id, DrainState.NONE, null, 0, 0, 0, 0);
+      return new DrainView(id, DrainState.NONE, null, 0, 0, 0, 0, null);
     }
     boolean empty = drain.segmentsLeft() == 0;
     return new DrainView(
@@ -210,7 +211,8 @@ public final class OriginViewBuilder {
         drain.segmentsLeft(),
         drain.bytesLeft(),
         drain.movedSegments(),
-        drain.movedBytes());
+        drain.movedBytes(),
+        null);
   }
 
   public @Nullable RebalanceView toRebalanceView(DrainList drains) {

@@ -114,8 +114,7 @@ public final class RegistryRequestHandler {
   private static KintsugiException describeForwardFailure(String node, Throwable cause) {
     var failure = KintsugiException.from(cause);
     return failure.is(FailureCode.UNAVAILABLE) && !failure.is(FailureReason.ORIGIN)
-        ? KintsugiException.of(
-                FailureCode.UNAVAILABLE,
+        ? KintsugiException.unavailable(
                 "Node %s cannot handle the request: %s. Check that the node is running."
                     .formatted(node, failure.text()),
                 FailureReason.ORIGIN)
@@ -142,7 +141,7 @@ public final class RegistryRequestHandler {
   }
 
   private static KintsugiException conflict(String message, String hint) {
-    return KintsugiException.of(FailureCode.CONFLICT, message, FailureReason.ORIGIN)
+    return KintsugiException.conflict(message, FailureReason.ORIGIN)
         .withDetails(Map.of("hint", hint));
   }
 
@@ -362,8 +361,7 @@ public final class RegistryRequestHandler {
           .build(id)
           .compose(view ->
               Future.failedFuture(
-                  KintsugiException.of(
-                          FailureCode.CONFLICT,
+                  KintsugiException.conflict(
                           view.usage().segments() == 0
                               ? "Origin %s is in use: it holds no shards, but can receive some"
                                   .formatted(id)

@@ -9,7 +9,6 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.origin.CatalogRegistryContract.ListRecordedOrigins;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginLifecycle;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -60,8 +59,7 @@ final class UnconfiguredOriginCheck {
           }
           var ids = String.join(", ", unconfigured);
           if (unconfigured.size() == readyCount) {
-            throw KintsugiException.of(
-                FailureCode.CONFLICT,
+            throw KintsugiException.conflict(
                 "All objects are on origins that are not in the configuration: "
                     + ids
                     + ". Check the --config option. To migrate, keep these origins configured and"

@@ -3,7 +3,6 @@ package io.kintsugi.storage.origin.runtime;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.contract.origin.OriginKind;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -180,8 +179,7 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
   }
 
   public KintsugiException unavailable(String reason) {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Origin " + id() + " " + reason, FailureReason.ORIGIN);
+    return KintsugiException.unavailable("Origin " + id() + " " + reason, FailureReason.ORIGIN);
   }
 
   public <T> Future<T> withCircuitBreaker(IoOperationType operation, Supplier<Future<T>> task) {

@@ -319,7 +319,7 @@ public final class FileOrigin extends AbstractOrigin {
                 "", "the root is a different directory than the registered one"));
       }
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         // A missing root must not be reported as a missing file.
         throw new DriverException(
             new DriverError.Disconnected("", "the root directory does not exist"), e);
@@ -350,8 +350,7 @@ public final class FileOrigin extends AbstractOrigin {
             new CheckLeaseEpoch(CatalogLeaseContract.TREE_WRITER_LEASE, epoch))
         .recover(cause ->
             Future.failedFuture(
-                KintsugiException.of(
-                    FailureCode.CONFLICT,
+                KintsugiException.conflict(
                     "Cannot change %s on origin %s: %s"
                         .formatted(path, id(), KintsugiException.from(cause).text()),
                     FailureReason.LEASE)));
@@ -389,11 +388,10 @@ public final class FileOrigin extends AbstractOrigin {
     try {
       requireDirectory(directory);
     } catch (DriverException e) {
-      if (!(e.error() instanceof DriverError.NotFound)) {
+      if (!e.isNotFound()) {
         throw e;
       }
-      throw KintsugiException.of(
-              FailureCode.UNAVAILABLE,
+      throw KintsugiException.unavailable(
               "Origin "
                   + id()
                   + " has no directory "
@@ -439,10 +437,8 @@ public final class FileOrigin extends AbstractOrigin {
     var failure = DriverErrorMapper.toFailure(id(), cause);
     switch (DriverErrorMapper.driverError(cause)) {
       case DriverError.NotFound(var name) -> {
-        return KintsugiException.of(
-                FailureCode.NOT_FOUND,
-                "Origin " + id() + " has no file " + name,
-                FailureReason.FILE)
+        return KintsugiException.notFound(
+                "Origin " + id() + " has no file " + name, FailureReason.FILE)
             .withCause(cause);
       }
       case DriverError.InvalidName _ -> {
@@ -450,8 +446,7 @@ public final class FileOrigin extends AbstractOrigin {
         // written elsewhere.
         return operation == IoOperationType.WRITE
             ? failure
-            : KintsugiException.of(FailureCode.NOT_FOUND, failure.text(), FailureReason.FILE)
-                .withCause(cause);
+            : KintsugiException.notFound(failure.text(), FailureReason.FILE).withCause(cause);
       }
       case DriverError.AccessDenied _,
           DriverError.AlreadyExists _,

@@ -9,7 +9,6 @@ import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.WriteMembership;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.InlineBytes;
@@ -120,8 +119,7 @@ public final class JournalFileStore {
       if (existing != null) {
         origin.closeAsync(existing.file());
       }
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
+      throw KintsugiException.conflict(
           "Cannot append to journal file "
               + request.name()
               + " at offset "
@@ -223,8 +221,7 @@ public final class JournalFileStore {
     var openFile = existing.append(bytes.view(), mode);
     // An open file still accepts writes after it is unlinked.
     if (origin.driver().canAppend() && origin.driver().sizeOf(path) < openFile.sizeBytes()) {
-      throw new DriverException(
-          new DriverError.Io(path, "file is missing or truncated after a flush"));
+      throw DriverException.io(path, "file is missing or truncated after a flush");
     }
     return openFile;
   }
@@ -362,7 +359,7 @@ public final class JournalFileStore {
     try {
       bytes = driver.readSmall(OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1);
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return null;
       }
       throw e;
@@ -377,8 +374,7 @@ public final class JournalFileStore {
     var name = parseName(request.name());
     int length = request.lengthBytes();
     if (request.offset() < 0 || length < 1 || length > MAX_READ_BYTES) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "A journal read needs a non-negative offset and a length of 1 to "
               + MAX_READ_BYTES
               + " bytes");
@@ -432,8 +428,6 @@ public final class JournalFileStore {
 
   private static JournalFileName parseName(String fileName) {
     return JournalFileName.parse(fileName)
-        .orElseThrow(() ->
-            KintsugiException.of(
-                FailureCode.INVALID_REQUEST, "Invalid journal file name: " + fileName));
+        .orElseThrow(() -> KintsugiException.invalid("Invalid journal file name: " + fileName));
   }
 }

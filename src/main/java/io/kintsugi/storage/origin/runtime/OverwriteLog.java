@@ -52,7 +52,7 @@ public final class OverwriteLog {
       driver.overwrite(path, expected, position, bytes);
     } catch (DriverException e) {
       // NotFound means that the file was changed by someone else, and not written to.
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         remove(record);
       } else {
         writeFailed = true;
@@ -79,8 +79,7 @@ public final class OverwriteLog {
       try {
         restoreTime(record);
       } catch (DriverException e) {
-        if (!(e.error() instanceof DriverError.NotFound
-            || e.error() instanceof DriverError.InvalidName)) {
+        if (!(e.isNotFound() || e.error() instanceof DriverError.InvalidName)) {
           throw e;
         }
       } catch (DateTimeParseException _) {
@@ -96,8 +95,7 @@ public final class OverwriteLog {
     try {
       return driver.list(DIRECTORY);
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound
-          || e.error() instanceof DriverError.AccessDenied) {
+      if (e.isNotFound() || e.error() instanceof DriverError.AccessDenied) {
         return List.of();
       }
       throw e;

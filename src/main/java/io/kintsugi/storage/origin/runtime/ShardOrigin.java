@@ -558,7 +558,7 @@ public final class ShardOrigin extends AbstractOrigin {
             throw unavailable("has not been probed successfully: " + reason);
           }
           if (!current.equals(identity)) {
-            throw new DriverException(new DriverError.Io("", "the root directory was replaced"));
+            throw DriverException.io("", "the root directory was replaced");
           }
           return task.call();
         },

@@ -6,7 +6,6 @@ import io.kintsugi.contract.origin.MonthlyTraffic;
 import io.kintsugi.contract.origin.OriginRegistryContract.TrafficReport;
 import io.kintsugi.contract.origin.TrafficBudget;
 import io.kintsugi.core.ByteRateLimiter;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -117,8 +116,7 @@ public final class TrafficMeter implements StorageDriver.TrafficListener {
   /// Fails with UNAVAILABLE if work that can wait must not download any more.
   public void requireBudget() {
     if (isExhausted()) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
+      throw KintsugiException.unavailable(
           "Origin %1$s has used up its monthly budget. Raise it with 'kintsugi origins set %1$s'."
               .formatted(config.id()),
           FailureReason.ORIGIN);

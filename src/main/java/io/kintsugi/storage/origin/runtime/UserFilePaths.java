@@ -1,7 +1,6 @@
 package io.kintsugi.storage.origin.runtime;
 
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.delta.FileFingerprint;
@@ -40,20 +39,18 @@ public final class UserFilePaths {
           || segment.equals("..")
           || segment.indexOf('\0') >= 0
           || TempFileNames.isTemporary(segment)) {
-        throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid file path: " + path);
+        throw KintsugiException.invalid("Invalid file path: " + path);
       }
     }
     if (isReserved(path)) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Path is reserved for internal use: " + path);
+      throw KintsugiException.invalid("Path is reserved for internal use: " + path);
     }
     return path;
   }
 
   public static void requireRate(long bytesPerSecond) {
     if (bytesPerSecond < 0) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Rate limit must not be negative: " + bytesPerSecond);
+      throw KintsugiException.invalid("Rate limit must not be negative: " + bytesPerSecond);
     }
   }
 

@@ -1,7 +1,6 @@
 package io.kintsugi.storage.origin.shard;
 
 import io.kintsugi.core.format.StoragePaths;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.io.IoTask;
@@ -24,7 +23,7 @@ public final class ShardFileCreator {
       return creation.call();
     } catch (DriverException e) {
       var shard = StoragePaths.parse(name);
-      if (e.error() instanceof DriverError.NotFound
+      if (e.isNotFound()
           && shard.isPresent()
           && repair(origin, StoragePaths.partitionPath(shard.get().partition()))) {
         return creation.call();

@@ -1,7 +1,6 @@
 package io.kintsugi.storage.origin.shard;
 
 import io.kintsugi.contract.model.shard.PackLocation;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.PackRecord;
@@ -45,8 +44,7 @@ public record ShardHandle(
   public static void requireValidLocation(PackLocation packLocation) {
     if (PackName.parse(packLocation.pack()).isEmpty()
         || !PackRecord.isValidRange(packLocation.offset(), packLocation.sizeBytes())) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Invalid pack location: " + packLocation);
+      throw KintsugiException.invalid("Invalid pack location: " + packLocation);
     }
   }
 

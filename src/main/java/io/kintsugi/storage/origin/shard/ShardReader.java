@@ -66,8 +66,7 @@ public final class ShardReader extends RangeStreamer {
         || request.offset() < 0
         || request.lengthBytes() < 0) {
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "Invalid shard name or range: " + request.name()));
+          KintsugiException.invalid("Invalid shard name or range: " + request.name()));
     }
     var packLocation = request.packLocation();
     if (packLocation != null) {
@@ -133,10 +132,8 @@ public final class ShardReader extends RangeStreamer {
         .compose(markerVerified ->
             Future.failedFuture(
                 markerVerified
-                    ? KintsugiException.of(
-                        FailureCode.NOT_FOUND,
-                        "Origin " + origin.id() + " has no file " + name,
-                        FailureReason.SHARD)
+                    ? KintsugiException.notFound(
+                        "Origin " + origin.id() + " has no file " + name, FailureReason.SHARD)
                     : origin.unavailable(
                         "cannot confirm that " + name + " is missing: the marker did not verify")));
   }

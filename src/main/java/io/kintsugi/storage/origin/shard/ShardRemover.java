@@ -5,12 +5,10 @@ import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
 import io.kintsugi.contract.origin.OriginGcContract.PathResult;
 import io.kintsugi.contract.origin.OriginGcContract.PathResults;
 import io.kintsugi.contract.origin.OriginGcContract.QuarantinePage;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.StoragePaths;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.ShardOriginFiles;
 import io.kintsugi.storage.driver.StorageDriver;
@@ -215,8 +213,7 @@ public final class ShardRemover {
   }
 
   private static KintsugiException notRemovable(String name) {
-    return KintsugiException.of(
-        FailureCode.INVALID_REQUEST, "Not a removable shard or pack: " + name);
+    return KintsugiException.invalid("Not a removable shard or pack: " + name);
   }
 
   private static String parent(String name) {
@@ -230,8 +227,7 @@ public final class ShardRemover {
   private Future<PathResults> applyToAll(
       PathBatch request, Set<String> directories, PathAction action) {
     if (request.names().size() > MAX_NAMES) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "A request may contain at most " + MAX_NAMES + " paths");
+      throw KintsugiException.invalid("A request may contain at most " + MAX_NAMES + " paths");
     }
     origin.requireOwned(request.incarnation());
     origin.requireNotInSafeMode();
@@ -289,7 +285,7 @@ public final class ShardRemover {
               origin.driver().flushDirectory("");
             }
           } catch (DriverException e) {
-            if (!(e.error() instanceof DriverError.NotFound)) {
+            if (!e.isNotFound()) {
               throw e;
             }
           }
@@ -315,7 +311,7 @@ public final class ShardRemover {
 
   public Future<QuarantinePage> list(ListQuarantine request) {
     if (request.max() < 1 || request.max() > MAX_PAGE_SIZE) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "max must be 1 to " + MAX_PAGE_SIZE);
+      throw KintsugiException.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
     origin.requireOwned(request.incarnation());
     return origin

@@ -66,8 +66,7 @@ public final class ShardWriter {
     var name = StoragePaths.parse(request.name());
     if (name.isEmpty() || request.sizeBytes() < 0) {
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "Invalid shard name or size: " + request.name()));
+          KintsugiException.invalid("Invalid shard name or size: " + request.name()));
     }
     origin.requireWritable(request.incarnation());
     origin.requireKeyFor(name.get().writeId());
@@ -221,8 +220,7 @@ public final class ShardWriter {
   }
 
   private KintsugiException sizeMismatch() {
-    return KintsugiException.of(
-        FailureCode.INVALID_REQUEST,
+    return KintsugiException.invalid(
         "Shard stream has "
             + receivedBytes
             + " bytes, but "

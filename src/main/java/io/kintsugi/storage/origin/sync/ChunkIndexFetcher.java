@@ -59,8 +59,7 @@ final class ChunkIndexFetcher {
   static KintsugiException toSourceFailure(String sourceOriginId, Throwable cause) {
     var failure = KintsugiException.from(cause);
     return failure.is(FailureCode.TIMEOUT)
-        ? KintsugiException.of(
-                FailureCode.UNAVAILABLE,
+        ? KintsugiException.unavailable(
                 "Source origin " + sourceOriginId + " failed: " + failure.text())
             .withCause(cause)
         : failure;

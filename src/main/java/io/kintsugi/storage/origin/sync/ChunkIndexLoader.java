@@ -3,7 +3,6 @@ package io.kintsugi.storage.origin.sync;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.core.ByteRateLimiter;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.delta.ChunkIndexBuilder;
 import io.kintsugi.core.delta.ChunkIndexRecord;
@@ -123,9 +122,7 @@ final class ChunkIndexLoader {
       long offset,
       Promise<Void> done) {
     if (observer.cancelled().getAsBoolean()) {
-      done.fail(
-          KintsugiException.of(
-              FailureCode.CANCELLED, "Indexing of " + request.path() + " was cancelled"));
+      done.fail(KintsugiException.cancelled("Indexing of " + request.path() + " was cancelled"));
       return;
     }
     observer.progress().accept(offset);

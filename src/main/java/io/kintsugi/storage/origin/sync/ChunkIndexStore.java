@@ -48,7 +48,7 @@ final class ChunkIndexStore {
       }
       bytes = driver.readSmall(cachePath(path), Math.toIntExact(size));
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return Lookup.MISS;
       }
       throw e;
@@ -98,7 +98,7 @@ final class ChunkIndexStore {
     try {
       driver.remove(cachePath(path));
     } catch (DriverException e) {
-      if (!(e.error() instanceof DriverError.NotFound)) {
+      if (!e.isNotFound()) {
         throw e;
       }
     }

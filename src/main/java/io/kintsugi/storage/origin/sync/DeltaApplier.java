@@ -219,7 +219,7 @@ final class DeltaApplier {
   }
 
   private static KintsugiException cancellation() {
-    return KintsugiException.of(FailureCode.CANCELLED, "File sync was cancelled");
+    return KintsugiException.cancelled("File sync was cancelled");
   }
 
   private boolean verifyAndWrite(Buffer bytes, ChunkVerifier verifier) throws DriverException {

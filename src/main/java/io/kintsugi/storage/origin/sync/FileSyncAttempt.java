@@ -9,7 +9,6 @@ import io.kintsugi.core.delta.ChunkSampler;
 import io.kintsugi.core.delta.DeltaPlan;
 import io.kintsugi.core.delta.DeltaPlan.Piece;
 import io.kintsugi.core.delta.FileFingerprint;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.file.AttributeInheritance;
@@ -258,7 +257,7 @@ final class FileSyncAttempt {
     try {
       return FileStat.indexFingerprint(origin, request.path());
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         return null;
       }
       throw e;

@@ -37,14 +37,13 @@ public final class FileSyncRequestHandler {
       UserFilePaths.requireValid(request.sourcePath());
     }
     if (request.sourceOriginId().equals(origin.id())) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "Cannot sync: source and target are both on origin " + origin.id());
     }
     UserFilePaths.requireRate(request.rateLimit().bytesPerSecond());
     origin.requireWritable();
     if (activePaths.contains(path)) {
-      throw KintsugiException.of(FailureCode.CONFLICT, "A sync is already running for " + path);
+      throw KintsugiException.conflict("A sync is already running for " + path);
     }
     if (activePaths.size() >= MAX_CONCURRENT_SYNCS) {
       throw KintsugiException.of(

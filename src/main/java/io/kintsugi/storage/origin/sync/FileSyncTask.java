@@ -147,7 +147,7 @@ final class FileSyncTask {
           ? ChunkIndexStore.find(origin.driver(), request.path(), fingerprint)
           : ChunkIndexStore.Lookup.MISS;
     } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
+      if (e.isNotFound()) {
         acceptTarget(null);
         return ChunkIndexStore.Lookup.MISS;
       }
@@ -192,8 +192,7 @@ final class FileSyncTask {
           if (expected != null
               && !UserFilePaths.toFileFingerprint(expected)
                   .equals(fetched.record().fingerprint())) {
-            throw KintsugiException.of(
-                FailureCode.CONFLICT,
+            throw KintsugiException.conflict(
                 "File "
                     + path
                     + " on source origin "
@@ -363,8 +362,7 @@ final class FileSyncTask {
 
   private Future<Void> runAttempt(Indexes indexes, List<Piece> pieces, boolean reuseTarget) {
     if (cancelled) {
-      return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "File sync was cancelled"));
+      return Future.failedFuture(KintsugiException.cancelled("File sync was cancelled"));
     }
     long size = indexes.source().index().sizeBytes();
     var observer = new SyncObserver(done -> updateProgress("writing", done, size), () -> cancelled);

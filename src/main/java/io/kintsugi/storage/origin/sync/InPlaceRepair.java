@@ -1,6 +1,5 @@
 package io.kintsugi.storage.origin.sync;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.delta.FileFingerprint;
@@ -56,8 +55,7 @@ final class InPlaceRepair {
   /// Completes with whether more ranges remain.
   private Future<Boolean> repairNextRange() {
     if (observer.cancelled().getAsBoolean()) {
-      return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "File sync was cancelled"));
+      return Future.failedFuture(KintsugiException.cancelled("File sync was cancelled"));
     }
     long position = offset;
     offset += STEP_BYTES;

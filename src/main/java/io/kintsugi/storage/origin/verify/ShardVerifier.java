@@ -303,7 +303,6 @@ public final class ShardVerifier {
   /// Parses a shard path, or fails with INVALID_REQUEST.
   public static ShardName parseName(String path) {
     return StoragePaths.parse(path)
-        .orElseThrow(
-            () -> KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid shard name: " + path));
+        .orElseThrow(() -> KintsugiException.invalid("Invalid shard name: " + path));
   }
 }

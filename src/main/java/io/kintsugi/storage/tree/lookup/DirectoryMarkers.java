@@ -51,6 +51,7 @@ public final class DirectoryMarkers {
               fingerprint,
               relation,
               null,
+              null,
               null));
     }
     return new Entry(first.key(), fingerprint, ETAG, first.source().originId(), null, copies, info);

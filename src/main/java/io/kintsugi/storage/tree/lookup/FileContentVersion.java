@@ -226,7 +226,8 @@ public record FileContentVersion(
             etag(copy.fingerprint()),
             copy.originId(),
             entry.conflictOf(),
-            entry.copies())
+            entry.copies(),
+            null)
         : entry;
   }
 

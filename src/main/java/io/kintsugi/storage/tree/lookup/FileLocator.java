@@ -70,7 +70,7 @@ public final class FileLocator {
       String key, FileContentVersion version, Entry entry, Map<String, String> unreachable) {
     FoundEntry toResponse() {
       return new FoundEntry(
-          entry, unreachable.isEmpty(), FileLocator.toUnreachableOrigins(unreachable));
+          entry, unreachable.isEmpty(), FileLocator.toUnreachableOrigins(unreachable), null);
     }
   }
 
@@ -185,7 +185,10 @@ public final class FileLocator {
             throw notFoundOrUnavailable(tree, key, state.unreachable());
           }
           return new FoundEntry(
-              marker, state.unreachable().isEmpty(), toUnreachableOrigins(state.unreachable()));
+              marker,
+              state.unreachable().isEmpty(),
+              toUnreachableOrigins(state.unreachable()),
+              null);
         });
   }
 
@@ -200,7 +203,7 @@ public final class FileLocator {
       lookups.add(
           reason == null
               ? new SourceListCursor(env, tree, source, scope, 1, true).nextOfReadableDirectory()
-              : Future.failedFuture(unavailable(reason)));
+              : Future.failedFuture(KintsugiException.unavailable(reason)));
     }
     return Future.join(lookups)
         .transform(_ -> findObjects(tree, key))
@@ -312,7 +315,7 @@ public final class FileLocator {
       lookups.add(
           reason == null
               ? awaiter.await(source.originId(), statFile(tree, source, key))
-              : Future.failedFuture(unavailable(reason)));
+              : Future.failedFuture(KintsugiException.unavailable(reason)));
     }
     return Future.join(lookups)
         .transform(_ -> {
@@ -337,10 +340,6 @@ public final class FileLocator {
         });
   }
 
-  private static KintsugiException unavailable(String reason) {
-    return KintsugiException.of(FailureCode.UNAVAILABLE, reason);
-  }
-
   /// Waits for a source that is busy on a slow line only if there is no other.
   private Future<SourceListEntry> statFile(Tree tree, Source source, String key) {
     var call = OriginFileReadContract.FIND_FILE.at(source.originId());
@@ -353,8 +352,8 @@ public final class FileLocator {
           var target = found.linkTarget();
           var linkedKey = target == null ? null : TreePathMapper.toKey(source, target);
           if (linkedKey != null && PathExclusions.isExcluded(tree.exclude(), linkedKey)) {
-            throw KintsugiException.of(
-                FailureCode.NOT_FOUND, key + " links to an excluded file", FailureReason.FILE);
+            throw KintsugiException.notFound(
+                key + " links to an excluded file", FailureReason.FILE);
           }
           return new SourceListEntry(source, key, found.fingerprint(), false, linkedKey);
         });
@@ -371,10 +370,8 @@ public final class FileLocator {
   public static KintsugiException notFoundOrUnavailable(
       Tree tree, String key, Map<String, String> unreachable) {
     return unreachable.isEmpty()
-        ? KintsugiException.of(
-            FailureCode.NOT_FOUND,
-            "Key " + key + " not found in bucket " + tree.name(),
-            FailureReason.KEY)
+        ? KintsugiException.notFound(
+            "Key " + key + " not found in bucket " + tree.name(), FailureReason.KEY)
         : originsUnavailable(
             tree,
             "Cannot determine whether " + key + " exists in bucket " + tree.name(),
@@ -401,10 +398,8 @@ public final class FileLocator {
     unreachable.forEach((origin, reason) -> reasons.add(origin + ": " + reason));
     var details = new LinkedHashMap<>(unreachable);
     details.put("bucket", tree.name());
-    return KintsugiException.of(
-            FailureCode.UNAVAILABLE,
-            message + "; " + String.join("; ", reasons),
-            FailureReason.TOO_FEW_ORIGINS)
+    return KintsugiException.unavailable(
+            message + "; " + String.join("; ", reasons), FailureReason.TOO_FEW_ORIGINS)
         .withDetails(details);
   }
 }

@@ -8,7 +8,6 @@ import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.contract.tree.TreeContract.Source;
 import io.kintsugi.contract.tree.TreeContract.Tree;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.tree.registry.TreePathMapper;
@@ -83,7 +82,7 @@ public final class SourceListCursor {
     return next()
         .map(items -> {
           if (items.isEmpty() && !unreadable.isEmpty()) {
-            throw KintsugiException.of(FailureCode.UNAVAILABLE, unreadable.getFirst().reason());
+            throw KintsugiException.unavailable(unreadable.getFirst().reason());
           }
           return items;
         });

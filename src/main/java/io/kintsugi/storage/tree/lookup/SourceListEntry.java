@@ -13,8 +13,4 @@ public record SourceListEntry(
     String key,
     @Nullable Fingerprint fingerprint,
     boolean emptyDirectory,
-    @Nullable String linkedKey) {
-  public SourceListEntry(Source source, String key, @Nullable Fingerprint fingerprint) {
-    this(source, key, fingerprint, false, null);
-  }
-}
+    @Nullable String linkedKey) {}

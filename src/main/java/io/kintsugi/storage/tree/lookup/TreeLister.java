@@ -115,7 +115,9 @@ public final class TreeLister {
               List.of(),
               null,
               unreachable.isEmpty(),
-              FileLocator.toUnreachableOrigins(unreachable)));
+              FileLocator.toUnreachableOrigins(unreachable),
+              null,
+              List.of()));
     }
     return collectRows()
         .compose(_ -> {

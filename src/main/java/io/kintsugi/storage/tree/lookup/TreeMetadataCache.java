@@ -164,7 +164,8 @@ public final class TreeMetadataCache {
                 copy.fingerprint(),
                 ReplicaRelation.SAME,
                 copy.sha256(),
-                copy.verified()))
+                copy.verified(),
+                null))
         .forEach(copies::add);
     return new Entry(
         current.key(),

@@ -11,7 +11,6 @@ import io.kintsugi.contract.origin.OriginFileSyncContract.SyncFile;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncProgress;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.contract.tree.TreeContract.Source;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -65,8 +64,7 @@ public final class FileSyncClient {
         .exceptionHandler(done::tryFail)
         .endHandler(_ ->
             done.tryFail(
-                KintsugiException.of(
-                    FailureCode.UNAVAILABLE, "File synchronization ended without a result")))
+                KintsugiException.unavailable("File synchronization ended without a result")))
         .handler(line -> onProgressLine(line.toString(UTF_8), done));
     var replaced = request.replaced();
     env.bus()

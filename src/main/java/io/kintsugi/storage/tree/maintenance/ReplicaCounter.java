@@ -7,7 +7,6 @@ import io.kintsugi.contract.tree.TreeContract.ListEntries;
 import io.kintsugi.contract.tree.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.tree.TreeContract.Tree;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.ReplicaCensus;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.PagingLoop;
 import io.kintsugi.storage.tree.lookup.FileLocator;
@@ -53,16 +52,14 @@ final class ReplicaCounter {
 
   private Future<EntryPage> listPage(@Nullable String after) {
     if (cancelled.getAsBoolean()) {
-      return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "The verification has ended"));
+      return Future.failedFuture(KintsugiException.cancelled("The verification has ended"));
     }
     var lister = locator.newLister(tree, new ListEntries(tree.name(), "", null, after, PAGE_SIZE));
     return lister
         .listPage()
         .map(page -> {
           if (lister.hasFailedSource()) {
-            throw KintsugiException.of(
-                FailureCode.UNAVAILABLE,
+            throw KintsugiException.unavailable(
                 "Cannot list origin " + page.unreachable().getFirst().originId());
           }
           return page;

@@ -205,8 +205,7 @@ public final class ReplicaSynchronizer {
 
   private Future<EntryPage> listPage(ReplicaSyncProgress pass, @Nullable String after) {
     if (registry.cachedTrees().stream().noneMatch(pass.tree::equals)) {
-      return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
+      return Future.failedFuture(KintsugiException.cancelled("The tree definition changed"));
     }
     var request = new ListEntries(pass.tree.name(), "", null, after, PAGE_SIZE);
     var lister = locator.newLister(pass.tree, request);
@@ -217,7 +216,7 @@ public final class ReplicaSynchronizer {
             var unreachable = page.unreachable().getFirst();
             var reason = unreachable.originId() + ": " + unreachable.reason();
             if (lister.hasFailedSource()) {
-              return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, reason));
+              return Future.failedFuture(KintsugiException.unavailable(reason));
             }
             pass.recordSkipped(reason);
             // Unreadable directories are safe to pass: each key is looked up again before it is
@@ -232,8 +231,7 @@ public final class ReplicaSynchronizer {
 
   private Future<?> syncEntry(ReplicaSyncProgress pass, Entry entry) {
     if (registry.cachedTrees().stream().noneMatch(pass.tree::equals)) {
-      return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
+      return Future.failedFuture(KintsugiException.cancelled("The tree definition changed"));
     }
     if (entry.key().endsWith("/")) {
       return Future.succeededFuture();

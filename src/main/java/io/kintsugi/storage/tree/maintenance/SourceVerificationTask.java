@@ -178,7 +178,7 @@ final class SourceVerificationTask {
     }
     var unreachableReason = origins.unreachableReason(source.originId());
     if (unreachableReason != null) {
-      done.fail(KintsugiException.of(FailureCode.UNAVAILABLE, unreachableReason));
+      done.fail(KintsugiException.unavailable(unreachableReason));
       return;
     }
     cursor

@@ -10,7 +10,6 @@ import io.kintsugi.contract.tree.CatalogTreeVerificationContract.LoadVerificatio
 import io.kintsugi.contract.tree.CatalogTreeVerificationContract.SaveVerification;
 import io.kintsugi.contract.tree.TreeContract.Source;
 import io.kintsugi.contract.tree.TreeContract.Tree;
-import io.kintsugi.contract.tree.TreeMaintenanceContract;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.ReplicaCensus;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.Verification;
@@ -333,7 +332,6 @@ public final class TreeVerifier {
         result.sources().stream().mapToLong(SourceProgress::bytes).sum(),
         result.sources().stream().mapToLong(SourceProgress::unreadable).sum(),
         result.sources().stream().mapToLong(SourceProgress::corrupt).sum());
-    env.bus().publish(TreeMaintenanceContract.TREE_VERIFIED, result);
   }
 
   private void checkpoint(Run run) {

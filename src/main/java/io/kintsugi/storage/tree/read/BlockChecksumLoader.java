@@ -92,8 +92,8 @@ public final class BlockChecksumLoader {
             MAX_HASH_WAIT,
             () ->
                 done.tryFail(
-                    KintsugiException.of(
-                        FailureCode.UNAVAILABLE, "The file is still being verified; retry later")));
+                    KintsugiException.unavailable(
+                        "The file is still being verified; retry later")));
     hashing
         .computeIfAbsent(replica, _ -> verifier.verifyNow(replica, FileRateLimit.NONE))
         .onComplete(result -> {

@@ -238,11 +238,10 @@ final class FailoverContentSource implements ContentSource {
           .transferTo(buffer -> Future.succeededFuture(bytes.appendBuffer(buffer)).mapEmpty())
           .map(_ -> {
             if (closed) {
-              throw KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled");
+              throw KintsugiException.cancelled("The read was cancelled");
             }
             if (!Sample.ofEnd(sample.offset(), bytes).equals(sample)) {
-              throw KintsugiException.of(
-                  FailureCode.CONFLICT,
+              throw KintsugiException.conflict(
                   "File " + current.path() + " was replaced while it was being read",
                   FailureReason.FILE_CHANGED);
             }

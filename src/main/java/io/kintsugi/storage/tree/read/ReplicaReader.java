@@ -5,7 +5,6 @@ import io.kintsugi.common.transfer.StreamContentReader;
 import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.tree.lookup.FileReplica;
@@ -56,8 +55,7 @@ public final class ReplicaReader implements ContentReader {
 
   private Future<List<Buffer>> request(@Nullable BlockChecksums expected, long toOffset) {
     if (closed) {
-      return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
+      return Future.failedFuture(KintsugiException.cancelled("The read was cancelled"));
     }
     streamEndOffset = toOffset;
     stream =
@@ -85,8 +83,7 @@ public final class ReplicaReader implements ContentReader {
     }
     if (buffers.isEmpty() ? offset != streamEndOffset : offset > streamEndOffset) {
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE, "The replica returned an unexpected number of bytes"));
+          KintsugiException.unavailable("The replica returned an unexpected number of bytes"));
     }
     if (buffers.isEmpty() && offset < endOffset) {
       stream = null;

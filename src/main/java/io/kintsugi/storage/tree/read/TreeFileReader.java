@@ -124,7 +124,8 @@ public final class TreeFileReader {
               slice.lengthBytes(),
               found.entry().originId(),
               found.complete(),
-              found.unreachable());
+              found.unreachable(),
+              null);
         });
   }
 
@@ -201,7 +202,8 @@ public final class TreeFileReader {
               slice.lengthBytes(),
               attempt.first().originId(),
               unreachable.isEmpty(),
-              FileLocator.toUnreachableOrigins(unreachable));
+              FileLocator.toUnreachableOrigins(unreachable),
+              null);
         })
         .recover(cause -> {
           var failure = KintsugiException.from(cause);

@@ -80,8 +80,7 @@ final class TreeOverlapValidator {
     for (var other : modifyingTrees) {
       var overlap = other.name().equals(name) ? null : findOverlap(sources, other.sources());
       if (overlap != null) {
-        throw KintsugiException.of(
-                FailureCode.CONFLICT,
+        throw KintsugiException.conflict(
                 "Tree " + other.name() + " already modifies the files in " + overlap,
                 FailureReason.TREE_OVERLAP)
             .withDetails(Map.of("tree", other.name(), "hint", HINT));

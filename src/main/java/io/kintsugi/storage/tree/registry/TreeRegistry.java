@@ -115,8 +115,7 @@ public final class TreeRegistry {
           var found = trees.get(name);
           return found == null
               ? Future.failedFuture(
-                  KintsugiException.of(
-                      FailureCode.NOT_FOUND, "Tree " + name + " not found", FailureReason.BUCKET))
+                  KintsugiException.notFound("Tree " + name + " not found", FailureReason.BUCKET))
               : Future.succeededFuture(found);
         });
   }
@@ -211,7 +210,8 @@ public final class TreeRegistry {
             env.bus()
                 .request(
                     OriginFileReadContract.LIST_FILES.at(source.originId()),
-                    new ListFiles(source.path(), "", 1, false, source.path()),
+                    new ListFiles(
+                        source.path(), "", 1, false, source.path(), false, null, List.of()),
                     TIMEOUT_MILLIS)
                 .onFailure(cause -> {
                   var failure = KintsugiException.from(cause);

@@ -232,9 +232,7 @@ final class FanOutWriter implements UploadTarget {
   /// Checks the declared size and flushes the replicas. The last write must have completed.
   Future<Result> finish() {
     if (forwardedBytes != sizeBytes) {
-      abort(
-          KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "The body is shorter than its declared size"));
+      abort(KintsugiException.invalid("The body is shorter than its declared size"));
     }
     if (!isDone()) {
       seal();

@@ -78,8 +78,7 @@ public final class TreeDirectoryWriter {
     var key = request.key();
     PathExclusions.requireIncluded(tree, key);
     if (request.sizeBytes() != 0) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "Key " + key + " ends in a slash and is a directory, which cannot have content",
           FailureReason.KEY);
     }
@@ -89,9 +88,7 @@ public final class TreeDirectoryWriter {
     body.exceptionHandler(validated::tryFail);
     body.endHandler(_ -> validated.tryComplete());
     body.handler(_ ->
-        validated.tryFail(
-            KintsugiException.of(
-                FailureCode.INVALID_REQUEST, "The body is longer than its declared size")));
+        validated.tryFail(KintsugiException.invalid("The body is longer than its declared size")));
     return validated
         .future()
         .compose(
@@ -172,7 +169,7 @@ public final class TreeDirectoryWriter {
         .await(source.originId(), response, id -> !rejected.contains(id))
         .transform(result -> {
           if (result.succeeded()) {
-            created.add(new SourceListEntry(source, key, null));
+            created.add(new SourceListEntry(source, key, null, false, null));
           } else {
             var failure = KintsugiException.from(result.cause());
             if (failure.is(FailureReason.PARENT_IS_FILE)

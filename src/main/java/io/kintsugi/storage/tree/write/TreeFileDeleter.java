@@ -69,8 +69,7 @@ public final class TreeFileDeleter {
   public Future<DeletedEntries> delete(Tree tree, DeleteEntries request) {
     TreeWritePreconditions.requireWritable(tree);
     if (request.entries().size() > MAX_KEYS) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Cannot delete more than " + MAX_KEYS + " keys per request");
+      throw KintsugiException.invalid("Cannot delete more than " + MAX_KEYS + " keys per request");
     }
     var entries = request.entries();
     var outcomes = new ArrayList<DeletedEntry>();
@@ -236,8 +235,7 @@ public final class TreeFileDeleter {
             var message = "Cannot delete " + intent.key() + ". " + reason;
             return intents
                 .undo(intent)
-                .compose(
-                    _ -> Future.failedFuture(KintsugiException.of(FailureCode.FORBIDDEN, message)));
+                .compose(_ -> Future.failedFuture(KintsugiException.forbidden(message)));
           }
           var remaining =
               TreeWritePreconditions.remainingLocations(intent.pendingReplicas(), appliedPaths);

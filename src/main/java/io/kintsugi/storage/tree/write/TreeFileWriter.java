@@ -167,8 +167,7 @@ public final class TreeFileWriter {
                       request.condition(), tree, key, replicaSet);
                   var intent = replicaSet.intent();
                   if (intent != null && intent.open()) {
-                    throw KintsugiException.of(
-                        FailureCode.CONFLICT,
+                    throw KintsugiException.conflict(
                         "Another write to key " + key + " is in progress. Try again.",
                         FailureReason.KEY_BUSY);
                   }
@@ -179,8 +178,7 @@ public final class TreeFileWriter {
                   var version = visible.versions().getFirst();
                   var object = version.toObject(key, request.info());
                   if (!object.info().etag().equals(request.etag())) {
-                    throw KintsugiException.of(
-                        FailureCode.CONFLICT,
+                    throw KintsugiException.conflict(
                         "Key " + key + " was replaced during the copy. Try again.",
                         FailureReason.KEY_BUSY);
                   }
@@ -351,7 +349,7 @@ public final class TreeFileWriter {
               tree, request.key(), (id, lookup) -> guard.await(id, lookup, this::isStaged))
           .compose(replicaSet -> {
             if (!activeBodies.contains(request.body())) {
-              throw KintsugiException.of(FailureCode.CANCELLED, "The client abandoned the upload");
+              throw KintsugiException.cancelled("The client abandoned the upload");
             }
             TreeWritePreconditions.requireCondition(
                 request.condition(), tree, request.key(), replicaSet);
@@ -398,7 +396,7 @@ public final class TreeFileWriter {
         if (reason != null) {
           stagedReplicas.remove(staged);
           failed.add(staged.originId(), reason, FailureCode.UNAVAILABLE);
-          staged.discard(KintsugiException.of(FailureCode.UNAVAILABLE, reason));
+          staged.discard(KintsugiException.unavailable(reason));
         }
       }
       int available = StagedReplica.countOrigins(stagedReplicas);

@@ -37,8 +37,7 @@ final class TreeWritePreconditions {
 
   static void requireValidKey(String key) {
     if (!TreePathMapper.isValidKey(key)) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "Key "
               + key
               + " is not a valid file path: a segment is empty, . or .., longer than 255 bytes, or"

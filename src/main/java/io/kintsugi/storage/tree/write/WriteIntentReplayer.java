@@ -15,7 +15,6 @@ import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.tree.TreeContract.Source;
 import io.kintsugi.contract.tree.TreeContract.Tree;
 import io.kintsugi.contract.tree.TreeWriteContract.EntryChange;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
@@ -315,9 +314,7 @@ public final class WriteIntentReplayer {
               .filter(
                   copy -> copy.fingerprint().sizeBytes() == intent.sizeBytes() && !copy.isCorrupt())
               .iterator();
-      var noDonor =
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE, "No replica of the new content is readable");
+      var noDonor = KintsugiException.unavailable("No replica of the new content is readable");
       return stageFromDonors(source, old, donors, noDonor)
           .compose(staged ->
               (quarantine ? SupersededFileHandler.quarantine(env, old) : Future.succeededFuture())
@@ -364,8 +361,7 @@ public final class WriteIntentReplayer {
       return copyContent(staged, donor)
           .map(copied -> {
             if (!copied.hash().sha256().equals(intent.sha256())) {
-              throw KintsugiException.of(
-                  FailureCode.CONFLICT,
+              throw KintsugiException.conflict(
                   "The replica on " + donor.originId() + " does not match the write intent");
             }
             return null;

@@ -315,7 +315,7 @@ class GrpcVerticleTest {
     var rules =
         "{'name': 'logs', 'rules': [{'id': 'a', 'expire_after': '1s', %s}]}".replace("'", "\"");
     client.call(put, rules.formatted("\"prefix\": \"\", \"enabled\": false"), admin).result();
-    var rule = new RetentionRule("a", false, "", 1_000L, null, 0, false, null);
+    var rule = new RetentionRule("a", false, "", 1_000L, null, 0, false, null, null, null, false);
     assertThat(stubs.lastRequest(change))
         .isEqualTo(ChangeRetentionPolicy.ofBucket("logs", List.of(rule)));
     assertThat(audit.getLast().target()).endsWith(" logs");

@@ -21,7 +21,8 @@ class LifecycleXmlTest {
     long day = Duration.ofDays(1).toMillis();
     var rules =
         List.of(
-            new RetentionRule("a", true, " a&b/", day, 2 * day, 3, false, 4 * day),
+            new RetentionRule(
+                "a", true, " a&b/", day, 2 * day, 3, false, 4 * day, null, null, false),
             new RetentionRule("plain", true, "p", day, null, 0, false, null, null, null, true),
             new RetentionRule(
                 "tag",
@@ -47,7 +48,7 @@ class LifecycleXmlTest {
                 new RetentionFilter(Map.of("k", "v", "l", "w"), 0L, 9L),
                 Instant.EPOCH,
                 false),
-            new RetentionRule("b", false, "", null, null, 0, true, null));
+            new RetentionRule("b", false, "", null, null, 0, true, null, null, null, false));
     assertThat(LifecycleXml.parse(LifecycleXml.write(rules).toString().getBytes(UTF_8)).rules())
         .isEqualTo(rules);
   }
@@ -97,7 +98,8 @@ class LifecycleXmlTest {
         parseRule(
             "<Expiration><ExpiredObjectDeleteMarker>false</ExpiredObjectDeleteMarker></Expiration>");
     assertThat(parsed.rules())
-        .containsExactly(new RetentionRule("rule-1", false, "", null, null, 0, false, null));
+        .containsExactly(
+            new RetentionRule("rule-1", false, "", null, null, 0, false, null, null, null, false));
   }
 
   @Test
@@ -106,7 +108,8 @@ class LifecycleXmlTest {
         parseRule(
             "<NoncurrentVersionExpiration><NewerNoncurrentVersions>3</NewerNoncurrentVersions></NoncurrentVersionExpiration>");
     assertThat(parsed.rules())
-        .containsExactly(new RetentionRule("rule-1", true, "", null, 1_000L, 3, false, null));
+        .containsExactly(
+            new RetentionRule("rule-1", true, "", null, 1_000L, 3, false, null, null, null, false));
   }
 
   @ParameterizedTest

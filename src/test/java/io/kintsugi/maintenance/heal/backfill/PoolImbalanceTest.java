@@ -41,7 +41,12 @@ class PoolImbalanceTest {
         Instant.EPOCH,
         null,
         null,
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   @Test

@@ -28,7 +28,7 @@ class ExcessReplicaPolicyTest {
   void retainsOriginalCopy() {
     var first = copy(FIRST, ShardStatus.HEALTHY, true);
     var added = copy(ADDED, ShardStatus.HEALTHY, true);
-    assertThat(trims(true, added, first)).containsExactly(new ShardTrim(3, ADDED, FIRST));
+    assertThat(trims(true, added, first)).containsExactly(new ShardTrim(3, ADDED, FIRST, null));
     assertThat(trims(false, added, first)).as("intact copies are not included").isEmpty();
   }
 
@@ -39,14 +39,14 @@ class ExcessReplicaPolicyTest {
     assertThat(trims(true, added, first)).isEmpty();
     assertThat(trims(true, copy(ADDED, ShardStatus.HEALTHY, true), first))
         .as("the verified copy is retained")
-        .containsExactly(new ShardTrim(3, FIRST, ADDED));
+        .containsExactly(new ShardTrim(3, FIRST, ADDED, null));
   }
 
   @Test
   void dropsDamagedCopyIfHealthyOneExists() {
     for (var damage : List.of(ShardStatus.MISSING, ShardStatus.CORRUPT, ShardStatus.STALE)) {
       assertThat(trims(false, copy(FIRST, damage, true), copy(ADDED, ShardStatus.HEALTHY, false)))
-          .containsExactly(new ShardTrim(3, FIRST, ADDED));
+          .containsExactly(new ShardTrim(3, FIRST, ADDED, null));
     }
   }
 
@@ -64,7 +64,7 @@ class ExcessReplicaPolicyTest {
         .isEmpty();
     assertThat(trims(false, absent, added))
         .as("unreadable on a stable origin")
-        .containsExactly(new ShardTrim(3, FIRST, ADDED));
+        .containsExactly(new ShardTrim(3, FIRST, ADDED, null));
     assertThat(trims(false, absent, copy(ADDED, ShardStatus.HEALTHY, false)))
         .as("the other copy is unverified")
         .isEmpty();

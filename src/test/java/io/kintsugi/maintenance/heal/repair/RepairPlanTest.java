@@ -41,7 +41,12 @@ class RepairPlanTest {
   void rebuildsEveryLossUpToParityAndNoMore(int k, int m) {
     var layout = new ErasureLayout(k, m);
     for (int lost = 0; lost < 1 << layout.shards(); lost++) {
-      var plan = RepairPlan.decide(layout, shards(layout, lost, ShardStatus.MISSING), Set.of());
+      var plan =
+          RepairPlan.decide(
+              layout,
+              shards(layout, lost, ShardStatus.MISSING),
+              Set.of(),
+              _ -> OriginRank.of(null));
       int count = Integer.bitCount(lost);
       if (count == 0) {
         assertThat(plan).isEqualTo(new RepairPlan.Healthy());
@@ -80,13 +85,13 @@ class RepairPlanTest {
     var layout = new ErasureLayout(k, m);
     for (int unreachableBits = 1; unreachableBits < 1 << layout.shards(); unreachableBits++) {
       var shards = shards(layout, unreachableBits, ShardStatus.UNREACHABLE);
-      assertThat(RepairPlan.decide(layout, shards, Set.of()))
+      assertThat(RepairPlan.decide(layout, shards, Set.of(), _ -> OriginRank.of(null)))
           .isInstanceOf(RepairPlan.Deferred.class);
       // Also corrupt the first reachable shard.
       int first = Integer.numberOfTrailingZeros(~unreachableBits);
       if (first < layout.shards()) {
         shards.set(first, shard(first, ShardStatus.CORRUPT));
-        var plan = RepairPlan.decide(layout, shards, Set.of());
+        var plan = RepairPlan.decide(layout, shards, Set.of(), _ -> OriginRank.of(null));
         if (Integer.bitCount(unreachableBits) + 1 <= m) {
           assertThat(((RepairPlan.Rebuild) plan).targets()).containsExactly(first);
         } else {
@@ -101,7 +106,7 @@ class RepairPlanTest {
     var layout = new ErasureLayout(4, 2);
     var shards = shards(layout, 0b000111, ShardStatus.CORRUPT);
     shards.set(5, shard(5, ShardStatus.UNREACHABLE));
-    assertThat(RepairPlan.decide(layout, shards, Set.of()))
+    assertThat(RepairPlan.decide(layout, shards, Set.of(), _ -> OriginRank.of(null)))
         .isInstanceOf(RepairPlan.Unrecoverable.class);
   }
 
@@ -110,10 +115,18 @@ class RepairPlanTest {
   void absentShardIsTargetButNotPermanentLoss() {
     var layout = new ErasureLayout(4, 2);
     var oneAbsent =
-        RepairPlan.decide(layout, shards(layout, 0b000100, ShardStatus.ABSENT), Set.of());
+        RepairPlan.decide(
+            layout,
+            shards(layout, 0b000100, ShardStatus.ABSENT),
+            Set.of(),
+            _ -> OriginRank.of(null));
     assertThat(oneAbsent).isEqualTo(new RepairPlan.Rebuild(List.of(0, 1, 3, 4), List.of(2)));
     var threeAbsent =
-        RepairPlan.decide(layout, shards(layout, 0b000111, ShardStatus.ABSENT), Set.of());
+        RepairPlan.decide(
+            layout,
+            shards(layout, 0b000111, ShardStatus.ABSENT),
+            Set.of(),
+            _ -> OriginRank.of(null));
     assertThat(threeAbsent).isInstanceOf(RepairPlan.Deferred.class);
   }
 
@@ -122,7 +135,8 @@ class RepairPlanTest {
     var layout = new ErasureLayout(2, 1);
     var shards = shards(layout, 0b001, ShardStatus.MISSING);
     shards.set(1, shard(1, ShardStatus.UNKNOWN));
-    assertThat(RepairPlan.decide(layout, shards, Set.of())).isInstanceOf(RepairPlan.Deferred.class);
+    assertThat(RepairPlan.decide(layout, shards, Set.of(), _ -> OriginRank.of(null)))
+        .isInstanceOf(RepairPlan.Deferred.class);
   }
 
   @Test
@@ -130,7 +144,7 @@ class RepairPlanTest {
     var layout = new ErasureLayout(2, 1);
     var shards = shards(layout, 0b100, ShardStatus.MISSING);
     shards.set(0, manifestOnly(0));
-    assertThat(RepairPlan.decide(layout, shards, Set.of()))
+    assertThat(RepairPlan.decide(layout, shards, Set.of(), _ -> OriginRank.of(null)))
         .isEqualTo(new RepairPlan.Rebuild(List.of(0, 1), List.of(0, 2)));
   }
 
@@ -139,7 +153,7 @@ class RepairPlanTest {
     var layout = new ErasureLayout(2, 1);
     var shards = shards(layout, 0, ShardStatus.MISSING);
     shards.set(0, manifestOnly(0));
-    assertThat(RepairPlan.decide(layout, shards, Set.of()))
+    assertThat(RepairPlan.decide(layout, shards, Set.of(), _ -> OriginRank.of(null)))
         .isEqualTo(new RepairPlan.Rebuild(List.of(1, 2), List.of(0)));
   }
 
@@ -147,7 +161,7 @@ class RepairPlanTest {
   void unrecoverableWithoutIntactManifest() {
     var layout = new ErasureLayout(1, 1);
     var shards = List.of(manifestOnly(0), manifestOnly(1));
-    assertThat(RepairPlan.decide(layout, shards, Set.of()))
+    assertThat(RepairPlan.decide(layout, shards, Set.of(), _ -> OriginRank.of(null)))
         .isInstanceOf(RepairPlan.Unrecoverable.class);
   }
 
@@ -156,7 +170,7 @@ class RepairPlanTest {
     var layout = new ErasureLayout(2, 1);
     var shards = shards(layout, 0b011, ShardStatus.MISSING);
     shards.set(0, ShardObservation.of(location(0), ShardStatus.CORRUPT, false, "wrong size"));
-    assertThat(RepairPlan.decide(layout, shards, Set.of()))
+    assertThat(RepairPlan.decide(layout, shards, Set.of(), _ -> OriginRank.of(null)))
         .isEqualTo(new RepairPlan.VerifyFirst(List.of(0)));
   }
 
@@ -164,13 +178,14 @@ class RepairPlanTest {
   void excludedShardIsNeitherSourceNorPermanentLoss() {
     var layout = new ErasureLayout(2, 1);
     var shards = shards(layout, 0b001, ShardStatus.MISSING);
-    assertThat(RepairPlan.decide(layout, shards, Set.of(1)))
+    assertThat(RepairPlan.decide(layout, shards, Set.of(1), _ -> OriginRank.of(null)))
         .isInstanceOf(RepairPlan.Deferred.class);
     assertThat(
             RepairPlan.decide(
                 new ErasureLayout(2, 2),
                 shards(new ErasureLayout(2, 2), 1, ShardStatus.STALE),
-                Set.of(1)))
+                Set.of(1),
+                _ -> OriginRank.of(null)))
         .isEqualTo(new RepairPlan.Rebuild(List.of(2, 3), List.of(0)));
   }
 }

@@ -48,7 +48,12 @@ class RemoteVerificationPlannerTest {
         Instant.EPOCH,
         null,
         null,
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   private static AgedSegment segment(String id, int ageDays, long bytes, String otherOrigin) {

@@ -55,7 +55,12 @@ class DamageClassifierTest {
         Instant.EPOCH,
         null,
         null,
-        List.of());
+        List.of(),
+        null,
+        null,
+        null,
+        null,
+        false);
   }
 
   private static OriginFindings findings(

@@ -194,7 +194,8 @@ class ScanStateMachineTest {
 
   @Test
   void periodicScanIsDueIfTheLastOneEndedInTheFuture() {
-    var policy = new ScanPolicy(1, ScanMode.NORMAL, 60_000, 0.1, 0, 4, true, List.of());
+    var policy =
+        new ScanPolicy(1, ScanMode.NORMAL, 60_000, 0.1, 0, 4, true, List.of(), List.of(), Map.of());
     var now = Instant.EPOCH;
     assertThat(AutoScanPolicy.periodicScanIfDue(policy, now.plusSeconds(5), now, List.of(), 0))
         .isNull();
@@ -204,7 +205,8 @@ class ScanStateMachineTest {
 
   @Test
   void periodicScanStartsWhenDueAndNoFullScanIsOpen() {
-    var policy = new ScanPolicy(1, ScanMode.NORMAL, 60_000, 0.1, 0, 4, true, List.of());
+    var policy =
+        new ScanPolicy(1, ScanMode.NORMAL, 60_000, 0.1, 0, 4, true, List.of(), List.of(), Map.of());
     var ended = Instant.EPOCH;
     var due = ended.plusMillis(60_000);
     assertThat(AutoScanPolicy.periodicScanIfDue(policy, ended, due.minusMillis(1), List.of(), 0))

@@ -107,7 +107,7 @@ class HealBatchTransactionIT {
   }
 
   private static List<HealTask> claim(int max, int maxPacked) {
-    var request = new ClaimHeals(session, max, 60_000, false, null, maxPacked, null);
+    var request = new ClaimHeals(session, max, 60_000, false, null, maxPacked, null, null);
     return catalog.call(CLAIM_HEALS, request).tasks();
   }
 

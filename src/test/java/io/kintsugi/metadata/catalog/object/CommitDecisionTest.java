@@ -50,7 +50,7 @@ class CommitDecisionTest {
     }
     var info = new ObjectInfo(size, "e2", null, Map.of(), Map.of(), Instant.EPOCH);
     return new CommitObject(
-        SESSION, "b", "k", segments[0].writeId(), info, List.of(segments), condition);
+        SESSION, "b", "k", segments[0].writeId(), info, List.of(segments), condition, 0, null);
   }
 
   private static Segment segment(int ordinal, long offset, String... attempts) {
@@ -172,7 +172,7 @@ class CommitDecisionTest {
   @Test
   void retryReturnsOriginalResult() {
     var request = request(new WritePrecondition(null, "*"), segment());
-    var committed = new CommitResult(request.versionId(), 5, request.info());
+    var committed = new CommitResult(request.versionId(), 5, request.info(), null);
     var state = new LockedState(new ExistingVersion("b/k", committed), null, null, HEAD, null);
     assertThat(CommitDecision.decide(request, state)).isEqualTo(new AlreadyCommitted(committed));
     var other = new LockedState(new ExistingVersion("b/other", committed), 0L, BUCKET, null, null);

@@ -173,7 +173,9 @@ class SftpDriverIT extends DriverConformance {
             settings.keyFile(),
             null,
             settings.knownHosts(),
-            settings.pool());
+            settings.pool(),
+            null,
+            null);
     try (var unconnected = new SftpDriver(closedPort)) {
       assertFailsWith(DriverError.Disconnected.class, unconnected::identity);
     }
@@ -244,7 +246,9 @@ class SftpDriverIT extends DriverConformance {
             defaults.keyFile(),
             null,
             defaults.knownHosts(),
-            new ConnectionPoolSettings(1, SHORT_TIMEOUT, SHORT_TIMEOUT, SHORT_TIMEOUT));
+            new ConnectionPoolSettings(1, SHORT_TIMEOUT, SHORT_TIMEOUT, SHORT_TIMEOUT),
+            null,
+            null);
     try (var shortTimeout = new SftpDriver(singleConnection)) {
       var files = new ArrayList<StorageDriver.WriteHandle>();
       for (int i = 0; i < 12; i++) {

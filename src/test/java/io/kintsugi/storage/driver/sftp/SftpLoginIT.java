@@ -189,7 +189,9 @@ class SftpLoginIT {
         key,
         passphrase == null ? null : new Secret(passphrase),
         server.file(knownHosts),
-        ConnectionPoolSettings.DEFAULT);
+        ConnectionPoolSettings.DEFAULT,
+        null,
+        null);
   }
 
   /// Also repeats the key exchange, as a connection does after an hour or a gigabyte.

@@ -16,7 +16,7 @@ class GroupQuorumProperties {
       var geometry = new ErasureGeometry(random.nextInt(1, 7), random.nextInt(1, 5));
       var origins =
           IntStream.range(0, geometry.n())
-              .mapToObj(i -> new OriginRef("o" + i, "", "n" + random.nextInt(5)))
+              .mapToObj(i -> new OriginRef("o" + i, "", "n" + random.nextInt(5), null))
               .toList();
       var durable = origins.stream().filter(_ -> random.nextInt(8) > 0).toList();
       boolean survives =

@@ -82,10 +82,10 @@ class WriteLayoutDecisionTest {
         .hasToString(
             "Refuse[reason=10 durable replicas are required (replication_factor,"
                 + " min_healthy_backends), but the maximum is 9]");
-    var full = new Placement(origins(2), 8, 1, 3);
+    var full = new Placement(origins(2), 8, 1, 3, null, null);
     assertThat(WriteLayoutDecision.failureCode(target, "degrade", full))
         .isEqualTo(FailureCode.STORAGE_ERROR);
-    var unhealthy = new Placement(origins(2), 8, 0, 3);
+    var unhealthy = new Placement(origins(2), 8, 0, 3, null, null);
     assertThat(WriteLayoutDecision.failureCode(target, "degrade", unhealthy))
         .isEqualTo(FailureCode.UNAVAILABLE);
   }
@@ -93,7 +93,7 @@ class WriteLayoutDecisionTest {
   private static WriteLayoutDecision decideReplicated(
       ErasureLayout target, int writable, int acks) {
     return WriteLayoutDecision.decide(
-        target, "refuse", new Placement(origins(writable), 50, 0, acks));
+        target, "refuse", new Placement(origins(writable), 50, 0, acks, null, null));
   }
 
   private static List<OriginRef> origins(int count) {
@@ -103,7 +103,7 @@ class WriteLayoutDecisionTest {
   private static FailureCode code(
       ErasureLayout target, String onShortage, int writable, @Nullable Integer full) {
     return WriteLayoutDecision.failureCode(
-        target, onShortage, new Placement(origins(writable), 8, full, null));
+        target, onShortage, new Placement(origins(writable), 8, full, null, null, null));
   }
 
   private static WriteLayoutDecision write(int k, int m) {

@@ -103,14 +103,17 @@ class FileWriteHandlerTest {
     files = Files.createDirectories(fixture.root("files"));
     deployment = fixture.origin("disk-1").start(root -> new SyncRecordingDriver(root, flushed));
     var definition =
-        OriginDefinition.of(ID, OriginKind.LOCAL, Map.of("path", files.toString()))
-            .withRole(OriginRole.FILES);
+        OriginDefinition.of(ID, OriginKind.LOCAL, Map.of("path", files.toString())).toBuilder()
+            .role(OriginRole.FILES)
+            .build();
     fixture.request(
         OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(definition, OriginCredentials.NONE));
   }
 
   private StagingHandle begin(String path, long size) throws Exception {
-    return fixture.request(OriginFileWriteContract.BEGIN_FILE.at(ID), new BeginFile(path, size));
+    return fixture.request(
+        OriginFileWriteContract.BEGIN_FILE.at(ID),
+        new BeginFile(path, size, null, "", PathAttributes.NONE));
   }
 
   private String stage(String path, byte[] bytes) throws Exception {

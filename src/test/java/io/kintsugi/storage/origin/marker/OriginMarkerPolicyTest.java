@@ -69,7 +69,8 @@ class OriginMarkerPolicyTest {
   @Test
   void emptyCatalogRejectsNonEmptyRoot() {
     for (var observation : new Observation[] {DATA_DIRECTORIES, UNRECOGNIZED, OURS}) {
-      assertThat(OriginMarkerPolicy.nextStep(new CatalogFacts("d1", null, true), observation))
+      assertThat(
+              OriginMarkerPolicy.nextStep(new CatalogFacts("d1", null, true, false), observation))
           .isInstanceOfSatisfying(
               Step.Finish.class,
               step -> {
@@ -195,8 +196,9 @@ class OriginMarkerPolicyTest {
     var row =
         state == null
             ? null
-            : new OriginRow("d1", OriginKind.LOCAL, "/d1", state, INCARNATION, Instant.EPOCH);
-    return new CatalogFacts("d1", row, false);
+            : new OriginRow(
+                "d1", OriginKind.LOCAL, "/d1", state, INCARNATION, Instant.EPOCH, null, false);
+    return new CatalogFacts("d1", row, false, false);
   }
 
   private static @Nullable MarkerState markerState(Step step) {

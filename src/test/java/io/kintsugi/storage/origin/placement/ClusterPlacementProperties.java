@@ -116,7 +116,7 @@ class ClusterPlacementProperties {
     var holders = List.of("a1", "a2", "a3", "b1", "b2", "b3", "c2", "c3");
     var pool = TopologyFixture.down(TopologyFixture.nodes(4, 4, 4), "c1");
     var strategy = PlacementStrategy.ROUND_ROBIN;
-    var request = new PlacementRequest(1, holders, strategy, 1, 0, null, true);
+    var request = new PlacementRequest(1, holders, strategy, 1, 0, null, true, null);
     var rebuild = request.withGroupLimit(new GroupLimit(3, holders, false));
     var move = request.withGroupLimit(new GroupLimit(3, holders, true));
     var withoutSpare = TopologyFixture.down(pool, "c4");

@@ -66,7 +66,12 @@ class PlacementPolicyTest {
           Instant.EPOCH,
           null,
           null,
-          List.of());
+          List.of(),
+          null,
+          null,
+          null,
+          null,
+          false);
     }
 
     TestOrigin domain(String other) {

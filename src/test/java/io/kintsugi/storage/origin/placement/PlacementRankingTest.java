@@ -56,7 +56,12 @@ class PlacementRankingTest {
             Instant.EPOCH,
             null,
             null,
-            List.of()));
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            false));
     return this;
   }
 
@@ -165,7 +170,12 @@ class PlacementRankingTest {
               Instant.EPOCH,
               null,
               null,
-              List.of()));
+              List.of(),
+              null,
+              null,
+              null,
+              null,
+              false));
     }
     int others = 0;
     for (long seed = 0; seed < 10_000; seed++) {

@@ -55,7 +55,15 @@ class DiskAssignmentPolicyTest {
   void blankVolumeSucceedsDiskThatWasRemovedOrHasMovedButEmptyMountPointDoesNot() {
     rows.put(
         "n1-a",
-        new OriginRow("n1-a", OriginKind.LOCAL, "/a", OriginLifecycle.REMOVED, "0", Instant.EPOCH));
+        new OriginRow(
+            "n1-a",
+            OriginKind.LOCAL,
+            "/a",
+            OriginLifecycle.REMOVED,
+            "0",
+            Instant.EPOCH,
+            null,
+            false));
     moves.put("n1-b", new DiskMove("n1-b", "n2", new MoveStamp(1, 1)));
 
     assertThat(assign(slot("a", null, true), slot("b", null, true)))

@@ -96,7 +96,7 @@ class DrainObstacleSearchTest {
   }
 
   private DrainObstacles find(String... writable) {
-    var pool = Stream.of(writable).map(id -> new CandidateOrigin(id, id, true, 1L)).toList();
+    var pool = Stream.of(writable).map(id -> new CandidateOrigin(id, id, true, 1L, null)).toList();
     var request = new FindDrainObstacles(List.of("a", "b"), pool, 1, true, null);
     return onContext(() -> search.find(request)).found();
   }

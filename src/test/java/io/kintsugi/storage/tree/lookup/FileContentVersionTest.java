@@ -210,7 +210,12 @@ class FileContentVersionTest {
             "b",
             List.of(new Source("nas", "../etc", 1), new Source("tape", "", 1)),
             ConflictPolicy.PRIORITY,
-            null);
+            null,
+            false,
+            null,
+            null,
+            false,
+            List.of());
     assertThatThrownBy(() -> TreeDefinitionValidator.validateAndNormalize(request, "nas"::equals))
         .isInstanceOfSatisfying(
             KintsugiException.class,
@@ -220,7 +225,9 @@ class FileContentVersionTest {
     var twice = List.of(new Source("nas", "/a/", 1), new Source("nas", "a", 2));
     assertThatThrownBy(() ->
             TreeDefinitionValidator.validateAndNormalize(
-                new PutTree("b", twice, ConflictPolicy.NEWEST, null), "nas"::equals))
+                new PutTree(
+                    "b", twice, ConflictPolicy.NEWEST, null, false, null, null, false, List.of()),
+                "nas"::equals))
         .hasMessageContaining("duplicates");
   }
 

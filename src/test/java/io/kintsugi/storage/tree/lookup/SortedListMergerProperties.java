@@ -63,7 +63,7 @@ class SortedListMergerProperties {
         merger.add(
             i,
             listing.subList(offsets[i], to).stream()
-                .map(key -> new SourceListEntry(source, key, FINGERPRINT))
+                .map(key -> new SourceListEntry(source, key, FINGERPRINT, false, null))
                 .toList());
         offsets[i] = to;
         if (to == listing.size()) {

@@ -50,8 +50,8 @@ class TreeMetadataCacheTest {
 
   private static Entry entry(String key) {
     var fingerprint = new Fingerprint(3, AT, null);
-    var copy = new Copy("nas", key, fingerprint, ReplicaRelation.CHOSEN, null, null);
-    return new Entry(key, fingerprint, "e", "nas", null, List.of(copy));
+    var copy = new Copy("nas", key, fingerprint, ReplicaRelation.CHOSEN, null, null, null);
+    return new Entry(key, fingerprint, "e", "nas", null, List.of(copy), null);
   }
 
   private static ListEntries listRequest(
@@ -66,6 +66,8 @@ class TreeMetadataCacheTest {
             List.of(),
             null,
             true,
+            List.of(),
+            null,
             List.of());
     cache.update(cache.currentSequence(), TREE, listRequest("", null, null, 1000), page);
   }
@@ -120,7 +122,9 @@ class TreeMetadataCacheTest {
   @Test
   @DisplayName("B7: common prefixes are cached")
   void cachesCommonPrefixes() {
-    var page = new EntryPage(List.of(entry("a")), List.of("2025/", "2026/"), null, true, List.of());
+    var page =
+        new EntryPage(
+            List.of(entry("a")), List.of("2025/", "2026/"), null, true, List.of(), null, List.of());
     cache.update(cache.currentSequence(), TREE, listRequest("", "/", null, 1000), page);
     assertThat(listCached("", "/", 10)).containsExactly("2025/", "2026/", "a");
     assertThat(listCached("", null, 10)).containsExactly("a");
@@ -150,7 +154,7 @@ class TreeMetadataCacheTest {
         cache.currentSequence(),
         TREE,
         listRequest("", "/", null, 1000),
-        new EntryPage(List.of(entry("a")), List.of(), null, true, List.of()));
+        new EntryPage(List.of(entry("a")), List.of(), null, true, List.of(), null, List.of()));
     assertThat(listCached("", null, 10)).containsExactly("a");
     cacheListing("a", "b", "c");
     // Neither a truncated nor an incomplete page proves that other keys are absent.
@@ -158,12 +162,12 @@ class TreeMetadataCacheTest {
         cache.currentSequence(),
         TREE,
         listRequest("", null, null, 1),
-        new EntryPage(List.of(entry("a")), List.of(), "a", true, List.of()));
+        new EntryPage(List.of(entry("a")), List.of(), "a", true, List.of(), null, List.of()));
     cache.update(
         cache.currentSequence(),
         TREE,
         listRequest("", null, null, 10),
-        new EntryPage(List.of(entry("a")), List.of(), null, false, UNREACHABLE));
+        new EntryPage(List.of(entry("a")), List.of(), null, false, UNREACHABLE, null, List.of()));
     assertThat(listCached("", null, 10)).containsExactly("a", "b", "c");
     long startSequence = cache.currentSequence();
     cache.evict("photos");
@@ -177,7 +181,7 @@ class TreeMetadataCacheTest {
         cache.currentSequence(),
         TREE,
         request,
-        new EntryPage(entries, List.of(), next, true, List.of()));
+        new EntryPage(entries, List.of(), next, true, List.of(), null, List.of()));
   }
 
   @Test
@@ -185,7 +189,8 @@ class TreeMetadataCacheTest {
     cacheListing("b", "dir/1", "dir/2", "dir/3");
     cacheListing(listRequest("", null, null, 1), "a", "a");
     assertThat(listCached("", null, 10)).containsExactly("a", "b", "dir/1", "dir/2", "dir/3");
-    var above = new EntryPage(List.of(), List.of("dir/", "old/"), null, true, List.of());
+    var above =
+        new EntryPage(List.of(), List.of("dir/", "old/"), null, true, List.of(), null, List.of());
     cache.update(cache.currentSequence(), TREE, listRequest("", "/", "b", 10), above);
     cacheListing(listRequest("", null, "b", 1), "dir/1", "dir/1");
     assertThat(listCached("", null, 10)).containsExactly("a", "b", "dir/1", "dir/2", "dir/3");
@@ -206,7 +211,7 @@ class TreeMetadataCacheTest {
   }
 
   private static Copy copy(String origin, ReplicaRelation relation) {
-    return new Copy(origin, "k", new Fingerprint(3, AT, null), relation, null, null);
+    return new Copy(origin, "k", new Fingerprint(3, AT, null), relation, null, null, null);
   }
 
   @Test
@@ -221,10 +226,11 @@ class TreeMetadataCacheTest {
     cache.update(
         cache.currentSequence(),
         TREE,
-        new Entry("k", fingerprint, "e", "nas", null, both),
+        new Entry("k", fingerprint, "e", "nas", null, both, null),
         List.of());
     var left =
-        new Entry("k", fingerprint, "e", "box", null, List.of(copy("box", ReplicaRelation.CHOSEN)));
+        new Entry(
+            "k", fingerprint, "e", "box", null, List.of(copy("box", ReplicaRelation.CHOSEN)), null);
     cache.update(cache.currentSequence(), TREE, left, UNREACHABLE);
     var found = cache.find(TREE, "k", UNREACHABLE);
     assertThat(found).isNotNull();
@@ -256,12 +262,15 @@ class TreeMetadataCacheTest {
                 fingerprint,
                 ReplicaRelation.SAME,
                 "%064d".formatted(i),
-                AT.plusNanos(i)));
+                AT.plusNanos(i),
+                null));
       }
       var primary = copies.getFirst().fingerprint();
-      entries.add(new Entry(key, primary, "%040d".formatted(i), "nas", null, copies));
+      entries.add(new Entry(key, primary, "%040d".formatted(i), "nas", null, copies, null));
     }
-    var page = new EntryPage(entries, List.of(), "photos/" + (from + 999), true, List.of());
+    var page =
+        new EntryPage(
+            entries, List.of(), "photos/" + (from + 999), true, List.of(), null, List.of());
     cache.update(
         cache.currentSequence(), TREE, listRequest("", null, "photos/" + from, 1000), page);
   }

@@ -24,9 +24,9 @@ class VerificationScheduleTest {
     assertThat(VerificationSchedule.nextVerification(tree, null, now)).isEqualTo(now);
     assertThat(
             VerificationSchedule.nextVerification(
-                tree, new Verification("t", ahead, ahead, List.of()), now))
+                tree, new Verification("t", ahead, ahead, List.of(), null), now))
         .isEqualTo(now);
-    var last = new Verification("t", now, now, List.of());
+    var last = new Verification("t", now, now, List.of(), null);
     assertThat(VerificationSchedule.belongsTo(tree, last, now)).isTrue();
     assertThat(VerificationSchedule.nextVerification(tree, last, now))
         .isEqualTo(now.plusSeconds(3_600));

@@ -60,7 +60,12 @@ class WriteTargetsTest {
             Instant.EPOCH,
             null,
             null,
-            List.of(flags)));
+            List.of(flags),
+            null,
+            null,
+            null,
+            null,
+            false));
   }
 
   private WriteTargets choose(Set<Source> sourcesWithKey, Map<String, String> unreachable) {

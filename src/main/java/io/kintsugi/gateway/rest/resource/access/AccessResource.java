@@ -151,7 +151,7 @@ public final class AccessResource {
     return env.bus()
         .request(AccessContract.CREATE_USER, create)
         .compose(user -> applyQuota(user(user), quota))
-        .map(AccessResource::created);
+        .map(RestResponse::created);
   }
 
   /// An identity of the OpenID Connect provider has no account, so only its quota can change.
@@ -272,7 +272,9 @@ public final class AccessResource {
     var secretField = create.kind() == CredentialKind.TOKEN ? "token" : "secret_key";
     return env.bus()
         .request(AccessContract.CREATE_CREDENTIAL, create)
-        .map(issued -> created(credential(issued.credential()).put(secretField, issued.secret())));
+        .map(issued ->
+            RestResponse.created(
+                credential(issued.credential()).put(secretField, issued.secret())));
   }
 
   /// A token may have fewer rights or a shorter life than the keys of its user, so only a password
@@ -281,8 +283,7 @@ public final class AccessResource {
     var caller = requireNonNull(request.principal());
     AccessPolicy.requireConfirmed(caller);
     if (!caller.credentialId().startsWith(Principal.PASSWORD_ID_PREFIX)) {
-      throw KintsugiException.of(
-          FailureCode.FORBIDDEN, "Sign in with a password to manage your own keys.");
+      throw KintsugiException.forbidden("Sign in with a password to manage your own keys.");
     }
     return caller.user();
   }
@@ -311,8 +312,7 @@ public final class AccessResource {
     return listOwnKeys(request)
         .compose(keys -> {
           if (keys.size() >= MAX_OWN_KEYS) {
-            throw KintsugiException.of(
-                FailureCode.CONFLICT,
+            throw KintsugiException.conflict(
                 "You have " + keys.size() + " keys. Revoke one before you create another.");
           }
           return create(create);
@@ -324,8 +324,7 @@ public final class AccessResource {
     return listOwnKeys(request)
         .compose(keys -> {
           if (keys.stream().noneMatch(key -> key.id().equals(id))) {
-            throw KintsugiException.of(
-                FailureCode.NOT_FOUND, "You have no key with this access key");
+            throw KintsugiException.notFound("You have no key with this access key");
           }
           return remove(CredentialKind.S3_KEY, request);
         });
@@ -404,10 +403,6 @@ public final class AccessResource {
       body.reject("expires_in", "must be at most " + MAX_DURATION.toDays() + "d, or never");
     }
     return millis == NEVER ? null : env.clock().instant().plusMillis(millis);
-  }
-
-  static RestResponse created(JsonObject data) {
-    return new RestResponse.Data(RestResponse.CREATED, data, Map.of());
   }
 
   static <T> JsonArray array(List<T> items, Function<T, Object> toJson) {

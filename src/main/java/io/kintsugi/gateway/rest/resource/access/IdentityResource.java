@@ -17,7 +17,7 @@ import io.kintsugi.contract.access.IdentityContract.NamedPolicy;
 import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
 import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
 import io.kintsugi.contract.access.Permission;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
@@ -33,10 +33,10 @@ public final class IdentityResource {
   private static final String GROUPS = "/api/v1/groups";
   private static final String POLICIES = "/api/v1/access-policies";
 
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public IdentityResource(RuntimeEnvironment env) {
-    this.env = env;
+  public IdentityResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -55,8 +55,7 @@ public final class IdentityResource {
   }
 
   private Future<RestResponse> listGroups() {
-    return env.bus()
-        .request(IdentityContract.LIST_GROUPS, new ListGroups())
+    return bus.request(IdentityContract.LIST_GROUPS, new ListGroups())
         .map(list ->
             RestResponse.data(
                 JsonObject.of(
@@ -72,9 +71,8 @@ public final class IdentityResource {
                 AccessResource.readPermissions(body),
                 NameChanges.adding(requireNonNullElse(body.texts("policies"), List.of())),
                 NameChanges.adding(requireNonNullElse(body.texts("members"), List.of()))));
-    return env.bus()
-        .request(IdentityContract.CREATE_GROUP, create)
-        .map(group -> AccessResource.created(group(group)));
+    return bus.request(IdentityContract.CREATE_GROUP, create)
+        .map(group -> RestResponse.created(group(group)));
   }
 
   private Future<RestResponse> changeGroup(RestRequest request) {
@@ -86,14 +84,12 @@ public final class IdentityResource {
                 body.has("permissions") ? AccessResource.readPermissions(body) : null,
                 AccessResource.readChanges(body, "policies"),
                 AccessResource.readChanges(body, "members")));
-    return env.bus()
-        .request(IdentityContract.CHANGE_GROUP, change)
+    return bus.request(IdentityContract.CHANGE_GROUP, change)
         .map(group -> RestResponse.data(group(group)));
   }
 
   private Future<RestResponse> removeGroup(RestRequest request) {
-    return env.bus()
-        .request(IdentityContract.REMOVE_GROUP, new RemoveGroup(request.pathParam("name")))
+    return bus.request(IdentityContract.REMOVE_GROUP, new RemoveGroup(request.pathParam("name")))
         .map(group -> RestResponse.data(group(group)));
   }
 
@@ -103,8 +99,7 @@ public final class IdentityResource {
         request.query(query ->
             new ImportIam(
                 archive, query.text("root_user"), Boolean.TRUE.equals(query.flag("dry_run"))));
-    return env.bus()
-        .request(IamImportContract.IMPORT_IAM, call)
+    return bus.request(IamImportContract.IMPORT_IAM, call)
         .map(report -> {
           var counts = new JsonObject();
           for (var outcome : IamItemOutcome.values()) {
@@ -129,8 +124,7 @@ public final class IdentityResource {
   }
 
   private Future<RestResponse> listPolicies() {
-    return env.bus()
-        .request(IdentityContract.LIST_ACCESS_POLICIES, new ListAccessPolicies())
+    return bus.request(IdentityContract.LIST_ACCESS_POLICIES, new ListAccessPolicies())
         .map(list ->
             RestResponse.data(
                 JsonObject.of(
@@ -141,13 +135,12 @@ public final class IdentityResource {
     var put =
         request.body(
             body -> new PutAccessPolicy(request.pathParam("name"), body.requiredText("document")));
-    return env.bus().request(IdentityContract.PUT_ACCESS_POLICY, put).map(IdentityResource::policy);
+    return bus.request(IdentityContract.PUT_ACCESS_POLICY, put).map(IdentityResource::policy);
   }
 
   private Future<RestResponse> call(
       RpcMethod<AccessPolicyRef, NamedPolicy> method, RestRequest request) {
-    return env.bus()
-        .request(method, new AccessPolicyRef(request.pathParam("name")))
+    return bus.request(method, new AccessPolicyRef(request.pathParam("name")))
         .map(IdentityResource::policy);
   }
 

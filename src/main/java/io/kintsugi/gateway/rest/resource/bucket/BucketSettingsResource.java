@@ -322,7 +322,7 @@ public final class BucketSettingsResource {
         request.body(body -> requireNonNullElse(body.textMap("tags"), Map.of()));
     var violation = TagRules.findViolation(tags, BucketTags.MAX_TAGS);
     if (violation.isPresent()) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, violation.get());
+      throw KintsugiException.invalid(violation.get());
     }
     return save(request, Section.TAGGING, tags.isEmpty() ? null : new BucketTags(tags).encode());
   }
@@ -375,7 +375,7 @@ public final class BucketSettingsResource {
             message,
             "line",
             Integer.toString(json.getLocation().getLineNr()))
-        : KintsugiException.of(FailureCode.INVALID_REQUEST, message);
+        : KintsugiException.invalid(message);
   }
 
   private Future<RestResponse> getCors(RestRequest request) {
@@ -459,8 +459,7 @@ public final class BucketSettingsResource {
 
   private static String requireOrdinaryName(String name) {
     if (name.startsWith(".")) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
+      throw KintsugiException.invalid(
           "Names that start with a dot are reserved for internal buckets, which lack this setting");
     }
     return name;

@@ -12,7 +12,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.support.LayoutChoices;
 import io.kintsugi.gateway.rest.support.PoolPlan;
@@ -34,10 +34,10 @@ public final class CapacityResource {
 
   private record LayoutQuery(@Nullable String bucket, @Nullable ErasureLayout layout) {}
 
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public CapacityResource(RuntimeEnvironment env) {
-    this.env = env;
+  public CapacityResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -49,8 +49,8 @@ public final class CapacityResource {
 
   /// Reports the raw space even while the catalog is fenced or down.
   private Future<RestResponse> capacity() {
-    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var buckets = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var buckets = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets());
     return Future.all(space, buckets.otherwiseEmpty())
         .map(_ -> RestResponse.data(toJson(new PoolCapacity(space.result()), buckets.result())));
   }
@@ -58,12 +58,12 @@ public final class CapacityResource {
   private Future<RestResponse> compareLayouts(RestRequest request) {
     var query = request.query(CapacityResource::readLayoutQuery);
     var name = query.bucket();
-    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var all = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var all = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets());
     var named =
         name == null
             ? Future.<Bucket>succeededFuture()
-            : env.bus().request(CatalogContract.GET_BUCKET, new GetBucket(name));
+            : bus.request(CatalogContract.GET_BUCKET, new GetBucket(name));
     return Future.all(space, all, named)
         .map(_ ->
             RestResponse.data(
@@ -118,8 +118,8 @@ public final class CapacityResource {
 
   private Future<RestResponse> plan(RestRequest request) {
     var change = request.body(CapacityResource::readChange);
-    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var buckets = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var buckets = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets());
     return Future.all(space, buckets)
         .map(_ ->
             RestResponse.data(

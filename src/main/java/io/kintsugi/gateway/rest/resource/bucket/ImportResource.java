@@ -31,7 +31,6 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -79,7 +78,7 @@ public final class ImportResource {
   private Future<RestResponse> start(RestRequest request) {
     return env.bus()
         .request(ImportContract.START_IMPORT, request.body(ImportResource::readStart))
-        .map(status -> new RestResponse.Data(RestResponse.CREATED, toJson(status, true), Map.of()));
+        .map(status -> RestResponse.created(toJson(status, true)));
   }
 
   private Future<RestResponse> listSourceBuckets(RestRequest request) {

@@ -5,7 +5,7 @@ import io.kintsugi.contract.maintenance.GcContract.GcReport;
 import io.kintsugi.contract.maintenance.GcContract.GetGcReport;
 import io.kintsugi.contract.maintenance.GcContract.OriginGcReport;
 import io.kintsugi.contract.maintenance.GcContract.RunGc;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
@@ -16,10 +16,10 @@ import java.util.List;
 
 /// REST endpoints to inspect and trigger garbage collection.
 public final class GcResource {
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public GcResource(RuntimeEnvironment env) {
-    this.env = env;
+  public GcResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -28,8 +28,7 @@ public final class GcResource {
   }
 
   private Future<RestResponse> get() {
-    return env.bus()
-        .request(GcContract.GET_GC_REPORT, new GetGcReport())
+    return bus.request(GcContract.GET_GC_REPORT, new GetGcReport())
         .map(status -> RestResponse.data(toJson(status)));
   }
 
@@ -39,17 +38,14 @@ public final class GcResource {
             new RunGc(
                 fields.text("confirm_orphans"),
                 Boolean.TRUE.equals(fields.flag("release_orphans"))));
-    return env.bus()
-        .request(GcContract.RUN_GC, request)
-        .map(status -> RestResponse.data(toJson(status)));
+    return bus.request(GcContract.RUN_GC, request).map(status -> RestResponse.data(toJson(status)));
   }
 
   private static JsonObject toJson(GcReport status) {
     var origins = status.origins().stream().map(GcResource::toJson).toList();
-    var last = status.lastPass();
     return new JsonObject()
         .put("running", status.running())
-        .put("last_pass", last == null ? null : ResponseEnvelope.time(last))
+        .put("last_pass", ResponseEnvelope.timeOrNull(status.lastPass()))
         .put("grace_ms", status.graceMillis())
         .put("dead_segments", status.deadSegments())
         .put("origins", origins);

@@ -16,7 +16,7 @@ import io.kintsugi.contract.maintenance.HealContract.RequestHeal;
 import io.kintsugi.contract.model.heal.HealMode;
 import io.kintsugi.contract.model.heal.HealStatus;
 import io.kintsugi.contract.model.heal.Priority;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
@@ -37,10 +37,10 @@ public final class HealResource {
 
   private static final int DEFAULT_RETRIES = 3;
 
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public HealResource(RuntimeEnvironment env) {
-    this.env = env;
+  public HealResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -57,7 +57,7 @@ public final class HealResource {
     var request = httpRequest.body(HealResource::readRequest);
     httpRequest.addLogContext("bucket", request.bucket());
     httpRequest.addLogContext("object", request.key());
-    return env.bus().request(HealContract.REQUEST_HEAL, request).map(HealResource::queuedResponse);
+    return bus.request(HealContract.REQUEST_HEAL, request).map(HealResource::queuedResponse);
   }
 
   private static RequestHeal readRequest(JsonFieldReader body) {
@@ -94,7 +94,7 @@ public final class HealResource {
                 query.choice("status", HealStatus.class),
                 query.text("after"),
                 query.requiredInt("limit")));
-    var page = env.bus().request(HealContract.LIST_HEALS, request);
+    var page = bus.request(HealContract.LIST_HEALS, request);
     return listTasks(request)
         .compose(tasks ->
             page.map(requests -> {
@@ -111,8 +111,7 @@ public final class HealResource {
   }
 
   private Future<RestResponse> queue() {
-    return env.bus()
-        .request(HealContract.GET_HEAL_STATS, new HealContract.GetHealStats())
+    return bus.request(HealContract.GET_HEAL_STATS, new HealContract.GetHealStats())
         .map(stats -> RestResponse.data(toJson(stats)));
   }
 
@@ -129,15 +128,13 @@ public final class HealResource {
   /// Tasks appear only on the first page.
   private Future<HealTasks> listTasks(ListHeals request) {
     return request.after() == null
-        ? env.bus()
-            .request(
-                HealContract.LIST_HEAL_TASKS, new ListHealTasks(request.status(), request.max()))
+        ? bus.request(
+            HealContract.LIST_HEAL_TASKS, new ListHealTasks(request.status(), request.max()))
         : Future.succeededFuture(new HealTasks(List.of(), List.of()));
   }
 
   private Future<RestResponse> backlog() {
-    return env.bus()
-        .request(CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog())
+    return bus.request(CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog())
         .map(backlog ->
             RestResponse.data(
                 JsonObject.of(
@@ -170,11 +167,9 @@ public final class HealResource {
 
   private Function<RestRequest, Future<RestResponse>> handlerById(
       RpcMethod<HealId, HealRequest> call) {
-    return httpRequest -> {
-      return env.bus()
-          .request(call, new HealId(httpRequest.taskId()))
-          .map(heal -> RestResponse.data(toJson(heal)));
-    };
+    return httpRequest ->
+        bus.request(call, new HealId(httpRequest.taskId()))
+            .map(heal -> RestResponse.data(toJson(heal)));
   }
 
   private static JsonObject toJson(HealRequest heal) {

@@ -10,7 +10,7 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.support.JsonNumbers;
 import io.kintsugi.gateway.rest.support.RestRequest;
@@ -35,10 +35,10 @@ public final class PolicyResource {
   private static final String MAX_VERIFICATION_AGE = "max_verification_age";
   private static final String NEVER = "never";
 
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public PolicyResource(RuntimeEnvironment env) {
-    this.env = env;
+  public PolicyResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -51,14 +51,13 @@ public final class PolicyResource {
   }
 
   private Future<Policies> get() {
-    return env.bus().request(RuntimeSettingsContract.GET_POLICIES, new GetPolicies());
+    return bus.request(RuntimeSettingsContract.GET_POLICIES, new GetPolicies());
   }
 
   private Future<RestResponse> putScan(RestRequest httpRequest) {
     var ifMatch = VersionEtags.ifMatch(httpRequest);
     var change = httpRequest.body(body -> readScan(body, ifMatch));
-    return env.bus()
-        .request(RuntimeSettingsContract.CHANGE_SCAN_POLICY, change)
+    return bus.request(RuntimeSettingsContract.CHANGE_SCAN_POLICY, change)
         .map(policies -> toResponse(policies.scan()));
   }
 
@@ -95,8 +94,7 @@ public final class PolicyResource {
   private Future<RestResponse> putHeal(RestRequest httpRequest) {
     var ifMatch = VersionEtags.ifMatch(httpRequest);
     var change = httpRequest.body(body -> readHeal(body, ifMatch));
-    return env.bus()
-        .request(RuntimeSettingsContract.CHANGE_HEAL_POLICY, change)
+    return bus.request(RuntimeSettingsContract.CHANGE_HEAL_POLICY, change)
         .map(policies -> toResponse(policies.heal()));
   }
 

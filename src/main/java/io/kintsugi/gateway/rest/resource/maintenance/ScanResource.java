@@ -157,11 +157,10 @@ public final class ScanResource {
 
   private Function<RestRequest, Future<RestResponse>> controlHandler(
       RpcMethod<ScanId, ScanStatus> call) {
-    return httpRequest -> {
-      return env.bus()
-          .request(call, new ScanId(httpRequest.taskId()))
-          .map(scan -> RestResponse.data(toJson(scan)));
-    };
+    return httpRequest ->
+        env.bus()
+            .request(call, new ScanId(httpRequest.taskId()))
+            .map(scan -> RestResponse.data(toJson(scan)));
   }
 
   private static JsonObject withIssues(ScanStatus scan, IssuePage issues) {

@@ -8,9 +8,9 @@ import io.kintsugi.contract.alert.AlertContract.ListChannels;
 import io.kintsugi.contract.alert.AlertSeverity;
 import io.kintsugi.contract.alert.ChannelType;
 import io.kintsugi.contract.alert.SmtpSecurity;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.AlertJson;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
@@ -18,7 +18,6 @@ import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
-import java.util.Map;
 
 /// REST endpoints for notification channels.
 public final class AlertChannelResource {
@@ -26,8 +25,8 @@ public final class AlertChannelResource {
 
   private final MessageBus bus;
 
-  public AlertChannelResource(RuntimeEnvironment env) {
-    bus = env.bus();
+  public AlertChannelResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -58,7 +57,7 @@ public final class AlertChannelResource {
   private Future<RestResponse> create(RestRequest httpRequest) {
     var change = httpRequest.body(fields -> readChange(fields.requiredText("name"), fields));
     return bus.request(AlertContract.CREATE_CHANNEL, change)
-        .map(channel -> new RestResponse.Data(RestResponse.CREATED, toJson(channel), Map.of()));
+        .map(channel -> RestResponse.created(toJson(channel)));
   }
 
   private Future<RestResponse> update(RestRequest httpRequest) {
@@ -124,7 +123,7 @@ public final class AlertChannelResource {
         .put("has_secret", settings.hasSecret())
         .put("pending", channel.pending())
         .put("failed", channel.failed())
-        .put("last_delivered_at", AlertJson.time(channel.lastDeliveredAt()))
+        .put("last_delivered_at", ResponseEnvelope.timeOrNull(channel.lastDeliveredAt()))
         .put("last_error", channel.lastError());
   }
 }

@@ -16,7 +16,6 @@ import io.kintsugi.contract.alert.AlertContract.SilenceId;
 import io.kintsugi.contract.alert.AlertSeverity;
 import io.kintsugi.contract.alert.AlertSource;
 import io.kintsugi.contract.alert.AlertState;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
@@ -40,8 +39,8 @@ public final class AlertResource {
 
   private final MessageBus bus;
 
-  public AlertResource(RuntimeEnvironment env) {
-    bus = env.bus();
+  public AlertResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -93,7 +92,7 @@ public final class AlertResource {
                 fields.text("resource_id"),
                 requireNonNullElse(fields.textMap("labels"), Map.of())));
     return bus.request(AlertContract.CREATE_ALERT, request)
-        .map(alert -> new RestResponse.Data(RestResponse.CREATED, AlertJson.of(alert), Map.of()));
+        .map(alert -> RestResponse.created(AlertJson.of(alert)));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
@@ -129,7 +128,7 @@ public final class AlertResource {
                 requireNonNullElse(fields.text("comment"), ""),
                 user(httpRequest)));
     return bus.request(AlertContract.CREATE_SILENCE, request)
-        .map(silence -> new RestResponse.Data(RestResponse.CREATED, toJson(silence), Map.of()));
+        .map(silence -> RestResponse.created(toJson(silence)));
   }
 
   static @Nullable Instant readTime(JsonFieldReader fields, String name) {

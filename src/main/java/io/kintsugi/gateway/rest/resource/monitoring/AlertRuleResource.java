@@ -13,7 +13,6 @@ import io.kintsugi.contract.alert.AlertSeverity;
 import io.kintsugi.contract.alert.AlertSource;
 import io.kintsugi.contract.alert.Comparison;
 import io.kintsugi.contract.analytics.Aggregation;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.support.AlertJson;
@@ -23,7 +22,6 @@ import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
-import java.util.Map;
 
 /// REST endpoints for alert rules.
 public final class AlertRuleResource {
@@ -31,8 +29,8 @@ public final class AlertRuleResource {
 
   private final MessageBus bus;
 
-  public AlertRuleResource(RuntimeEnvironment env) {
-    bus = env.bus();
+  public AlertRuleResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -70,7 +68,7 @@ public final class AlertRuleResource {
   private Future<RestResponse> create(RestRequest httpRequest) {
     var change = httpRequest.body(fields -> readChange(fields.requiredText("name"), fields));
     return bus.request(AlertContract.CREATE_RULE, change)
-        .map(rule -> new RestResponse.Data(RestResponse.CREATED, toJson(rule), Map.of()));
+        .map(rule -> RestResponse.created(toJson(rule)));
   }
 
   private Future<RestResponse> update(RestRequest httpRequest) {

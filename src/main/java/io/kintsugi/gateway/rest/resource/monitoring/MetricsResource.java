@@ -15,6 +15,7 @@ import io.kintsugi.gateway.rest.analytics.UserMetricExposition;
 import io.kintsugi.gateway.rest.analytics.WorkerExposition;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
+import io.kintsugi.gateway.rest.support.AlertJson;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
@@ -23,7 +24,6 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 
@@ -84,7 +84,7 @@ public final class MetricsResource {
           new JsonObject()
               .put("value", number(metric.value()))
               .put("unit", metric.unit())
-              .put("labels", labels(metric.labels())));
+              .put("labels", AlertJson.labels(metric.labels())));
     }
     return new JsonObject()
         .put("period", DurationFormat.formatExact(periodMillis))
@@ -105,11 +105,6 @@ public final class MetricsResource {
         new TreeMap<>(metric.labels())
             .entrySet().stream().map(e -> e.getKey() + "=" + e.getValue()).toList();
     return metric.name() + "{" + String.join(",", pairs) + "}";
-  }
-
-  private static JsonObject labels(Map<String, String> labels) {
-    var body = new JsonObject(new TreeMap<>(labels));
-    return body;
   }
 
   /// Renders integral values without a decimal point.

@@ -17,10 +17,9 @@ import io.kintsugi.contract.notification.NotificationContract.TargetChange;
 import io.kintsugi.contract.notification.NotificationContract.TestTarget;
 import io.kintsugi.contract.notification.NotificationRule;
 import io.kintsugi.core.JsonCodec;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
-import io.kintsugi.gateway.rest.support.AlertJson;
+import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
@@ -28,7 +27,6 @@ import io.kintsugi.gateway.rest.support.SettingRevisions;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /// REST endpoints for the targets and rules of bucket notifications.
@@ -38,8 +36,8 @@ public final class NotificationResource {
 
   private final MessageBus bus;
 
-  public NotificationResource(RuntimeEnvironment env) {
-    bus = env.bus();
+  public NotificationResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -74,7 +72,7 @@ public final class NotificationResource {
     var change = httpRequest.body(fields -> readChange(fields.requiredText("name"), fields));
     return bus.request(NotificationContract.CREATE_TARGET, change)
         .compose(_ -> describe(change.name()))
-        .map(target -> new RestResponse.Data(RestResponse.CREATED, target, Map.of()));
+        .map(RestResponse::created);
   }
 
   private Future<RestResponse> update(RestRequest httpRequest) {
@@ -188,11 +186,11 @@ public final class NotificationResource {
         .put("users", target.users())
         .put("buckets", status.buckets())
         .put("pending", status.pending())
-        .put("pending_since", AlertJson.time(status.pendingSince()))
+        .put("pending_since", ResponseEnvelope.timeOrNull(status.pendingSince()))
         .put("delivered", status.delivered())
-        .put("last_delivered_at", AlertJson.time(status.deliveredAt()))
+        .put("last_delivered_at", ResponseEnvelope.timeOrNull(status.deliveredAt()))
         .put("dropped", status.dropped())
-        .put("last_dropped_at", AlertJson.time(status.droppedAt()))
+        .put("last_dropped_at", ResponseEnvelope.timeOrNull(status.droppedAt()))
         .put("last_drop_reason", status.dropReason())
         .put("last_error", status.error());
   }

@@ -6,7 +6,6 @@ import io.kintsugi.contract.metrics.MetricsContract;
 import io.kintsugi.contract.metrics.MetricsContract.ListMetricNames;
 import io.kintsugi.contract.metrics.MetricsContract.QuerySeries;
 import io.kintsugi.contract.metrics.MetricsContract.Series;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.support.AlertJson;
@@ -24,8 +23,8 @@ import java.util.Map;
 public final class SeriesResource {
   private final MessageBus bus;
 
-  public SeriesResource(RuntimeEnvironment env) {
-    bus = env.bus();
+  public SeriesResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {

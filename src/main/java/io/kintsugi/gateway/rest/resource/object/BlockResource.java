@@ -73,8 +73,7 @@ public final class BlockResource {
     var body =
         toJson(new BlockInfo(put.cid(), put.sizeBytes(), put.backends()))
             .put("created", put.created());
-    return new RestResponse.Data(
-        put.created() ? RestResponse.CREATED : RestResponse.OK, body, Map.of());
+    return put.created() ? RestResponse.created(body) : RestResponse.data(body);
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {

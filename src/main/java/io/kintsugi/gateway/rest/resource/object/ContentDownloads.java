@@ -55,10 +55,7 @@ final class ContentDownloads {
               || expectedEtag.equals(opened.headers().get("ETag"))) {
             return Future.succeededFuture(opened);
           }
-          opened
-              .window()
-              .source()
-              .cancel(KintsugiException.of(FailureCode.CANCELLED, "The content has changed"));
+          opened.window().source().cancel(KintsugiException.cancelled("The content has changed"));
           return opener.apply(ByteRange.ALL);
         })
         .map(opened -> opened);

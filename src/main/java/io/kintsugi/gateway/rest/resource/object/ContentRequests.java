@@ -51,8 +51,7 @@ public final class ContentRequests {
     body.pipe()
         .endOnComplete(false)
         .to(sink)
-        .onFailure(
-            _ -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")))
+        .onFailure(_ -> sink.abort(KintsugiException.cancelled("The client disconnected")))
         .onSuccess(_ ->
             httpRequest
                 .requireStillAuthorized()
@@ -63,10 +62,8 @@ public final class ContentRequests {
 
   private static long parseContentLength(@Nullable String header) {
     if (header == null || !header.matches("\\d{1,18}")) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "A valid Content-Length header is required",
-          FailureReason.CONTENT_LENGTH);
+      throw KintsugiException.invalid(
+          "A valid Content-Length header is required", FailureReason.CONTENT_LENGTH);
     }
     return Long.parseLong(header);
   }
@@ -79,8 +76,7 @@ public final class ContentRequests {
   /// Refuses `If-None-Match`, as S3 does.
   public static WritePrecondition deleteCondition(RestRequest httpRequest) {
     if (httpRequest.header("If-None-Match") != null) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "A deletion does not accept If-None-Match");
+      throw KintsugiException.invalid("A deletion does not accept If-None-Match");
     }
     return condition(httpRequest);
   }

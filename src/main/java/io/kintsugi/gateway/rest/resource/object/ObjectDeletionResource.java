@@ -16,7 +16,7 @@ import io.kintsugi.contract.tree.TreeWriteContract.DeleteEntry;
 import io.kintsugi.contract.tree.TreeWriteContract.DeletedEntry;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.ErrorResponse;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
@@ -43,10 +43,10 @@ public final class ObjectDeletionResource {
     }
   }
 
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public ObjectDeletionResource(RuntimeEnvironment env) {
-    this.env = env;
+  public ObjectDeletionResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -85,8 +85,7 @@ public final class ObjectDeletionResource {
     return delete(
         request,
         targets ->
-            env.bus()
-                .request(
+            bus.request(
                     CatalogContract.DELETE_OBJECTS,
                     new DeleteObjects(bucket, targets.stream().map(toKey).toList()))
                 .map(result ->
@@ -112,8 +111,7 @@ public final class ObjectDeletionResource {
               targets.stream()
                   .map(target -> new DeleteEntry(target.key(), WritePrecondition.NONE))
                   .toList();
-          return env.bus()
-              .request(TreeWriteContract.DELETE_ENTRIES, new DeleteEntries(tree, entries))
+          return bus.request(TreeWriteContract.DELETE_ENTRIES, new DeleteEntries(tree, entries))
               .map(result ->
                   result.entries().stream().flatMap(ObjectDeletionResource::refusalOf).toList());
         });

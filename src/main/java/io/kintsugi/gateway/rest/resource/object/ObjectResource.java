@@ -75,7 +75,7 @@ public final class ObjectResource {
   static String requireUserBucket(RestRequest httpRequest) {
     var bucket = httpRequest.bucket();
     if (bucket.startsWith(".")) {
-      throw KintsugiException.of(FailureCode.FORBIDDEN, "Bucket " + bucket + " is internal");
+      throw KintsugiException.forbidden("Bucket " + bucket + " is internal");
     }
     return bucket;
   }
@@ -186,8 +186,7 @@ public final class ObjectResource {
 
   private static void requireContent(@Nullable String expectedId, String foundId) {
     if (expectedId != null && !expectedId.equals(foundId)) {
-      throw KintsugiException.of(
-          FailureCode.NOT_FOUND, "The object has been replaced", FailureReason.VERSION);
+      throw KintsugiException.notFound("The object has been replaced", FailureReason.VERSION);
     }
   }
 
@@ -218,7 +217,8 @@ public final class ObjectResource {
                     body,
                     httpRequest.access().newObjectAttributes(),
                     encryption,
-                    httpRequest.caller()))
+                    httpRequest.caller(),
+                    null))
         .map(stored -> RestResponse.data(toJson(key, stored.info())));
   }
 
@@ -278,7 +278,7 @@ public final class ObjectResource {
         .transform(tree ->
             Future.failedFuture(
                 tree.succeeded()
-                    ? KintsugiException.of(FailureCode.NOT_FOUND, message, FailureReason.BUCKET)
+                    ? KintsugiException.notFound(message, FailureReason.BUCKET)
                     : cause));
   }
 

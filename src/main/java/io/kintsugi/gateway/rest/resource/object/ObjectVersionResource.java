@@ -24,7 +24,6 @@ import io.kintsugi.contract.model.object.TagRules;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.object.ObjectContract;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -212,8 +211,7 @@ public final class ObjectVersionResource {
 
   private static void requireVersioningEnabled(CatalogContract.Bucket bucket) {
     if (!"Enabled".equals(bucket.versioning())) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
+      throw KintsugiException.conflict(
           "Cannot restore a version while versioning is not enabled for %s, because the copy could overwrite another version. Enable versioning first."
               .formatted(bucket.name()),
           FailureReason.BUCKET_STATE);
@@ -254,7 +252,7 @@ public final class ObjectVersionResource {
         request.body(body -> requireNonNullElse(body.textMap("tags"), Map.of()));
     var violation = TagRules.findViolation(tags, TagRules.MAX_OBJECT_TAGS);
     if (violation.isPresent()) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, violation.get());
+      throw KintsugiException.invalid(violation.get());
     }
     return update(
         request,
@@ -310,10 +308,8 @@ public final class ObjectVersionResource {
             documents.containsKey(BucketDocumentKind.OBJECT_LOCK)
                 ? Future.succeededFuture()
                 : Future.failedFuture(
-                    KintsugiException.of(
-                        FailureCode.CONFLICT,
-                        "Object Lock is not enabled for " + bucket,
-                        FailureReason.BUCKET_STATE)));
+                    KintsugiException.conflict(
+                        "Object Lock is not enabled for " + bucket, FailureReason.BUCKET_STATE)));
   }
 
   private Future<Map<BucketDocumentKind, String>> loadDocuments(String bucket) {

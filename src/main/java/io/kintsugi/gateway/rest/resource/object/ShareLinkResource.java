@@ -170,8 +170,7 @@ public final class ShareLinkResource {
               .withCause(failure));
     }
     var refusal =
-        KintsugiException.of(
-            FailureCode.FORBIDDEN,
+        KintsugiException.forbidden(
             "This link has expired or is no longer valid. Ask its sender for a new one.");
     return requireNonNullElse(request.header("Accept"), "").contains("text/html")
         ? Future.succeededFuture(

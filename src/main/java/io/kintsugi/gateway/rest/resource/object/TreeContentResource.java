@@ -82,7 +82,7 @@ public final class TreeContentResource {
       RestRequest httpRequest, Entry entry, boolean cached, @Nullable String etag) {
     httpRequest.access().requireLinkTarget(entry, cached);
     if (etag != null && !etag.equals(entry.etag())) {
-      throw KintsugiException.of(FailureCode.NOT_FOUND, "The file has been replaced");
+      throw KintsugiException.notFound("The file has been replaced");
     }
   }
 
@@ -135,7 +135,7 @@ public final class TreeContentResource {
             httpRequest,
             TreeWriteContract.PUT_ENTRY,
             (size, body) ->
-                new PutEntry(name, key, size, condition, null, body, httpRequest.caller()));
+                new PutEntry(name, key, size, condition, null, body, httpRequest.caller(), null));
     return stored.map(result -> {
       var body =
           TreeResource.toJson(result.entry())

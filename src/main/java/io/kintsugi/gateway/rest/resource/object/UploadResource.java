@@ -22,7 +22,6 @@ import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.PutPart;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.contract.tree.TreeContract.GetTree;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
@@ -149,7 +148,7 @@ public final class UploadResource {
         .request(TreeContract.GET_TREE, new GetTree(name))
         .compose(tree -> {
           if (!tree.writes()) {
-            throw KintsugiException.of(FailureCode.FORBIDDEN, "Tree " + name + " is read-only");
+            throw KintsugiException.forbidden("Tree " + name + " is read-only");
           }
           PathExclusions.requireIncluded(tree, key);
           return staging.create(caller, TreeUploadStaging.keyOf(name, key), info);
@@ -230,6 +229,7 @@ public final class UploadResource {
                 parts,
                 forTrees ? WritePrecondition.NONE : condition,
                 sizeBytes,
+                null,
                 null,
                 null))
         .compose(request -> env.bus().request(CatalogMultipartContract.COMPLETE_UPLOAD, request))

@@ -20,7 +20,6 @@ import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
 import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.TrafficLimits;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -92,8 +91,7 @@ public final class OriginRegistryResource {
                   .findFirst()
                   .orElse("not found");
           return Future.failedFuture(
-              KintsugiException.of(
-                  FailureCode.NOT_FOUND, "Origin " + id + " " + problem, FailureReason.ORIGIN));
+              KintsugiException.notFound("Origin " + id + " " + problem, FailureReason.ORIGIN));
         });
   }
 
@@ -113,7 +111,7 @@ public final class OriginRegistryResource {
     var request = httpRequest.body(OriginRegistryResource::readCreate);
     return env.bus()
         .request(OriginRegistryContract.CREATE_ORIGIN, request)
-        .map(view -> new RestResponse.Data(RestResponse.CREATED, describeNew(view), Map.of()));
+        .map(view -> RestResponse.created(describeNew(view)));
   }
 
   private static JsonObject describeNew(OriginView view) {
@@ -240,7 +238,8 @@ public final class OriginRegistryResource {
                             view.usage().segments(),
                             view.usage().liveBytes(),
                             0,
-                            0)
+                            0,
+                            null)
                         : view.drain())));
   }
 

@@ -15,7 +15,6 @@ import io.kintsugi.contract.origin.OutageContract;
 import io.kintsugi.contract.origin.OutageContract.GetOutages;
 import io.kintsugi.contract.origin.OutageContract.OutageReport;
 import io.kintsugi.contract.origin.OutageContract.SetLost;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -141,10 +140,8 @@ public final class OriginResource {
                             ? toJson(origin, false)
                             : toJson(origin, false).put("safe_mode_reason", safeModeReason)))
                 .orElseThrow(() ->
-                    KintsugiException.of(
-                        FailureCode.NOT_FOUND,
-                        "Origin " + id + " not found",
-                        FailureReason.ORIGIN)));
+                    KintsugiException.notFound(
+                        "Origin " + id + " not found", FailureReason.ORIGIN)));
   }
 
   private Future<RestResponse> check(RestRequest httpRequest) {

@@ -12,9 +12,8 @@ import io.kintsugi.contract.metadata.BackupContract.GetClusterKeyState;
 import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.metadata.BackupContract.RetireKeys;
 import io.kintsugi.contract.metadata.BackupContract.RotateClusterKey;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.RestRequest;
@@ -32,10 +31,10 @@ import org.jspecify.annotations.Nullable;
 public final class BackupResource {
   private static final Pattern CURSOR = Pattern.compile("([0-3])-([0-2])-(\\d{1,18})-(\\d{1,15})");
 
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public BackupResource(RuntimeEnvironment env) {
-    this.env = env;
+  public BackupResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -57,8 +56,7 @@ public final class BackupResource {
 
   private Future<RestResponse> backUpMetrics(RestRequest request) {
     var cursor = request.query(query -> Optional.ofNullable(query.text("cursor")));
-    return env.bus()
-        .request(
+    return bus.request(
             BackupContract.BACK_UP_METRICS,
             cursor.map(BackupResource::parse).orElse(MetricCursor.START))
         .map(part ->
@@ -72,8 +70,7 @@ public final class BackupResource {
   private static MetricCursor parse(String cursor) {
     var fields = CURSOR.matcher(cursor);
     if (!fields.matches()) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "cursor must be the next_cursor of an earlier response");
+      throw KintsugiException.invalid("cursor must be the next_cursor of an earlier response");
     }
     return new MetricCursor(
         Integer.parseInt(fields.group(1)),
@@ -92,7 +89,7 @@ public final class BackupResource {
 
   private <Q extends Record> Future<RestResponse> requestKey(
       RpcMethod<Q, ClusterKeyState> method, Q request) {
-    return env.bus().request(method, request).map(BackupResource::describeKey);
+    return bus.request(method, request).map(BackupResource::describeKey);
   }
 
   private Future<RestResponse> confirmKeyCopy(RestRequest request) {
@@ -129,8 +126,7 @@ public final class BackupResource {
 
   private Future<RestResponse> create(RestRequest request) {
     var cursor = request.query(query -> Optional.ofNullable(query.text("cursor")));
-    return env.bus()
-        .request(BackupContract.CREATE_BACKUP, new CreateBackup(cursor.orElse("")))
+    return bus.request(BackupContract.CREATE_BACKUP, new CreateBackup(cursor.orElse("")))
         .map(part ->
             toJson(part.summary()).put("content", part.content()).put("next_cursor", part.next()))
         .map(RestResponse::data);
@@ -138,8 +134,7 @@ public final class BackupResource {
 
   private Future<RestResponse> restore(RestRequest request) {
     boolean dryRun = request.query(query -> Boolean.TRUE.equals(query.flag("dry_run")));
-    return env.bus()
-        .request(
+    return bus.request(
             BackupContract.RESTORE_BACKUP,
             new RestoreBackup(request.bytes().toString(ISO_8859_1), dryRun))
         .map(summary ->

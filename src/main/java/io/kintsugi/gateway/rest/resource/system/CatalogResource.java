@@ -123,7 +123,6 @@ public final class CatalogResource {
 
   public static JsonObject toJson(RebuildView rebuild) {
     var counts = new JsonObject(new TreeMap<>(rebuild.counts()));
-    var ended = rebuild.ended();
     return new JsonObject()
         .put("dry_run", rebuild.dryRun())
         .put("phase", rebuild.phase().label())
@@ -142,7 +141,7 @@ public final class CatalogResource {
         .put("caveat", rebuild.caveat())
         .put("counts", counts)
         .put("started", ResponseEnvelope.time(rebuild.started()))
-        .put("ended", ended == null ? null : ResponseEnvelope.time(ended))
+        .put("ended", ResponseEnvelope.timeOrNull(rebuild.ended()))
         .put("error", rebuild.error());
   }
 }

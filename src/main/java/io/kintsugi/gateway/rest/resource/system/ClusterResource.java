@@ -10,7 +10,7 @@ import io.kintsugi.contract.node.ClusterContract.RemoveNode;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseStatus;
 import io.kintsugi.contract.node.DatabaseContract.Replication;
 import io.kintsugi.contract.origin.DrainAction;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
@@ -24,10 +24,10 @@ import java.util.Objects;
 
 /// REST endpoints that list, drain and remove the nodes of a cluster.
 public final class ClusterResource {
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public ClusterResource(RuntimeEnvironment env) {
-    this.env = env;
+  public ClusterResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -38,8 +38,7 @@ public final class ClusterResource {
   }
 
   private Future<RestResponse> list() {
-    return env.bus()
-        .request(ClusterContract.LIST_NODES, new ListNodes())
+    return bus.request(ClusterContract.LIST_NODES, new ListNodes())
         .map(list ->
             RestResponse.data(
                 new JsonObject()
@@ -71,11 +70,7 @@ public final class ClusterResource {
         .put("address", row.address())
         .put("version", row.version())
         .put("compatibility_level", row.level())
-        .put(
-            "certificate_expires_at",
-            row.certificateExpires() == null
-                ? null
-                : ResponseEnvelope.time(row.certificateExpires()))
+        .put("certificate_expires_at", ResponseEnvelope.timeOrNull(row.certificateExpires()))
         .put("started_at", ResponseEnvelope.time(row.started()))
         .put("last_seen_at", ResponseEnvelope.time(row.lastSeen()))
         .put("origins", new JsonArray(node.origins()))
@@ -126,15 +121,14 @@ public final class ClusterResource {
         request.body(body ->
             Objects.requireNonNullElse(
                 body.choice("action", DrainAction.class), DrainAction.START));
-    return env.bus()
-        .request(ClusterContract.DRAIN_NODE, new DrainNode(request.pathParam("name"), action))
+    return bus.request(ClusterContract.DRAIN_NODE, new DrainNode(request.pathParam("name"), action))
         .map(node -> RestResponse.data(toJson(node)));
   }
 
   private Future<RestResponse> remove(RestRequest request) {
     boolean force = request.query(query -> Boolean.TRUE.equals(query.flag("force")));
-    return env.bus()
-        .request(ClusterContract.REMOVE_NODE, new RemoveNode(request.pathParam("name"), force))
+    return bus.request(
+            ClusterContract.REMOVE_NODE, new RemoveNode(request.pathParam("name"), force))
         .map(removed ->
             RestResponse.data(
                 new JsonObject()

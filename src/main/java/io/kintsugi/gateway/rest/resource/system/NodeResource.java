@@ -7,7 +7,7 @@ import io.kintsugi.contract.node.MemberContract.LogLevels;
 import io.kintsugi.contract.node.MemberContract.SetLogLevel;
 import io.kintsugi.contract.object.CacheContract;
 import io.kintsugi.contract.object.CacheContract.GetCache;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
@@ -22,10 +22,10 @@ import java.util.TreeMap;
 /// REST endpoints for this node's verticles, cache statistics and log levels.
 public final class NodeResource {
 
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public NodeResource(RuntimeEnvironment env) {
-    this.env = env;
+  public NodeResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -37,8 +37,7 @@ public final class NodeResource {
   }
 
   private Future<RestResponse> verticles() {
-    return env.bus()
-        .request(MemberContract.GET_NODE, new GetNode())
+    return bus.request(MemberContract.GET_NODE, new GetNode())
         .map(node -> {
           var verticles = new JsonArray();
           for (var verticle : node.verticles()) {
@@ -65,8 +64,7 @@ public final class NodeResource {
   }
 
   private Future<RestResponse> cache() {
-    return env.bus()
-        .request(CacheContract.GET_CACHE, new GetCache())
+    return bus.request(CacheContract.GET_CACHE, new GetCache())
         .map(view ->
             RestResponse.data(
                 new JsonObject()
@@ -82,8 +80,7 @@ public final class NodeResource {
   }
 
   private Future<RestResponse> levels() {
-    return env.bus()
-        .request(MemberContract.GET_LOG_LEVELS, new GetLogLevels())
+    return bus.request(MemberContract.GET_LOG_LEVELS, new GetLogLevels())
         .map(NodeResource::toResponse);
   }
 
@@ -93,14 +90,13 @@ public final class NodeResource {
     for (var request : requested.entrySet()) {
       applied =
           applied.compose(_ ->
-              env.bus()
-                  .request(
+              bus.request(
                       MemberContract.SET_LOG_LEVEL,
                       new SetLogLevel(request.getKey(), request.getValue()))
                   .mapEmpty());
     }
     return applied
-        .compose(_ -> env.bus().request(MemberContract.GET_LOG_LEVELS, new GetLogLevels()))
+        .compose(_ -> bus.request(MemberContract.GET_LOG_LEVELS, new GetLogLevels()))
         .map(NodeResource::toResponse);
   }
 

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.config.S3ProtocolConfig;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
@@ -92,8 +91,7 @@ public final class S3EndpointResource {
   private JsonObject describe(HttpServerRequest request) {
     var guess = guess(request);
     if (guess == null) {
-      throw KintsugiException.of(
-          FailureCode.NOT_FOUND, "This node does not serve S3. Ask a node that does.");
+      throw KintsugiException.notFound("This node does not serve S3. Ask a node that does.");
     }
     return new JsonObject()
         .put("url", guess.url())

@@ -6,7 +6,7 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.StartSystem;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.StopSystem;
 import io.kintsugi.contract.model.scan.ScanMode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.RestRequest;
@@ -27,10 +27,10 @@ public final class SystemResource {
           "default_scan_mode", "scanner.default_scan_mode",
           "default_scan_interval", "scanner.scan_interval");
 
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public SystemResource(RuntimeEnvironment env) {
-    this.env = env;
+  public SystemResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -41,8 +41,7 @@ public final class SystemResource {
 
   private Future<RestResponse> start(RestRequest httpRequest) {
     var request = httpRequest.body(SystemResource::readStart);
-    return env.bus()
-        .request(RuntimeSettingsContract.START_SYSTEM, request)
+    return bus.request(RuntimeSettingsContract.START_SYSTEM, request)
         .recover(cause -> Future.failedFuture(withRequestFieldNames(KintsugiException.from(cause))))
         .map(SystemResource::toResponse);
   }
@@ -82,8 +81,7 @@ public final class SystemResource {
   }
 
   private Future<RestResponse> stop() {
-    return env.bus()
-        .request(RuntimeSettingsContract.STOP_SYSTEM, new StopSystem())
+    return bus.request(RuntimeSettingsContract.STOP_SYSTEM, new StopSystem())
         .map(SystemResource::toResponse);
   }
 

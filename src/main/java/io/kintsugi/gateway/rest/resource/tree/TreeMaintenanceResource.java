@@ -18,7 +18,7 @@ import io.kintsugi.contract.tree.TreeMaintenanceContract.MirrorProgress;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.Verification;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.VerifyTree;
-import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.JsonNumbers;
@@ -40,10 +40,10 @@ public final class TreeMaintenanceResource {
 
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
 
-  private final RuntimeEnvironment env;
+  private final MessageBus bus;
 
-  public TreeMaintenanceResource(RuntimeEnvironment env) {
-    this.env = env;
+  public TreeMaintenanceResource(MessageBus bus) {
+    this.bus = bus;
   }
 
   public List<RestRoute> routes() {
@@ -56,15 +56,13 @@ public final class TreeMaintenanceResource {
 
   private Future<RestResponse> cancel(RestRequest httpRequest) {
     var name = httpRequest.bucket();
-    return env.bus()
-        .request(TreeMaintenanceContract.CANCEL_VERIFICATION, new CancelVerification(name))
+    return bus.request(TreeMaintenanceContract.CANCEL_VERIFICATION, new CancelVerification(name))
         .map(maintenance -> RestResponse.data(toJson(name, maintenance)));
   }
 
   private Future<RestResponse> durability() {
-    var trees = env.bus().request(TreeContract.LIST_TREES, new ListTrees());
-    var origins =
-        env.bus().request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
+    var trees = bus.request(TreeContract.LIST_TREES, new ListTrees());
+    var origins = bus.request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
     return Future.all(trees, origins)
         .compose(_ ->
             Future.all(
@@ -75,23 +73,21 @@ public final class TreeMaintenanceResource {
   }
 
   private Future<JsonObject> durabilityOf(Tree tree, List<OriginState> origins) {
-    return env.bus()
-        .request(
+    return bus.request(
             TreeMaintenanceContract.GET_MAINTENANCE_STATUS, new GetMaintenanceStatus(tree.name()))
         .map(maintenance -> TreeDurabilityJson.of(tree, maintenance, origins));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
     var name = httpRequest.bucket();
-    return env.bus()
-        .request(TreeMaintenanceContract.GET_MAINTENANCE_STATUS, new GetMaintenanceStatus(name))
+    return bus.request(
+            TreeMaintenanceContract.GET_MAINTENANCE_STATUS, new GetMaintenanceStatus(name))
         .map(maintenance -> RestResponse.data(toJson(name, maintenance)));
   }
 
   private Future<RestResponse> verify(RestRequest httpRequest) {
     var name = httpRequest.bucket();
-    return env.bus()
-        .request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree(name))
+    return bus.request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree(name))
         .map(maintenance -> RestResponse.data(toJson(name, maintenance)));
   }
 

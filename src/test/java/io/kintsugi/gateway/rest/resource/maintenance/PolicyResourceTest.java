@@ -36,7 +36,16 @@ class PolicyResourceTest extends RestFixture {
     assertThat(stubs.lastRequest(RuntimeSettingsContract.CHANGE_SCAN_POLICY))
         .isEqualTo(
             new RuntimeSettingsContract.ChangeScanPolicy(
-                2L, null, 43_200_000L, 0.1, 100L, 4, true, List.of("critical-data", "user-data")));
+                2L,
+                null,
+                43_200_000L,
+                0.1,
+                100L,
+                4,
+                true,
+                List.of("critical-data", "user-data"),
+                null,
+                null));
   }
 
   @Test

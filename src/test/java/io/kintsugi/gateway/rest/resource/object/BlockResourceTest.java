@@ -290,7 +290,7 @@ class BlockResourceTest extends RestFixture {
               0,
               locations);
       return Future.succeededFuture(
-          new ObjectEntry(".blocks", key, "ab".repeat(16), info(bytes), List.of(segment)));
+          new ObjectEntry(".blocks", key, "ab".repeat(16), info(bytes), List.of(segment), null));
     }
 
     private static ObjectInfo info(Buffer bytes) {
@@ -339,7 +339,7 @@ class BlockResourceTest extends RestFixture {
       var page =
           all.entrySet().stream()
               .limit(request.max())
-              .map(e -> new ListedObject(e.getKey(), "ab".repeat(16), 1, "e", AT))
+              .map(e -> new ListedObject(e.getKey(), "ab".repeat(16), 1, "e", AT, null, null))
               .toList();
       return Future.succeededFuture(
           new CatalogContract.ObjectPage(
@@ -351,7 +351,7 @@ class BlockResourceTest extends RestFixture {
       boolean existed = objects.remove(key) != null;
       return Future.succeededFuture(
           new CatalogContract.DeleteResult(
-              List.of(new CatalogContract.DeletedKey(key, existed, null))));
+              List.of(new CatalogContract.DeletedKey(key, existed, null, null, null))));
     }
   }
 }

@@ -166,7 +166,17 @@ class SystemResourceTest extends RestFixture {
     var metrics = new VerticleState("metrics", "", 1, "", false, "failed", "failed to start");
     stubs.respondWith(
         MemberContract.GET_NODE,
-        new NodeInfo("node-1", "1", Instant.EPOCH, true, false, List.of(metrics), Map.of()));
+        new NodeInfo(
+            "node-1",
+            "1",
+            Instant.EPOCH,
+            true,
+            false,
+            List.of(metrics),
+            Map.of(),
+            null,
+            null,
+            List.of()));
     stubs.fail(MetricsContract.SCRAPE, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
     assertThat(client.get("/metrics").response().body())
         .contains("kintsugi_service_up{service=\"metrics\"} 0");
@@ -342,7 +352,8 @@ class SystemResourceTest extends RestFixture {
             .toList();
     stubs.respondWith(
         MemberContract.GET_NODE,
-        new NodeInfo("node-1", "1", Instant.EPOCH, true, false, verticles, Map.of()));
+        new NodeInfo(
+            "node-1", "1", Instant.EPOCH, true, false, verticles, Map.of(), null, null, List.of()));
   }
 
   @Test
