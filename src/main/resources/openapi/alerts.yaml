@@ -259,7 +259,7 @@ paths:
         - {name: points, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 120}}
         - name: rate
           in: query
-          description: Returns a counter's increase per second
+          description: Returns a counter's increase per second instead of per step
           schema: {type: boolean, default: false}
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/SeriesList"}}

@@ -49,8 +49,8 @@ public final class MetricsContract {
       new RpcMethod<>(
           "metrics.call.list-metric-names.v1", ListMetricNames.class, MetricNames.class);
 
-  /// Returns the history of any exported metric, for charts. Fails with INVALID_REQUEST for a
-  /// period or point count out of range.
+  /// Returns each series of a user metric, or of a metric of this node. Fails with VALIDATION_ERROR
+  /// for a period out of range, and with INVALID_REQUEST for the rate of a built-in gauge.
   public static final RpcMethod<QuerySeries, SeriesList> QUERY_SERIES =
       new RpcMethod<>("metrics.call.query-series.v1", QuerySeries.class, SeriesList.class);
 
@@ -131,8 +131,9 @@ public final class MetricsContract {
   /// @param metric a Prometheus name, with or without the `kintsugi_` prefix
   /// @param labels labels that a series must all have
   /// @param periodMillis at most 400 days
-  /// @param maxPoints 1 to 1,000; adjacent samples are averaged to fit
-  /// @param rate whether to return a counter's increase per second instead of its value
+  /// @param maxPoints 1 to 1,000; the steps are chosen to fit
+  /// @param rate whether to return a counter's increase per second. Otherwise a built-in counter has
+  ///     its increase per step
   public record QuerySeries(
       String metric, Map<String, String> labels, long periodMillis, int maxPoints, boolean rate) {
     public QuerySeries {
@@ -142,8 +143,15 @@ public final class MetricsContract {
 
   /// At most 100 series; `truncated` tells whether more matched.
   public record SeriesList(List<Series> series, boolean truncated) {
+    private static final int MAX_SERIES = 100;
+
     public SeriesList {
       series = List.copyOf(series);
+    }
+
+    /// Cuts the series off at the limit.
+    public static SeriesList of(List<Series> all, boolean partial) {
+      return new SeriesList(all.stream().limit(MAX_SERIES).toList(), partial || all.size() > MAX_SERIES);
     }
   }
 

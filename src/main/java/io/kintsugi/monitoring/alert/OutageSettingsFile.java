@@ -59,7 +59,7 @@ final class OutageSettingsFile {
       AlertRule catalogFenced,
       List<CachedChannel> channels,
       List<Silence> silences,
-      @Nullable List<ReportedOutage> outages) {}
+      List<ReportedOutage> outages) {}
 
   private final Vertx vertx;
   private final Path file;
@@ -88,7 +88,7 @@ final class OutageSettingsFile {
               cached.catalogFenced(),
               cached.channels().stream().map(CachedChannel::toChannel).toList(),
               cached.silences());
-      return new Content(settings, requireNonNullElse(cached.outages(), List.of()));
+      return new Content(settings, cached.outages());
     } catch (IOException | RuntimeException e) {
       // The message of a decoding error may quote a secret.
       LOG.warn(

@@ -19,6 +19,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.LongPredicate;
@@ -38,6 +39,13 @@ final class HistoryCombiner {
 
   /// The longest that the newest step waits for a node that answers but no longer takes samples.
   private static final long MAX_LAG_MILLIS = 120_000;
+
+  /// Every node reports the cluster's total of these counters, so they must not be added up.
+  private static final Set<String> CLUSTER_WIDE =
+      Set.of(
+          MetricDefinition.HEALS_COMPLETED.metricName(),
+          MetricDefinition.HEALS_FAILED.metricName(),
+          MetricDefinition.COLLECTED_BYTES.metricName());
 
   private record Key(String metric, Map<String, String> labels) {}
 
@@ -199,8 +207,8 @@ final class HistoryCombiner {
     };
   }
 
-  private static double addNodes(String counter, DoubleStream values) {
-    return StoredHistory.isClusterWide(counter) ? values.max().orElse(0) : values.sum();
+  static double addNodes(String counter, DoubleStream values) {
+    return CLUSTER_WIDE.contains(counter) ? values.max().orElse(0) : values.sum();
   }
 
   /// A node that ran for a part of the step served nothing in the rest, unless that is yet to come.

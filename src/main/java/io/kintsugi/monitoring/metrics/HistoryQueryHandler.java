@@ -34,6 +34,7 @@ import java.util.stream.Stream;
 /// Analytics has the past, including that of nodes that are down. The nodes have their latest hour
 /// in finer steps, including what an idle node has not stored yet, so a query causes no writes.
 final class HistoryQueryHandler {
+  private static final Duration MAX_PERIOD = Duration.ofDays(400);
   private static final long TIMEOUT_MILLIS = 15_000;
   private static final List<Integer> STEP_SECONDS =
       List.of(10, 30, 120, 300, 600, 1_800, 3_600, 10_800, 21_600, 43_200, 86_400);
@@ -69,19 +70,27 @@ final class HistoryQueryHandler {
     env.bus().handle(MetricHistoryContract.READ_RECENT_HISTORY, this::readRecent);
   }
 
+  /// Throws VALIDATION_ERROR unless analytics may hold a period of this length.
+  static void requireValidPeriod(long periodMillis) {
+    if (periodMillis < 1 || periodMillis > MAX_PERIOD.toMillis()) {
+      var problem = "must be from 1ms to 400d, the metrics retention period";
+      throw KintsugiException.of(FailureCode.VALIDATION_ERROR, "period " + problem, "period", problem);
+    }
+  }
+
   private Future<RecentHistory> readRecent(RecentHistoryQuery query) {
     var table = new StepTable(query.steps());
     query.groupings().forEach(one -> store.summarize(one, query.steps().fromMillis(), table));
     return Future.succeededFuture(new RecentHistory(env.node(), store.fineSpan(), table.toList()));
   }
 
-  private Future<HistoryResult> query(HistoryQuery query) {
+  Future<HistoryResult> query(HistoryQuery query) {
     var steps = stepsOf(query, env.clock().millis());
     var groupings = groupingsOf(query);
     var recent = askNodes(query, new RecentHistoryQuery(groupings, steps));
     var stored = Future.all(groupings.stream().map(one -> readStored(query, one, steps)).toList());
-    return Future.all(recent, stored)
-        .compose(_ -> env.compute(() -> combine(query, steps, stored.list(), recent.result())));
+    return Future.all(Future.join(recent).otherwiseEmpty(), stored)
+        .compose(_ -> env.compute(() -> combine(query, steps, stored.list(), recent)));
   }
 
   /// Chooses the shortest round step with which the range has at most the requested points, apart
@@ -139,10 +148,8 @@ final class HistoryQueryHandler {
     }
   }
 
-  /// Omits the nodes that do not answer.
-  private Future<List<RecentHistory>> askNodes(HistoryQuery query, RecentHistoryQuery request) {
-    var responses =
-        Stream.concat(Stream.of(env.node()), env.bus().reachablePeers().stream())
+  private List<Future<RecentHistory>> askNodes(HistoryQuery query, RecentHistoryQuery request) {
+ return Stream.concat(Stream.of(env.node()), env.bus().reachablePeers().stream())
             .filter(node -> node.equals(query.labels().getOrDefault(INSTANCE_TAG, node)))
             .map(node ->
                 node.equals(env.node())
@@ -150,11 +157,7 @@ final class HistoryQueryHandler {
                     : env.bus()
                         .request(MetricHistoryContract.READ_RECENT_HISTORY.onNode(node), request))
             .toList();
-    return Future.join(responses)
-        .transform(_ ->
-            Future.succeededFuture(
-                responses.stream().filter(Future::succeeded).map(Future::result).toList()));
-  }
+    }
 
   private boolean isFine(TimeSteps steps) {
     return steps.stepMillis() < 2 * intervalMillis;
@@ -173,7 +176,8 @@ final class HistoryQueryHandler {
             steps.fromMillis(),
             steps.toMillis() + (isFine(steps) ? intervalMillis : 0),
             tags);
-    var groupBy = Stream.concat(grouping.groupBy().stream(), Stream.of(INSTANCE_TAG)).toList();
+    var groupBy = grouping.groupBy().equals(AggregateQuery.EACH_SERIES) ? AggregateQuery.EACH_SERIES
+ : Stream.concat(grouping.groupBy().stream(), Stream.of(INSTANCE_TAG)).toList();
     long window = isFine(steps) ? FINE_WINDOW_MILLIS : steps.stepMillis();
     return aggregate(new AggregateQuery(filter, groupBy, window, window, false))
         .map(result -> new Stored(grouping, result.aggregates().groups(), !result.partial()))
@@ -195,14 +199,15 @@ final class HistoryQueryHandler {
   }
 
   private HistoryResult combine(
-      HistoryQuery query, TimeSteps steps, List<Stored> stored, List<RecentHistory> recent) {
+      HistoryQuery query, TimeSteps steps, List<Stored> stored, List<Future<RecentHistory>> nodes) {
+ var recent = nodes.stream().filter(Future::succeeded).map(Future::result).toList();
     // Metrics lie in different partitions. A counter that could not be read must not look idle.
     boolean usable =
         !query.statistic().readsCounters()
             || stored.stream().noneMatch(one -> !one.complete() && one.groups().isEmpty());
     var byNode = usable ? summarizeByNode(stored, steps) : Map.<String, List<StepSeries>>of();
     return new HistoryCombiner(query, steps, byNode, recent)
-        .combine(stored.stream().allMatch(Stored::complete));
+        .combine(recent.size() == nodes.size() && stored.stream().allMatch(Stored::complete));
   }
 
   private Map<String, List<StepSeries>> summarizeByNode(List<Stored> stored, TimeSteps steps) {

@@ -74,7 +74,7 @@ final class HistoryRecorder {
       if (previous == null) {
         previous = startsAtZero(key.name()) ? 0 : sample.value();
       }
-      double increase = MetricsHistory.delta(previous, sample.value());
+      double increase = SeriesStore.delta(previous, sample.value());
       // Most buckets are empty most of the time, and those of an idle node always.
       if (increase > 0 || !key.name().equals(LatencyHistogram.COUNTER)) {
         current.merge(key, increase, Double::sum);
@@ -98,7 +98,7 @@ final class HistoryRecorder {
     var key = new SeriesKey(counter.metricName(), counter.labels());
     return current.getOrDefault(key, 0.0)
         + heldSums.getOrDefault(key, 0.0)
-        + MetricsHistory.delta(counterTotals.getOrDefault(key, currentValue), currentValue);
+        + SeriesStore.delta(counterTotals.getOrDefault(key, currentValue), currentValue);
   }
 
   /// Sends what was recorded, and again the latest batches that failed. Fails if any is not stored.

@@ -109,7 +109,7 @@ enum MetricDefinition {
 
   static final String PREFIX = "kintsugi_";
 
-  private static final Map<MetricDefinition, Integer> SLOTS = slots();
+  
 
   private final String metricName;
   private final String alias;
@@ -137,19 +137,6 @@ enum MetricDefinition {
     this.severity = severity;
   }
 
-  private static Map<MetricDefinition, Integer> slots() {
-    var slots = new EnumMap<MetricDefinition, Integer>(MetricDefinition.class);
-    for (var definition : values()) {
-      slots.put(definition, slots.size());
-    }
-    return slots;
-  }
-
-  /// Returns this metric's index in a sample array.
-  int slot() {
-    return SLOTS.getOrDefault(this, 0);
-  }
-
   /// Returns the name used in REST responses; Prometheus adds [#PREFIX].
   String metricName() {
     return metricName;
@@ -173,7 +160,7 @@ enum MetricDefinition {
 
   /// Finds the series with this name or alias. The prefix is optional.
   static Optional<List<MetricDefinition>> findByName(String name) {
-    var unprefixed = name.startsWith(PREFIX) ? name.substring(PREFIX.length()) : name;
+    var unprefixed = HistoryRecorder.withoutPrefix(name);
     var matches =
         Arrays.stream(values())
             .filter(definition ->

@@ -77,7 +77,7 @@ final class MetricsCollector {
   private final RuntimeEnvironment env;
   private final IdlePacer pacer;
   private final Duration pollInterval;
-  private final double[] values = new double[MetricDefinition.values().length];
+  private final Map<MetricDefinition, Double> values = new EnumMap<>(MetricDefinition.class);
   private final Map<String, OriginState> origins = new TreeMap<>();
   private final TreeMap<String, Integer> consecutiveFailures = new TreeMap<>();
 
@@ -101,7 +101,7 @@ final class MetricsCollector {
     this.env = env;
     this.pollInterval = pollInterval;
     pacer = new IdlePacer(env);
-    Arrays.fill(values, Double.NaN);
+    
     set(MetricDefinition.SCANS_COMPLETED, 0);
     BY_SEVERITY.values().forEach(metric -> set(metric, 0));
   }
@@ -323,12 +323,12 @@ final class MetricsCollector {
     if (currentSource != null) {
       sourceByMetric.put(metric, currentSource);
     }
-    values[metric.slot()] = value;
+    values.put(metric, value);
   }
 
   /// Returns NaN if the value is unknown.
   double get(MetricDefinition metric) {
-    return values[metric.slot()];
+    return values.getOrDefault(metric, Double.NaN);
   }
 
   boolean isKnown(MetricDefinition metric) {
@@ -345,9 +345,7 @@ final class MetricsCollector {
     return isKnown(MetricDefinition.BUCKETS) ? lastBuckets : null;
   }
 
-  double[] sample() {
-    return values.clone();
-  }
+  
 
   List<String> unavailableSources() {
     return consecutiveFailures.entrySet().stream()

@@ -39,14 +39,14 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
           host,
           catalogDirectory,
           /* pollMillis= */ 5_000,
-          /* sampleMillis= */ SAMPLE_MILLIS,
+          /* sampleMillis= */ 10_000,
           /* snapshotMillis= */ 30_000,
           /* historyMillis= */ 60_000);
     }
   }
 
   private static final Logger LOG = LoggerFactory.getLogger(MetricsVerticle.class);
-  private static final long SAMPLE_MILLIS = 10_000;
+  
   private static final long FINAL_FLUSH_SECONDS = 2;
 
   private @Nullable PrometheusExporter exporter;
@@ -58,9 +58,6 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
     var env = createEnvironment();
     var pollInterval = Duration.ofMillis(settings().pollMillis());
     var sampleInterval = Duration.ofMillis(settings().sampleMillis());
-    var history =
-        new MetricsHistory(
-            Math.toIntExact(MetricsHistory.RETENTION.dividedBy(Duration.ofMillis(SAMPLE_MILLIS))));
     var collector = new MetricsCollector(env, pollInterval);
     var conditions = new ConditionCollector(env, collector, pollInterval);
     var prometheus = new PrometheusExporter(vertx, collector, conditions);
@@ -77,7 +74,7 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
     var historyInterval = Duration.ofMillis(settings().historyMillis());
     var recorder = new HistoryRecorder(env);
     historyRecorder = recorder;
-    var stored = new StoredHistory(env, recorder, historyInterval);
+    
     var userMetrics = new UserMetrics(env);
     var pacer = new IdlePacer(env);
     new PeriodicJob(
@@ -93,13 +90,11 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
       env.every(historyInterval.multipliedBy(5), forecast::refresh);
     }
     var store = new SeriesStore();
-    var series = new SeriesRequestHandler(env, conditions, store, stored, userMetrics);
-    new HistoryQueryHandler(env, store, historyInterval).register();
-    var queries =
-        new SystemQueryHandler(
-            query -> stored.query(query, collector.sample(), history),
-            userMetrics,
-            series::builtInNames);
+    var history = new HistoryQueryHandler(env, store, historyInterval);
+    history.register();
+    var series = new SeriesRequestHandler(env, conditions, store, history, userMetrics);
+    var increases = new CounterIncreases(env, collector, store, recorder);
+    var queries = new SystemQueryHandler(env.clock(), collector, increases, userMetrics, series::builtInNames);
     bus.handle(MetricsContract.QUERY_METRICS, queries::query);
     bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
     collector.start();
@@ -111,7 +106,7 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
       collector.pollCatalogFreeSpace(
           () -> vertx.executeBlocking(() -> Files.getFileStore(directory).getUsableSpace()));
     }
-    env.every(sampleInterval, () -> history.add(env.clock().instant(), collector.sample()));
+    
     return bus.registered();
   }
 

@@ -1,15 +1,20 @@
 package io.kintsugi.monitoring.metrics;
 
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
+import io.kintsugi.contract.metrics.MetricHistoryContract.HistoryQuery;
+import io.kintsugi.contract.metrics.MetricHistoryContract.Statistic;
 import io.kintsugi.contract.metrics.MetricsContract;
 import io.kintsugi.contract.metrics.MetricsContract.AggregatedSeries;
 import io.kintsugi.contract.metrics.MetricsContract.MetricNames;
 import io.kintsugi.contract.metrics.MetricsContract.QuerySeries;
+import io.kintsugi.contract.metrics.MetricsContract.Series;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesList;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesSelector;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesValue;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -24,7 +29,7 @@ final class SeriesRequestHandler {
   private final RuntimeEnvironment env;
   private final ConditionCollector conditions;
   private final SeriesStore store;
-  private final StoredHistory stored;
+  private final HistoryQueryHandler history;
   private final UserMetrics userMetrics;
   private boolean full;
 
@@ -32,10 +37,10 @@ final class SeriesRequestHandler {
       RuntimeEnvironment env,
       ConditionCollector conditions,
       SeriesStore store,
-      StoredHistory stored,
+      HistoryQueryHandler history,
       UserMetrics userMetrics) {
     this.store = store;
-    this.stored = stored;
+    this.history = history;
     this.userMetrics = userMetrics;
     this.env = env;
     this.conditions = conditions;
@@ -61,14 +66,27 @@ final class SeriesRequestHandler {
   }
 
   private Future<SeriesList> query(QuerySeries query) {
-    var inMemory = store.query(query, env.clock().millis());
+    HistoryQueryHandler.requireValidPeriod(query.periodMillis());
     // The metric may be newer than the list of names.
     Future<?> refreshed =
         isBuiltIn(query.metric()) || userMetrics.contains(query.metric())
             ? Future.succeededFuture()
             : userMetrics.refreshNames();
     return refreshed.compose(_ ->
-        isUserMetric(query.metric()) ? userMetrics.query(query) : stored.extend(query, inMemory));
+        isUserMetric(query.metric()) ? userMetrics.query(query) : queryBuiltIn(query));
+  }
+
+  private Future<SeriesList> queryBuiltIn(QuerySeries query) {
+    boolean counter = HistoryRecorder.isCounter(HistoryRecorder.withoutPrefix(query.metric()));
+    var labels = new HashMap<>(query.labels());
+    labels.putIfAbsent(HistoryRecorder.INSTANCE_TAG, env.node());
+    long now = env.clock().millis();
+    return history
+        .query(new HistoryQuery(List.of(query.metric()),
+            query.rate() ? Statistic.RATE : counter ? Statistic.INCREASE : Statistic.AVG,
+            labels, AggregateQuery.EACH_SERIES, now - query.periodMillis(), now, query.maxPoints()))
+        .map(result -> result.series().stream().map(one -> new Series(one.labels(), one.points())))
+        .map(series -> SeriesList.of(series.toList(), false));
   }
 
   private Future<List<SeriesValue>> aggregate(SeriesSelector selector) {

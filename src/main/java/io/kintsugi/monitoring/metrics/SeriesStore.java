@@ -12,6 +12,7 @@ import io.kintsugi.contract.metrics.MetricsContract.SeriesValue;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.DoubleSummaryStatistics;
@@ -31,13 +32,12 @@ import org.jspecify.annotations.Nullable;
 @Pure
 final class SeriesStore {
   static final int MAX_SERIES = 10_000;
-  private static final long RETENTION_MILLIS = MetricsHistory.RETENTION.toMillis();
+  static final Duration RETENTION = Duration.ofHours(24);
   private static final int FINE_SLOTS = 360;
   private static final int COARSE_SLOTS = 290;
   private static final int COARSE_STEP = 30;
   private static final long FIRST_SAMPLE_MILLIS = 10_000;
-  private static final int MAX_POINTS = 1_000;
-  static final int MAX_CHART_SERIES = 100;
+  
 
   private static final class StoredSeries {
     final Map<String, String> labels;
@@ -71,7 +71,7 @@ final class SeriesStore {
     times[coarse] = nowMillis;
     seriesCount = 0;
     for (var family : byName.values()) {
-      family.values().removeIf(series -> nowMillis - series.lastSeenMillis > RETENTION_MILLIS);
+      family.values().removeIf(series -> nowMillis - series.lastSeenMillis > RETENTION.toMillis());
       seriesCount += family.size();
       for (var series : family.values()) {
         series.values[fine] = Double.NaN;
@@ -123,12 +123,7 @@ final class SeriesStore {
 
   /// Returns the names of all metrics seen so far, without the prefix.
   List<String> names() {
-    return byName.keySet().stream()
-        .map(name ->
-            name.startsWith(MetricDefinition.PREFIX)
-                ? name.substring(MetricDefinition.PREFIX.length())
-                : name)
-        .toList();
+    return byName.keySet().stream().map(HistoryRecorder::withoutPrefix).toList();
   }
 
   private List<StoredSeries> select(String metric, Map<String, String> labels) {
@@ -210,7 +205,7 @@ final class SeriesStore {
       if (previous < 0) {
         first = slot;
       } else {
-        total += MetricsHistory.delta(series.values[previous], series.values[slot]);
+        total += delta(series.values[previous], series.values[slot]);
       }
       previous = slot;
     }
@@ -220,49 +215,28 @@ final class SeriesStore {
     return perSecond ? total * 1_000 / (times[previous] - times[first]) : total;
   }
 
-  SeriesList query(QuerySeries query, long nowMillis) {
-    if (query.periodMillis() < 1 || query.periodMillis() > StoredHistory.RETENTION.toMillis()) {
-      throw invalid("period", "must be from 1ms to 400d");
+  /// Returns the increase of a counter from the last sample before `startMillis`, or else from its
+  /// first sample, up to its current value.
+  double increaseSince(MetricDefinition counter, long startMillis, double currentValue) {
+    double total = 0;
+    for (var series : select(counter.metricName(), counter.labels())) {
+      double later = currentValue;
+      int[] slots = slotsSince(startMillis, true);
+      for (int i = slots.length - 1; i >= 0; i--) {
+        double earlier = series.values[slots[i]];
+        if (!Double.isNaN(earlier)) {
+          total += delta(earlier, later);
+          later = earlier;
+        }
+      }
     }
-    if (query.maxPoints() < 1 || query.maxPoints() > MAX_POINTS) {
-      throw invalid("points", "must be from 1 to " + MAX_POINTS);
-    }
-    int[] slots = slotsSince(nowMillis - query.periodMillis(), query.rate());
-    var selected = select(query.metric(), query.labels());
-    return new SeriesList(
-        selected.stream()
-            .limit(MAX_CHART_SERIES)
-            .map(series -> new Series(series.labels, points(series, slots, query, nowMillis)))
-            .toList(),
-        selected.size() > MAX_CHART_SERIES);
+    return total;
   }
 
-  /// Divides the period into equal steps and returns the mean of each at its last sample's time.
-  private List<SeriesPoint> points(
-      StoredSeries series, int[] slots, QuerySeries query, long nowMillis) {
-    long stepMillis = Math.ceilDiv(query.periodMillis(), query.maxPoints());
-    var points = new ArrayList<SeriesPoint>();
-    long currentStep = -1;
-    var statistics = new DoubleSummaryStatistics();
-    for (int i = query.rate() ? 1 : 0; i < slots.length; i++) {
-      double value =
-          query.rate()
-              ? increase(series, new int[] {slots[i - 1], slots[i]}, true)
-              : series.values[slots[i]];
-      if (!Double.isFinite(value)) {
-        continue;
-      }
-      long step = Math.max(0, nowMillis - times[slots[i]]) / stepMillis;
-      if (step == currentStep) {
-        points.removeLast();
-      } else {
-        currentStep = step;
-        statistics = new DoubleSummaryStatistics();
-      }
-      statistics.accept(value);
-      points.add(new SeriesPoint(times[slots[i]], statistics.getAverage()));
-    }
-    return points;
+  /// Returns the increase between two values of a counter. As in Prometheus, a decrease is treated
+  /// as a reset to zero.
+  static double delta(double previous, double current) {
+    return current >= previous ? current - previous : current;
   }
 
   /// Returns the period that the fine samples cover, or null if there are none.
@@ -293,14 +267,10 @@ final class SeriesStore {
         if ((i > 0 || first) && !(counter && Double.isNaN(previous))) {
           long toMillis = times[slots[i]];
           long fromMillis = first ? toMillis - FIRST_SAMPLE_MILLIS : times[slots[i - 1]];
-          row.add(fromMillis, toMillis, counter ? MetricsHistory.delta(previous, value) : value);
+          row.add(fromMillis, toMillis, counter ? delta(previous, value) : value);
         }
         previous = value;
       }
     }
-  }
-
-  private static KintsugiException invalid(String field, String problem) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, field + " " + problem, field, problem);
   }
 }

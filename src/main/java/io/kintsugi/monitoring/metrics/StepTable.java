@@ -1,5 +1,6 @@
 package io.kintsugi.monitoring.metrics;
 
+import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.metrics.MetricHistoryContract.SeriesGrouping;
 import io.kintsugi.contract.metrics.MetricHistoryContract.StepSeries;
 import io.kintsugi.contract.metrics.MetricHistoryContract.StepSummary;
@@ -56,7 +57,11 @@ final class StepTable {
 
   private Map<Long, StepSummary> summariesOf(SeriesGrouping grouping, Map<String, String> labels) {
     var kept = new HashMap<>(labels);
-    kept.keySet().retainAll(grouping.groupBy());
+    if (grouping.groupBy().equals(AggregateQuery.EACH_SERIES)) {
+      kept.remove(HistoryRecorder.INSTANCE_TAG);
+    } else {
+      kept.keySet().retainAll(grouping.groupBy());
+    }
     return series.computeIfAbsent(new Key(grouping.metric(), kept), _ -> new HashMap<>());
   }
 

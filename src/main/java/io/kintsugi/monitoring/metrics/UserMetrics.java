@@ -105,12 +105,10 @@ final class UserMetrics {
     return request(query.metric(), query.labels(), query.periodMillis(), query.maxPoints())
         .map(result -> {
           var groups = result.aggregates().groups();
-          return new SeriesList(
-              groups.stream()
-                  .limit(SeriesStore.MAX_CHART_SERIES)
+          return SeriesList.of(groups.stream()
                   .map(group -> new Series(group.labels(), points(group.windows(), query.rate())))
                   .toList(),
-              result.partial() || groups.size() > SeriesStore.MAX_CHART_SERIES);
+              result.partial());
         });
   }
 
@@ -163,7 +161,7 @@ final class UserMetrics {
     double total = windows.size() < 2 ? Double.NaN : 0;
     for (int i = 1; i < windows.size(); i++) {
       total +=
-          MetricsHistory.delta(windows.get(i - 1).summary().max(), windows.get(i).summary().max());
+          SeriesStore.delta(windows.get(i - 1).summary().max(), windows.get(i).summary().max());
     }
     return total;
   }

@@ -35,7 +35,10 @@ import io.kintsugi.contract.metrics.MetricsContract.AggregateSeries;
 import io.kintsugi.contract.metrics.MetricsContract.GetSnapshot;
 import io.kintsugi.contract.metrics.MetricsContract.MetricValue;
 import io.kintsugi.contract.metrics.MetricsContract.QueryMetrics;
+import io.kintsugi.contract.metrics.MetricsContract.QuerySeries;
 import io.kintsugi.contract.metrics.MetricsContract.Scrape;
+import io.kintsugi.contract.metrics.MetricsContract.Series;
+import io.kintsugi.contract.metrics.MetricsContract.SeriesPoint;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesSelector;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesValue;
 import io.kintsugi.contract.metrics.MetricsContract.Usage;
@@ -635,8 +638,8 @@ class MetricsVerticleTest {
       assertThat(value(name)).isEqualTo(117.5);
     }
     var all =
-        bus.request(MetricsContract.QUERY_METRICS, new QueryMetrics(1_000, List.of())).await();
-    assertThat(all.end().toEpochMilli() - all.start().toEpochMilli()).isEqualTo(1_000);
+        bus.request(MetricsContract.QUERY_METRICS, new QueryMetrics(1, List.of())).await();
+    assertThat(all.end().toEpochMilli() - all.start().toEpochMilli()).isEqualTo(1);
     assertThat(all.metrics().stream().map(MetricValue::name))
         .contains("objects_total", "heal_success_rate", "origins_free_bytes");
   }
@@ -683,6 +686,46 @@ class MetricsVerticleTest {
     healOne();
     assertThat(pollUntil(() -> value("heals_completed"), v -> v == before + 3))
         .isEqualTo(before + 3);
+  }
+
+  @Test
+  @DisplayName("A11: past successes do not hide recent failures")
+  void successRateCoversOnlyThePeriod() {
+    registerFakeSources();
+    deploy();
+    assertThat(aggregate("heals_completed_total")).isEqualTo(49);
+
+    queue = new HealQueueStats(0, 0, 0, 0, 50, 4);
+
+    assertThat(pollUntil(() -> value("heal_success_rate"), rate -> rate < 1)).isEqualTo(0.25);
+  }
+
+  @Test
+  void countersClaimOnlyTheTimeInMemoryWhileAnalyticsFails() {
+    bus.handle(
+        AnalyticsContract.AGGREGATE,
+        _ -> Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "no response")));
+    var beforeStart = Instant.now().minusSeconds(1);
+    deploy();
+
+    var query = new QueryMetrics(3_600_000, List.of("scans_completed"));
+
+    assertThat(bus.request(MetricsContract.QUERY_METRICS, query).await().start()).isAfter(beforeStart);
+  }
+
+  @Test
+  void seriesQueryKeepsLabelsAndGivesCountersAsIncreases() {
+    deploy();
+    bus.publish(
+        MetricsContract.USAGE_COUNTED,
+        new Usage("s3", Map.of("requests_total{method=\"GET\"}", 6L, "requests_total{method=\"PUT\"}", 2L)));
+    var query = new QuerySeries("s3_requests_total", Map.of(), 3_600_000, 12, false);
+
+    var series =
+        pollUntil(() -> bus.request(MetricsContract.QUERY_SERIES, query).await().series(), found -> found.size() == 2);
+
+    assertThat(series).extracting(Series::labels).containsExactly(Map.of("method", "GET"), Map.of("method", "PUT"));
+    assertThat(series.getFirst().points().stream().mapToDouble(SeriesPoint::value).sum()).isBetween(5.99, 6.01);
   }
 
   @Test

@@ -10,6 +10,7 @@ import io.kintsugi.contract.metrics.MetricsContract.SeriesValue;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 class SeriesStoreTest {
@@ -73,17 +74,7 @@ class SeriesStoreTest {
     }
     assertThat(value(Aggregation.INCREASE, 86_400_000)).isBetween(8_640.0, 8_670.0);
     assertThat(value(Aggregation.RATE, 86_400_000)).isEqualTo(0.1);
-    var points =
-        store
-            .query(new QuerySeries("x", Map.of(), 86_400_000, 24, true), nowMillis)
-            .series()
-            .getFirst()
-            .points();
-    assertThat(points)
-        .hasSize(24)
-        .allSatisfy(point -> assertThat(point.value()).isBetween(0.0999, 0.1001));
-    assertThat(points).extracting(SeriesPoint::epochMillis).isSorted().endsWith(nowMillis);
-  }
+    }
 
   @Test
   void dropsSeriesBeyondLimitUntilOldOnesExpire() {
@@ -103,5 +94,33 @@ class SeriesStoreTest {
     record(2, 2);
     assertThat(value(Aggregation.MAX, 30_000)).isEqualTo(2);
     assertThat(aggregate(Aggregation.MAX, 30_000).getFirst().partial()).isFalse();
+  }
+
+  @Test
+  void increaseCoversOnlyThePeriodAndEndsWithTheCurrentValue() {
+    assertThat(healsSince(0, 7)).isZero();
+    recordHeals(0, 100, 200, 300, 400);
+
+    assertThat(healsSince(35_000, 410)).isEqualTo(210);
+    assertThat(healsSince(100_000, 410)).isEqualTo(10);
+  }
+
+  @Test
+  @DisplayName("A11: neither a reset nor a gap in the samples affects the increase")
+  void increaseSkipsResetsAndGaps() {
+    recordHeals(100, 120, Double.NaN, 123, 5);
+
+    assertThat(healsSince(0, 8)).isEqualTo(20 + 3 + 5 + 3);
+  }
+
+  private void recordHeals(double... values) {
+    for (double value : values) {
+      nowMillis += STEP_MILLIS;
+      store.add(nowMillis, ExpositionParser.parse("kintsugi_heals_completed_total " + value));
+    }
+  }
+
+  private double healsSince(long startMillis, double currentValue) {
+    return store.increaseSince(MetricDefinition.HEALS_COMPLETED, startMillis, currentValue);
   }
 }

@@ -3,6 +3,7 @@ package io.kintsugi.monitoring.alert.rule;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.ValidationErrors;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -10,7 +11,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Collects the invalid fields of a request, named as in the REST API.
+/// Adds the checks of names, texts and labels in alerting requests to [ValidationErrors].
 @Pure
 public final class FieldErrors {
   private static final Pattern NAME = Pattern.compile("[A-Za-z][A-Za-z0-9_-]{0,63}");
@@ -18,12 +19,10 @@ public final class FieldErrors {
   private static final int MAX_LABELS = 16;
   private static final int MAX_LABEL_LENGTH = 256;
 
-  private final Map<String, String> problems = new LinkedHashMap<>();
+  private final ValidationErrors errors = new ValidationErrors();
 
   public void check(boolean valid, String field, String problem) {
-    if (!valid) {
-      problems.putIfAbsent(field, problem);
-    }
+    errors.check(valid, field, problem);
   }
 
   public static boolean isName(String name) {
@@ -63,13 +62,6 @@ public final class FieldErrors {
 
   /// Throws INVALID_REQUEST for one invalid field and VALIDATION_ERROR for several.
   public void throwIfAny() {
-    if (!problems.isEmpty()) {
-      throw new KintsugiException(
-          problems.size() == 1 ? FailureCode.INVALID_REQUEST : FailureCode.VALIDATION_ERROR,
-          problems.entrySet().stream()
-              .map(problem -> problem.getKey() + " " + problem.getValue())
-              .collect(Collectors.joining("; ")),
-          problems);
-    }
+    errors.throwIfAny();
   }
 }
