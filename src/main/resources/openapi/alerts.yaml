@@ -575,7 +575,7 @@ components:
                  description: "Pairs of a step's start and value; a step without data has none"}
               overall: {type: number, description: The statistic over all steps}
             required: [metric, labels, points, overall]
-        complete: {type: boolean, description: False if analytics is unavailable or may lack samples}
+        complete: {type: boolean, description: "False if a node or analytics did not answer, or samples may be missing"}
       required: [from, to, step_millis, observed, series, complete]
 
     MetricNames:

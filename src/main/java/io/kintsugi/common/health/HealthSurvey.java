@@ -1,5 +1,7 @@
 package io.kintsugi.common.health;
 
+import io.kintsugi.contract.catalog.CatalogDirectoryContract;
+import io.kintsugi.contract.catalog.CatalogDirectoryContract.ListUnconfiguredOrigins;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
@@ -137,7 +139,7 @@ public final class HealthSurvey {
                                     gauges.result().value(), database.result().value()))
                             .withWarning(lowSpaceWarning(gauges.result().value()))));
     var files = tryRequest(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
-    var unconfigured = UnconfiguredOriginLookup.list(env);
+    var unconfigured = tryRequest(CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, new ListUnconfiguredOrigins());
     var writeRejection = findWriteRejection();
     var origins =
         checkCritical(
@@ -147,14 +149,23 @@ public final class HealthSurvey {
                 list -> ComponentHealth.origins(list.origins(), env.clock().instant()))
             .compose(
                 shards -> files.map(fileOrigins -> shards.withFileOrigins(fileOrigins.value())))
-            .compose(component -> unconfigured.map(component::withUnconfiguredOrigins))
+            .compose(component -> Future.all(unconfigured, catalog).map(_ -> {
+                  var found = unconfigured.result().value();
+                  return found == null
+                      ? component.withWarning(unknownWarning("the list of unconfigured origins", catalog.result()))
+                      : component.withUnconfiguredOrigins(found.origins());
+                }))
             .compose(
-                component -> writeRejection.map(reason -> component.withWarning(reason.value())));
+                component -> writeRejection.map(reason -> component.withWarning(reason.value()))
+   .otherwise(_ -> component.withWarning(unknownWarning("whether the pool accepts writes", component))));
     var node = tryRequest(MemberContract.GET_NODE, new GetNode());
     var policies = tryRequest(RuntimeSettingsContract.GET_POLICIES, new GetPolicies());
     var survey = ServiceSurvey.listAll(env);
-    var missingNodes = listMissingNodes();
-    var services = checkServices(survey, missingNodes, policies);
+    var listedNodes = listMissingNodes();
+    var missingNodes = listedNodes.otherwise(List.of());
+    var services = checkServices(survey, missingNodes, policies)
+        .compose(component -> catalog.map(source ->
+            component.withWarning(listedNodes.failed() ? unknownWarning("the list of nodes", source) : null)));
     var verdict =
         env.bus().isClustered()
             ? tryRequest(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss())
@@ -227,8 +238,12 @@ public final class HealthSurvey {
     var request = new PlacementRequest(1, List.of(), null, 0, 0, null, null);
     return env.bus()
         .request(OriginRegistryContract.EXPLAIN_PLACEMENT, request, TIMEOUT_MILLIS)
-        .map(explanation -> new OptionalResponse<String>(explanation.rejectionReason()))
-        .otherwise(new OptionalResponse<String>(null));
+        .map(explanation -> new OptionalResponse<String>(explanation.rejectionReason()));
+  }
+
+  /// Reports a check that has failed, unless its source is down, which says more.
+  private static @Nullable String unknownWarning(String subject, ComponentHealth source) {
+    return source.condition() == ComponentHealth.Condition.UNHEALTHY ? null : subject + " is unknown";
   }
 
   /// Returns whether a component is silent because no node is configured to run it. That is only
@@ -260,7 +275,7 @@ public final class HealthSurvey {
         });
   }
 
-  /// Returns no nodes while the catalog is down, which its own component reports.
+  
   private Future<List<String>> listMissingNodes() {
     if (!env.bus().isClustered()) {
       return Future.succeededFuture(List.of());
@@ -274,8 +289,7 @@ public final class HealthSurvey {
                 .map(NodeRow::name)
                 .filter(
                     name -> !name.equals(env.node()) && !env.bus().reachablePeers().contains(name))
-                .toList())
-        .otherwise(List.of());
+                .toList());
   }
 
   /// A journal that is moving degrades a cluster, but a load balancer must keep sending requests.

@@ -13,8 +13,8 @@ import java.util.function.Supplier;
 public final class ClockGuard {
   private ClockGuard() {}
 
-  /// Runs the work, or [defers][PeriodicJob#defer] it. Also runs it if there is no catalog to ask:
-  /// standalone analytics has none, and the other jobs can delete nothing without the database.
+  /// Runs the work, or [defers][PeriodicJob#defer] it. Also runs it if there is no catalog to ask,
+  /// as in standalone analytics. A catalog whose database is down answers with a doubt.
   public static Future<?> run(RuntimeEnvironment env, Supplier<Future<?>> work) {
     return env.bus()
         .request(CatalogClockContract.CHECK_CLOCK, new CheckClock())

@@ -185,7 +185,8 @@ final class DatabaseOutageNotifier {
           if (stopped) {
             return Future.succeededFuture();
           }
-          if (commitsBlocked.result()) {
+          // A status that is unknown neither starts nor ends the outage.
+          if (commitsBlocked.succeeded() ? commitsBlocked.result() : blocked.since != null && loaded.succeeded()) {
             return onCommitsBlocked();
           }
           blocked.since = null;
@@ -199,8 +200,7 @@ final class DatabaseOutageNotifier {
   private Future<Boolean> areCommitsBlocked() {
     return env.bus()
         .request(DatabaseContract.GET_STATUS, new GetDatabaseStatus())
-        .map(report -> report.status() != null && report.status().commits() == CommitMode.BLOCKED)
-        .otherwise(false);
+        .map(report -> report.status() != null && report.status().commits() == CommitMode.BLOCKED);
   }
 
   private Future<Probe> load(Repositories db) {

@@ -43,6 +43,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
@@ -88,6 +89,10 @@ final class JournalFakeOrigins {
   volatile boolean corruptsSnapshots;
 
   volatile boolean rejectsMemberships;
+
+  /// Whether reads of journal files time out at the moment.
+  volatile BooleanSupplier readsTimeOut = () -> false;
+
 
   private volatile boolean initialized;
   private final Map<String, Map<String, byte[]>> directories = new ConcurrentSkipListMap<>();
@@ -161,7 +166,7 @@ final class JournalFakeOrigins {
   private void register(MessageBus bus, String id) {
     bus.handle(OriginJournalContract.LIST_JOURNAL.at(id), _ -> respond(id, list(id)));
     bus.handle(
-        OriginJournalContract.READ_JOURNAL.at(id), request -> respond(id, read(id, request)));
+        OriginJournalContract.READ_JOURNAL.at(id), request -> readsTimeOut.getAsBoolean() ? Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "no response")) : respond(id, read(id, request)));
     bus.handle(OriginJournalContract.APPEND_JOURNAL.at(id), request -> append(id, request));
     bus.handle(OriginJournalContract.REMOVE_JOURNAL.at(id), request -> remove(id, request));
     bus.handle(

@@ -539,6 +539,21 @@ class JournalVerticleTest {
   }
 
   @Test
+  void forkedCatalogIsNotServedWhenTheComparisonTimesOut() {
+    start();
+    catalog.commitChanges(5);
+    sync();
+    stop();
+    catalog.fork();
+    // The inventory is taken before the first change is read.
+    catalog.readPositions.clear();
+    disks.readsTimeOut = () -> !catalog.readPositions.isEmpty();
+
+    assertThat(catchThrowable(this::start)).hasMessageContaining("no response");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.CHECKING);
+  }
+
+  @Test
   void forkedCatalogIsNotReplayedForward() {
     start();
     catalog.commitChanges(9);

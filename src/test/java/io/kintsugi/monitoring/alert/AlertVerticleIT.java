@@ -547,19 +547,22 @@ class AlertVerticleIT {
   @Test
   void blockedCommitsAreNotifiedAlthoughQueriesSucceed() {
     var mode = new AtomicReference<>(CommitMode.SYNCHRONOUS);
+    var statusFailures = new AtomicInteger();
     client.create(() -> {
       var bus = client.env().bus();
       bus.handle(
           DatabaseContract.GET_STATUS,
-          _ ->
-              Future.succeededFuture(
-                  new DatabaseReport(new DatabaseStatus(mode.get(), null, List.of(), null))));
+          _ -> statusFailures.getAndDecrement() > 0 ? Future.failedFuture("no status") :
+ Future.succeededFuture(new DatabaseReport(new DatabaseStatus(mode.get(), null, List.of(), null))));
       return bus;
     });
     updateRule("{'name':'DatabaseCommitsBlocked','forMillis':0}");
     settle();
     var title = "Database commits are waiting for a standby";
     mode.set(CommitMode.BLOCKED);
+    webhook.awaitAccepted("firing: " + title);
+    statusFailures.set(8);
+    await().until(() -> statusFailures.get() < 0);
     webhook.awaitAccepted("firing: " + title);
     mode.set(CommitMode.SYNCHRONOUS);
     webhook.awaitAccepted("firing: " + title, "resolved: " + title);

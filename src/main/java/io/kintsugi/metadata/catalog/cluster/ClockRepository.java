@@ -4,6 +4,8 @@ import io.kintsugi.contract.catalog.CatalogClockContract.CheckClock;
 import io.kintsugi.contract.catalog.CatalogClockContract.ClockVerdict;
 import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -178,7 +180,12 @@ final class ClockRepository {
           var skew = Duration.between(databaseTime, env.clock().instant()).abs();
           boolean wentBack = row.getBoolean(2);
           return new ClockVerdict(doubt, doubt != null || wentBack || skew.compareTo(MAX_SKEW) > 0);
-        });
+        })
+        // The database may be back by the time that the caller deletes.
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.UNAVAILABLE)
+                ? Future.succeededFuture(new ClockVerdict("The clock cannot be checked without the database", null))
+                : Future.failedFuture(cause));
   }
 
   private @Nullable String findDoubt(Instant databaseTime, Instant doubtfulUntil) {

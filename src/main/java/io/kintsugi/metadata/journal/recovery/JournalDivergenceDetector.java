@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.format.KeyRing;
@@ -116,6 +117,10 @@ public final class JournalDivergenceDetector {
     var journalChange =
         readChange(record.get(), seq)
             .otherwise(cause -> {
+              // The origin counts as reachable, so its history would pass for compared.
+              if (RetryPolicy.isRetryable(KintsugiException.from(cause))) {
+                throw KintsugiException.from(cause);
+              }
               LOG.warn(
                   "Failed to read journal record for comparison error={}",
                   KintsugiException.from(cause).text());

@@ -15,6 +15,7 @@ import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.HexFormat;
@@ -71,7 +72,7 @@ final class NodeIdentityFiles {
     return write(NAME_FILE, node).otherwiseEmpty();
   }
 
-  /// Returns the ids of the local file origins that this node has owned. Never fails.
+  /// Returns the ids of the local file origins that this node has owned.
   Future<Set<String>> readFileOrigins() {
     return read(FILE_ORIGINS_FILE).map(ids -> ids.stream().flatMap(String::lines).collect(toSet()));
   }
@@ -88,6 +89,7 @@ final class NodeIdentityFiles {
     return write(REFUSED_LOGINS_FILE, json);
   }
 
+  /// Fails if the file is unreadable, because a missing one makes the data directory count as new.
   private Future<Optional<String>> read(String name) {
     return dataDirectory == null
         ? Future.succeededFuture(Optional.empty())
@@ -95,7 +97,8 @@ final class NodeIdentityFiles {
             .fileSystem()
             .readFile(dataDirectory.resolve(name).toString())
             .map(content -> Optional.of(content.toString(StandardCharsets.UTF_8).strip()))
-            .otherwise(Optional.empty());
+ .recover(cause -> cause.getCause() instanceof NoSuchFileException
+    ? Future.succeededFuture(Optional.empty()) : Future.failedFuture(cause));
   }
 
   private Future<?> write(String name, String text) {

@@ -1,6 +1,7 @@
 package io.kintsugi.metadata.catalog.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogClockContract;
 import io.kintsugi.contract.catalog.CatalogClockContract.CheckClock;
@@ -15,6 +16,7 @@ import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.sqlclient.Pool;
 import io.vertx.sqlclient.PoolOptions;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -131,5 +133,23 @@ class ClockRepositoryIT {
     assertThat(doubt()).contains("jumped forward");
     catalog.sql("UPDATE clock_mark SET doubtful_until = doubtful_until - interval '1 day'");
     assertThat(doubt()).isNull();
+  }
+
+  @Test
+  void clockThatCannotBeCheckedIsInDoubt() throws SQLException {
+    try (var connection = catalog.connect(); var statement = connection.createStatement()) {
+      connection.setAutoCommit(false);
+      statement.execute("LOCK TABLE clock_mark");
+      var verdict = catalog.bus.request(CatalogClockContract.CHECK_CLOCK, new CheckClock());
+
+      await().until(() -> {
+        catalog.sql("SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity"
+            + " WHERE datname = current_database() AND wait_event_type = 'Lock'");
+        return verdict.isComplete();
+      });
+
+      assertThat(CatalogFixture.await(verdict).doubt()).contains("cannot be checked");
+      assertThat(verdict.result().suspect()).isNull();
+    }
   }
 }

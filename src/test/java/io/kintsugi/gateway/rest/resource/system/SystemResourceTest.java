@@ -3,6 +3,7 @@ package io.kintsugi.gateway.rest.resource.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.maintenance.HealContract;
@@ -178,7 +179,9 @@ class SystemResourceTest extends RestFixture {
         Map.of(
             MemberContract.GET_NODE, "member on node-1: not responding",
             RuntimeSettingsContract.GET_POLICIES, "settings on node-1: not responding",
-            OriginFileReadContract.LIST_FILE_ORIGINS, "the state of the file origins is unknown");
+            OriginFileReadContract.LIST_FILE_ORIGINS, "the state of the file origins is unknown",
+ CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, "the list of unconfigured origins is unknown",
+ OriginRegistryContract.EXPLAIN_PLACEMENT, "whether the pool accepts writes is unknown");
     messages.forEach((call, message) -> {
       stubs.reset();
       stubs.fail(call, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
