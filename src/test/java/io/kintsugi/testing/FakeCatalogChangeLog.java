@@ -1,13 +1,16 @@
 package io.kintsugi.testing;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CatalogContents;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ChangePage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknownWrites;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayResult;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
@@ -18,8 +21,10 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.UnknownWrites;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.format.WriteId;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.List;
@@ -27,6 +32,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 
 /// The change log and fence of [InMemoryCatalog]. Tests add the changes explicitly, and a snapshot
 /// has one row per change.
@@ -48,34 +54,66 @@ public final class FakeCatalogChangeLog {
   private volatile long prunedSeq;
   private volatile boolean rebuilding;
 
-  FakeCatalogChangeLog() {}
+  private volatile long lastGapSeq;
+  private final InMemoryCatalog catalog;
+
+  FakeCatalogChangeLog(InMemoryCatalog catalog) {
+    this.catalog = catalog;
+  }
 
   void register(MessageBus bus) {
     bus.handle(CatalogJournalContract.GET_JOURNAL_STATE, _ -> succeeded(state()));
     bus.handle(CatalogJournalContract.READ_CHANGES, request -> succeeded(read(request)));
     bus.handle(CatalogJournalContract.SET_FENCE, request -> succeeded(setFence(request)));
-    bus.handle(CatalogJournalContract.RESTORE_TABLES, _ -> succeeded(new EmptyResponse()));
+    bus.handle(CatalogJournalContract.RESTORE_TABLES, request -> {
+      requireMayRebuild(request.epoch());
+      return succeeded(new EmptyResponse());
+    });
     bus.handle(
         CatalogJournalContract.BEGIN_REBUILD,
-        request -> succeeded(beginRebuild(request.fromEmpty())));
+        request -> succeeded(beginRebuild(request)));
     bus.handle(CatalogJournalContract.LOAD_SNAPSHOT, request -> succeeded(load(request)));
     bus.handle(CatalogJournalContract.REPLAY_CHANGES, request -> succeeded(replay(request)));
     bus.handle(
-        CatalogJournalContract.FIND_UNKNOWN_WRITES,
-        request -> succeeded(new UnknownWrites(request.writeIds())));
+        CatalogJournalContract.FIND_UNKNOWN_WRITES, request -> findUnknown(request, this::isKnownWrite));
     bus.handle(
-        CatalogJournalContract.FIND_UNKNOWN_VERSIONS,
-        request -> succeeded(new UnknownWrites(request.writeIds())));
+        CatalogJournalContract.FIND_UNKNOWN_VERSIONS, request -> findUnknown(request, catalog.objects::hasVersion));
     bus.handle(CatalogJournalContract.CREATE_SNAPSHOT, _ -> succeeded(createSnapshot()));
-    bus.handle(CatalogJournalContract.READ_SNAPSHOT, request -> readSnapshot(request.after()));
+    bus.handle(CatalogJournalContract.READ_SNAPSHOT, request -> readSnapshot(request));
     bus.handle(
         CatalogJournalContract.TRUNCATE_CHANGES, request -> succeeded(prune(request.upToSeq())));
     bus.handle(
         CatalogJournalContract.FINISH_REBUILD,
-        _ -> {
-          rebuilding = false;
+        request -> {
+ requireMayRebuild(request.epoch());
+ rebuilding = false;
+ prunedSeq = Math.max(prunedSeq, lastGapSeq);
+ lastGapSeq = 0;
           return succeeded(new CatalogContents(seq, Map.of("changes", (long) changes.size())));
         });
+  }
+
+  /// A catalog whose fence was never set runs without a journal, and is in service.
+  void requireUnfenced() {
+    if (!fenceStates.isEmpty() && fenceStates.getLast() != FenceCode.READY) {
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "it is fenced", FailureReason.CATALOG);
+    }
+  }
+
+  private void requireMayRebuild(long epoch) {
+    if (state().fence().isUnfenced()) {
+      throw KintsugiException.of(FailureCode.CONFLICT, "it is in use", FailureReason.CATALOG);
+    }
+    FakeCatalogGc.requireEpoch(epoch);
+  }
+
+  private static Future<UnknownWrites> findUnknown(FindUnknownWrites request, Predicate<String> known) {
+    return succeeded(new UnknownWrites(request.writeIds().stream().filter(known.negate()).toList()));
+  }
+
+  private boolean isKnownWrite(String id) {
+    return catalog.isRefused(id) || catalog.isUncommittable(WriteId.parse(id))
+        || catalog.unretiredSegments().stream().anyMatch(segment -> segment.writeId().equals(id));
   }
 
   private static <T> Future<T> succeeded(T response) {
@@ -112,6 +150,7 @@ public final class FakeCatalogChangeLog {
   public void reset(String newCluster) {
     rollBackTo(0);
     prunedSeq = 0;
+ lastGapSeq = 0;
     clusterId = newCluster;
   }
 
@@ -153,21 +192,24 @@ public final class FakeCatalogChangeLog {
   private FenceState setFence(SetFence request) {
     var id = request.clusterId();
     if (id != null) {
+      if (seq > 0 && !id.equals(clusterId)) {
+        throw KintsugiException.of(FailureCode.CONFLICT, "another store", FailureReason.CLUSTER);
+      }
       clusterId = id;
     }
     fenceStates.add(request.code());
     return new FenceState(request.code(), request.reason());
   }
 
-  private JournalState beginRebuild(boolean fromEmpty) {
-    rebuilding = true;
-    if (fromEmpty) {
-      rollBackTo(0);
+  private JournalState beginRebuild(BeginRebuild request) {
+ requireMayRebuild(request.epoch());
+ rebuilding = true; if (request.fromEmpty()) { reset(clusterId);
     }
     return state();
   }
 
   private EmptyResponse load(LoadSnapshot request) {
+ requireMayRebuild(request.epoch());
     for (var row : request.rows()) {
       long changeSeq = Long.parseLong(row.rowJson());
       changes.put(changeSeq, change(changeSeq, "{}"));
@@ -181,9 +223,18 @@ public final class FakeCatalogChangeLog {
   }
 
   private ReplayResult replay(ReplayChanges request) {
-    for (var change : request.changes()) {
-      if (change.seq() != seq + 1 && !request.acceptGap()) {
-        throw new IllegalStateException("a gap before " + change.seq());
+    requireMayRebuild(request.epoch());
+    var unapplied = request.changes().stream().filter(change -> change.seq() > seq).toList();
+    long previous = seq;
+    for (var change : unapplied) {
+      if (change.seq() <= previous || (change.seq() > previous + 1 && !request.acceptGap())) {
+        throw KintsugiException.of(FailureCode.CONFLICT, "a gap before " + change.seq(), FailureReason.JOURNAL_GAP);
+      }
+      previous = change.seq();
+    }
+    for (var change : unapplied) {
+      if (change.seq() > seq + 1) {
+        lastGapSeq = change.seq() - 1;
       }
       changes.put(change.seq(), change);
       seq = change.seq();
@@ -192,6 +243,7 @@ public final class FakeCatalogChangeLog {
   }
 
   private SnapshotCreated createSnapshot() {
+ requireUnfenced();
     long end = seq;
     var rows =
         changes.keySet().stream()
@@ -203,17 +255,22 @@ public final class FakeCatalogChangeLog {
     return new SnapshotCreated(snapshotCount.incrementAndGet(), end);
   }
 
-  private Future<SnapshotPage> readSnapshot(long after) {
+  private Future<SnapshotPage> readSnapshot(ReadSnapshot request) {
+    requireUnfenced();
+    if (request.snapshotId() != snapshotCount.get()) {
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "another snapshot has replaced it");
+    }
     if (!losesSnapshotRows) {
       return succeeded(new SnapshotPage(snapshot, null));
     }
-    return after == 0
+    return request.after() == 0
         ? succeeded(new SnapshotPage(List.of(), 1L))
         : Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "Connection lost"));
   }
 
   private EmptyResponse prune(long upTo) {
-    prunedSeq = Math.max(prunedSeq, upTo);
+    requireUnfenced();
+ prunedSeq = Math.max(prunedSeq, Math.min(upTo, seq));
     return new EmptyResponse();
   }
 }

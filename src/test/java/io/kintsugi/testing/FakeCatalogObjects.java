@@ -37,6 +37,7 @@ import io.kintsugi.contract.catalog.CatalogContract.VersionPage;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.contract.model.bucket.BucketUsage;
@@ -52,6 +53,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.metadata.catalog.object.ObjectLockDecision;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -61,6 +63,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -149,11 +152,14 @@ public final class FakeCatalogObjects {
   /// Runs before repeated lookups, to simulate a heal that moves shards during a read.
   public volatile @Nullable Runnable beforeSecondFind;
 
-  private final Set<String> closedSessions;
+  private final InMemoryCatalog catalog;
   private final Map<String, CommitResult> committed = new HashMap<>();
 
-  FakeCatalogObjects(Set<String> closedSessions) {
-    this.closedSessions = closedSessions;
+  /// The committed segments by write id, until they are retired.
+  private final Map<String, Segment> unretired = new LinkedHashMap<>();
+
+  FakeCatalogObjects(InMemoryCatalog catalog) {
+    this.catalog = catalog;
   }
 
   void register(MessageBus bus) {
@@ -167,6 +173,7 @@ public final class FakeCatalogObjects {
         CatalogContract.DELETE_BUCKET,
         request -> {
           var deleted = deleteBucket(request.name());
+ catalog.uploads.abortAll(request.name());
           bus.publish(
               CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
               new CatalogAttributeContract.BucketDocumentsChanged(request.name()));
@@ -322,20 +329,17 @@ public final class FakeCatalogObjects {
       versions.removeIf(StoredVersion::nullVersion);
     }
     versions.addFirst(stored);
+ remember(stored.segments());
   }
 
-  public synchronized StoredVersion put(
-      String bucket,
-      String key,
-      byte[] bytes,
-      ObjectInfo info,
-      List<Long> partSizes,
-      WritePrecondition condition) {
+  public StoredVersion put(String bucket, String key, byte[] bytes, ObjectInfo info, List<Long> partSizes, WritePrecondition condition) {
+    return put(bucket, key, bytes, List.of(), info, partSizes, condition);
+  }
+
+  synchronized StoredVersion put(String bucket, String key, byte[] bytes, List<Segment> segments, ObjectInfo info, List<Long> partSizes, WritePrecondition condition) {
     check(bucket, key, condition);
     boolean nullVersion = !"Enabled".equals(bucket(bucket).versioning());
-    var stored =
-        new StoredVersion(
-            nextVersionId(), info, Buffer.buffer(bytes), List.of(), partSizes, false, nullVersion);
+    var stored = new StoredVersion(nextVersionId(), info, Buffer.buffer(bytes), segments, partSizes, false, nullVersion);
     add(bucket, key, stored);
     return stored;
   }
@@ -369,19 +373,27 @@ public final class FakeCatalogObjects {
   }
 
   private synchronized DeleteResult delete(DeleteObjects request) {
-    var outcomes = new ArrayList<DeletedKey>();
-    for (var delete : request.keys()) {
-      try {
-        check(request.bucket(), delete.key(), delete.condition());
-        outcomes.add(delete(request.bucket(), delete));
-      } catch (KintsugiException failure) {
-        if (failure.is(FailureCode.NOT_FOUND)) {
-          throw failure;
-        }
-        outcomes.add(new DeletedKey(delete.key(), true, failure.code().name()));
-      }
+    objectsIn(request.bucket());
+    return new DeleteResult(request.keys().stream().map(key -> deleteIfAllowed(request.bucket(), key)).toList());
+  }
+
+  private DeletedKey deleteIfAllowed(String bucket, DeleteKey request) {
+    var versionId = request.versionId();
+    var target =
+        objectsIn(bucket).getOrDefault(request.key(), List.of()).stream()
+            .filter(version -> versionId == null || version.hasId(versionId))
+            .findFirst();
+    var info = target.filter(version -> !version.marker()).map(StoredVersion::info).orElse(null);
+    var condition = request.condition();
+    FailureCode refusal = null;
+    if (!condition.matchesEtag(info == null ? null : info.etag())
+        || (info != null && !condition.matchesSizeAndTime(info.sizeBytes(), info.created()))) {
+      refusal = target.isEmpty() ? FailureCode.NOT_FOUND : FailureCode.PRECONDITION_FAILED;
+    } else if (versionId != null && info != null
+        && ObjectLockDecision.preventsDeletion(info.attributes(), Instant.now(), request.bypassGovernance())) {
+      refusal = FailureCode.FORBIDDEN;
     }
-    return new DeleteResult(outcomes);
+    return refusal == null ? delete(bucket, request) : new DeletedKey(request.key(), info != null, refusal.name(), versionId, null);
   }
 
   private DeletedKey delete(String bucket, DeleteKey request) {
@@ -393,8 +405,8 @@ public final class FakeCatalogObjects {
       var marker =
           new StoredVersion(
               nextVersionId(), info, Buffer.buffer(), List.of(), List.of(), true, nullVersion);
-      add(bucket, request.key(), marker);
-      return new DeletedKey(request.key(), true, null, null, marker.publicId());
+      boolean existed = current(bucket, request.key()) != null;
+ add(bucket, request.key(), marker); return new DeletedKey(request.key(), existed, null, null, marker.publicId());
     }
     var versions = objectsIn(bucket).getOrDefault(request.key(), new ArrayList<>());
     var removed =
@@ -511,9 +523,7 @@ public final class FakeCatalogObjects {
   }
 
   private CommitResult applyCommit(CommitObject request) {
-    if (closedSessions.contains(request.sessionId())) {
-      throw InMemoryCatalog.sessionClosed();
-    }
+    request.segments().forEach(segment -> catalog.requireCanCommit(request.sessionId(), segment));
     var bucket = request.bucket();
     check(bucket, request.key(), request.condition());
     var stored =
@@ -587,20 +597,75 @@ public final class FakeCatalogObjects {
 
   private synchronized SegmentSwapped swap(SwapSegment request) {
     swaps.add(request);
-    for (var keys : objects.values()) {
-      for (var history : keys.values()) {
-        for (int i = 0; i < history.size(); i++) {
-          var stored = history.get(i);
-          var segments = new ArrayList<>(stored.segments());
-          segments.replaceAll(
-              old -> old.writeId().equals(request.oldWriteId()) ? request.segment() : old);
-          if (!segments.equals(stored.segments())) {
-            history.set(i, stored.withSegments(segments));
-            return new SegmentSwapped(true);
+    var segment = request.segment();
+    if (unretired.containsKey(segment.writeId())) {
+      return new SegmentSwapped(true);
+    }
+    var row = findLive(request.oldWriteId());
+    if (row == null) {
+      return new SegmentSwapped(false);
+    }
+    var old = row.segment();
+    catalog.requireCanCommit(request.sessionId(), segment);
+    catalog.requireClaim(request.taskId(), request.attempt(), old.writeId());
+    if (segment.sizeBytes() != old.sizeBytes()) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "the size differs");
+    }
+    replaceSegment(old.writeId(), at(segment, old.ordinal(), old.offset()));
+    return new SegmentSwapped(true);
+  }
+
+  static Segment at(Segment segment, int ordinal, long offset) {
+    return new Segment(ordinal, segment.writeId(), offset, segment.sizeBytes(), segment.layout(), segment.footerBytes(),
+        segment.footerSha256(), segment.shardSha256(), segment.shardBytes(), segment.locations());
+  }
+
+  /// Returns null unless the segment belongs to a version.
+  synchronized @Nullable SegmentRow findLive(String writeId) {
+    for (var bucket : objects.entrySet()) {
+      for (var history : bucket.getValue().entrySet()) {
+        for (var stored : history.getValue()) {
+          for (var segment : stored.segments()) {
+            if (segment.writeId().equals(writeId)) {
+              return new SegmentRow(bucket.getKey(), "standard", history.getKey(), stored.versionId(),
+                  stored.segments().size(), segment, stored.info().created());
+            }
           }
         }
       }
     }
-    return new SegmentSwapped(false);
+    return null;
+  }
+
+  synchronized void replaceSegment(String writeId, Segment replacement) {
+    var row = requireNonNull(findLive(writeId));
+    requireNonNull(objectsIn(row.bucket()).get(row.key()))
+        .replaceAll(stored -> stored.withSegments(
+            stored.segments().stream().map(old -> old.writeId().equals(writeId) ? replacement : old).toList()));
+    remember(List.of(replacement));
+  }
+
+  synchronized void remember(List<Segment> segments) {
+    segments.forEach(segment -> unretired.put(segment.writeId(), segment));
+  }
+
+  synchronized List<Segment> unretiredSegments() {
+    return List.copyOf(unretired.values());
+  }
+
+  synchronized boolean hasVersion(String versionId) {
+    return committed.containsKey(versionId);
+  }
+
+  /// Forgets and returns up to `max` segments that belong neither to a version nor to a part.
+  synchronized List<Segment> retire(int max) {
+    var dead =
+        unretired.values().stream()
+            .filter(segment -> findLive(segment.writeId()) == null)
+            .filter(segment -> !catalog.uploads.hasSegment(segment.writeId()))
+            .limit(max)
+            .toList();
+    dead.forEach(segment -> unretired.remove(segment.writeId()));
+    return dead;
   }
 }

@@ -62,9 +62,7 @@ public final class FakeCatalogOutages {
         request -> {
           stored.compute(
               request.originId(),
-              (id, old) ->
-                  new Outage(
-                      id,
+              (id, old) -> old == null && !request.lost() ? null : new Outage(id,
                       old == null ? request.at() : old.since(),
                       request.lost(),
                       old != null && old.out()));
@@ -95,9 +93,7 @@ public final class FakeCatalogOutages {
 
   private Future<OutageList> recordOutages(RecordOutages request) {
     for (var outage : request.down()) {
-      stored.merge(
-          outage.originId(),
-          outage,
+      stored.merge(outage.originId(), new Outage(outage.originId(), outage.since(), false, outage.out()),
           (old, updated) ->
               new Outage(old.originId(), old.since(), old.markedLost(), updated.out()));
     }
@@ -111,19 +107,41 @@ public final class FakeCatalogOutages {
             request.originIds().stream().filter(id -> !notNeeded.contains(id)).toList()));
   }
 
+  boolean isOut(String originId) {
+    var outage = stored.get(originId);
+    return outage != null && outage.out();
+  }
+
   private Future<ShardsTrimmed> trim(TrimShards request) {
     trims.add(request);
-    var row = catalog.rows.get(request.writeId());
+    var row = catalog.findLive(request.writeId());
     if (row == null || refusesTrims) {
       return Future.succeededFuture(new ShardsTrimmed(List.of()));
     }
-    var remaining = new ArrayList<ShardLocation>(row.segment().locations());
-    var dropped = request.trims().stream().map(ShardTrim::attemptId).toList();
+    catalog.requireClaim(request.taskId(), request.attempt(), request.writeId());
+    var named = request.trims().stream().map(ShardTrim::attemptId).toList();
+    var remaining = new ArrayList<>(row.segment().locations());
+    var intact =
+        remaining.stream()
+            .filter(one -> one.durable() && !named.contains(one.attemptId()))
+            .filter(one -> !stored.containsKey(one.originId()))
+            .toList();
+    var dropped = new ArrayList<String>();
     for (var trim : request.trims()) {
-      remaining.removeIf(location ->
-          location.index() == trim.shardIndex() && location.attemptId().equals(trim.attemptId()));
+      if (isCovered(trim, intact, row.segment().layout().k())
+          && remaining.removeIf(one -> one.index() == trim.shardIndex() && one.attemptId().equals(trim.attemptId()))) {
+        dropped.add(trim.attemptId());
+      }
     }
-    catalog.rows.put(request.writeId(), InMemoryCatalog.withLocations(row, remaining));
+    catalog.relocate(row, remaining);
     return Future.succeededFuture(new ShardsTrimmed(dropped));
+  }
+
+  private static boolean isCovered(ShardTrim trim, List<ShardLocation> intact, int k) {
+    var copies = trim.copies();
+    long origins = intact.stream().map(ShardLocation::originId).distinct().count();
+    return intact.stream()
+        .filter(kept -> kept.attemptId().equals(trim.keptAttemptId()))
+        .anyMatch(kept -> copies == null ? kept.index() == trim.shardIndex() : k == 1 && copies <= origins);
   }
 }

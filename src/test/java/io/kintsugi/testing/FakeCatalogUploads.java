@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.ListParts;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -21,6 +22,7 @@ import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.object.ChecksumScheme;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
+import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
@@ -28,18 +30,22 @@ import io.vertx.core.buffer.Buffer;
 import java.io.ByteArrayOutputStream;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
 /// The multipart uploads of [InMemoryCatalog]. Confined to the event loop that registered it.
 public final class FakeCatalogUploads {
   private record StoredPart(
-      String etag, long sizeBytes, Buffer body, Instant created, @Nullable BodyChecksum checksum) {
+      String etag, long sizeBytes, Buffer body, Instant created, @Nullable BodyChecksum checksum, List<Segment> segments) {
     byte[] bytes() {
       return body.getBytes();
     }
@@ -47,21 +53,26 @@ public final class FakeCatalogUploads {
 
   private record OpenUpload(Upload upload, TreeMap<Integer, StoredPart> parts) {}
 
+  private record Completion(List<PartRef> parts, CommitResult result) {}
+
   private static final int MIN_PART_BYTES = 5 * 1024 * 1024;
 
-  private final FakeCatalogObjects catalog;
+  private final InMemoryCatalog catalog;
   private final Map<String, OpenUpload> uploads = new TreeMap<>();
 
   public final List<CommitPart> committedParts = new CopyOnWriteArrayList<>();
+  private final Set<String> aborted = new HashSet<>();
+  private final Map<String, Completion> completed = new HashMap<>();
+  private final Map<String, Part> partsByWriteId = new HashMap<>();
   private long lastId;
 
-  FakeCatalogUploads(FakeCatalogObjects catalog) {
+  FakeCatalogUploads(InMemoryCatalog catalog) {
     this.catalog = catalog;
   }
 
   void register(MessageBus bus) {
     handle(bus, CatalogMultipartContract.CREATE_UPLOAD, this::create);
-    handle(bus, CatalogMultipartContract.FIND_UPLOAD, request -> find(request.uploadId()).upload());
+    handle(bus, CatalogMultipartContract.FIND_UPLOAD, request -> find(request.bucket(), request.key(), request.uploadId()).upload());
     handle(bus, CatalogMultipartContract.COMMIT_PART, this::commitPart);
     handle(bus, CatalogMultipartContract.LIST_PARTS, this::parts);
     handle(bus, CatalogMultipartContract.LIST_UPLOADS, this::list);
@@ -74,14 +85,21 @@ public final class FakeCatalogUploads {
   }
 
   private Part commitPart(CommitPart request) {
+    return partsByWriteId.computeIfAbsent(request.segments().getFirst().writeId(), _ -> addPart(request));
+  }
+
+  private Part addPart(CommitPart request) {
+    var open = find(request.bucket(), request.key(), request.uploadId());
+    request.segments().forEach(segment -> catalog.requireCanCommit(request.sessionId(), segment));
+    catalog.objects.remember(request.segments());
     var part =
         new StoredPart(
             request.etag(),
             request.sizeBytes(),
             Buffer.buffer(),
             Instant.now(),
-            request.checksum());
-    find(request.uploadId()).parts().put(request.number(), part);
+            request.checksum(), request.segments());
+ open.parts().put(request.number(), part);
     committedParts.add(request);
     return new Part(
         request.number(),
@@ -92,11 +110,19 @@ public final class FakeCatalogUploads {
   }
 
   private Upload create(CreateUpload request) {
-    catalog.bucket(request.bucket());
+    catalog.objects.bucket(request.bucket());
     var id = "%032x".formatted(++lastId);
     var upload = new Upload(id, request.bucket(), request.key(), request.info(), Instant.now());
     add(upload);
     return upload;
+  }
+
+  private OpenUpload find(String bucket, String key, String id) {
+    var open = find(id);
+    if (!open.upload().bucket().equals(bucket) || !open.upload().key().equals(key)) {
+      throw FakeCatalogObjects.notFound("upload");
+    }
+    return open;
   }
 
   private OpenUpload find(String id) {
@@ -113,12 +139,12 @@ public final class FakeCatalogUploads {
         .parts()
         .put(
             number,
-            new StoredPart(etag, bytes.length, Buffer.buffer(bytes), Instant.now(), checksum));
+            new StoredPart(etag, bytes.length, Buffer.buffer(bytes), Instant.now(), checksum, List.of()));
     return etag;
   }
 
   private PartPage parts(ListParts request) {
-    var open = find(request.uploadId());
+    var open = find(request.bucket(), request.key(), request.uploadId());
     var parts = new ArrayList<Part>();
     open.parts()
         .tailMap(request.afterNumber(), false)
@@ -136,7 +162,7 @@ public final class FakeCatalogUploads {
   }
 
   private UploadPage list(ListUploads request) {
-    catalog.bucket(request.bucket());
+    catalog.objects.bucket(request.bucket());
     var found =
         uploads.values().stream()
             .map(OpenUpload::upload)
@@ -147,16 +173,43 @@ public final class FakeCatalogUploads {
   }
 
   private EmptyResponse abort(AbortUpload request) {
-    find(request.uploadId());
-    uploads.remove(request.uploadId());
+    if (!aborted.contains(request.uploadId())) {
+      find(request.bucket(), request.key(), request.uploadId());
+      uploads.remove(request.uploadId());
+      aborted.add(request.uploadId());
+    }
     return new EmptyResponse();
   }
 
+  void abortAll(String bucket) {
+    uploads.values().removeIf(open -> open.upload().bucket().equals(bucket));
+  }
+
+  boolean hasSegment(String writeId) {
+    return uploads.values().stream()
+        .flatMap(open -> open.parts().values().stream())
+        .flatMap(part -> part.segments().stream())
+        .anyMatch(segment -> segment.writeId().equals(writeId));
+  }
+
   private CommitResult complete(CompleteUpload request) {
-    var open = find(request.uploadId());
+    var previous = completed.get(request.uploadId());
+    if (previous != null && previous.parts().equals(request.parts())) {
+      return previous.result();
+    }
+    var open = find(request.bucket(), request.key(), request.uploadId());
     var all = new ByteArrayOutputStream();
     var digests = new ByteArrayOutputStream();
     var sizes = new ArrayList<Long>();
+    var segments = new ArrayList<Segment>();
+    long offset = 0;
+    var numbers = request.parts().stream().map(PartRef::number).toList();
+    if (numbers.isEmpty()) {
+      throw invalid("invalid-part");
+    }
+    if (!numbers.equals(List.copyOf(new TreeSet<>(numbers)))) {
+      throw invalid("invalid-part-order");
+    }
     for (var ref : request.parts()) {
       var part = open.parts().get(ref.number());
       if (part == null || !part.etag().equals(ref.etag())) {
@@ -168,6 +221,10 @@ public final class FakeCatalogUploads {
       all.writeBytes(part.bytes());
       digests.writeBytes(HexFormat.of().parseHex(part.etag()));
       sizes.add(part.sizeBytes());
+      for (var segment : part.segments()) {
+        segments.add(FakeCatalogObjects.at(segment, segments.size(), offset));
+        offset += segment.sizeBytes();
+      }
     }
     long totalBytes = sizes.stream().mapToLong(Long::longValue).sum();
     if (request.sizeBytes() != null && request.sizeBytes() != totalBytes) {
@@ -189,16 +246,14 @@ public final class FakeCatalogUploads {
             Instant.now(),
             uploadInfo.attributes());
     var stored =
-        catalog.put(
-            request.bucket(),
-            request.key(),
-            all.toByteArray(),
+        catalog.objects.put(request.bucket(), request.key(), all.toByteArray(), segments,
             info,
             List.copyOf(sizes),
             request.condition());
     uploads.remove(request.uploadId());
-    return new CommitResult(
-        stored.versionId(), 1, info, catalog.publicId(request.bucket(), stored));
+    var result = new CommitResult(stored.versionId(), 1, info, catalog.objects.publicId(request.bucket(), stored));
+    completed.put(request.uploadId(), new Completion(request.parts(), result));
+    return result;
   }
 
   private static KintsugiException invalid(String what) {

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.Session;
 import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogGcContract.DiscardShards;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
 import io.kintsugi.contract.catalog.CatalogGcContract.WrittenShard;
 import io.kintsugi.contract.catalog.CatalogHealContract;
@@ -26,6 +27,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardsMoved;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
@@ -45,11 +47,13 @@ import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.heal.HealMode;
+import io.kintsugi.contract.model.heal.HealOutcome;
 import io.kintsugi.contract.model.heal.HealStatus;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
@@ -60,6 +64,7 @@ import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -74,13 +79,16 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The fake catalog for unit tests. This class handles sessions, scans and heals; the other
 /// contracts are in the parts it exposes.
 ///
-/// `CatalogConformance` checks it against PostgreSQL. The parts share only sessions and buckets:
-/// tests supply the segments to scan, the heal tasks, the garbage and the change log themselves.
+/// `CatalogConformance` checks it against PostgreSQL. Tests may commit objects and report damage, or
+/// supply the segments, heal tasks and garbage directly. The change log is always supplied. There
+/// are no grace periods, and a task whose claim was completed is not retried.
 public final class InMemoryCatalog {
   private static final int PAGE_ROWS = 3;
 
@@ -117,18 +125,22 @@ public final class InMemoryCatalog {
   public final List<RenewSession> sessionRenewals = new CopyOnWriteArrayList<>();
   public final List<WrittenShard> discarded = new CopyOnWriteArrayList<>();
   public volatile boolean discardsFail;
+  private final Map<String, Long> lowWatermarks = new ConcurrentHashMap<>();
+  private final Set<String> refusedWrites = ConcurrentHashMap.newKeySet();
   public final AtomicLong sessionCount = new AtomicLong();
 
-  public final FakeCatalogObjects objects = new FakeCatalogObjects(closedSessions);
-  public final FakeCatalogUploads uploads = new FakeCatalogUploads(objects);
-  public final FakeCatalogGc gc = new FakeCatalogGc();
-  public final FakeCatalogChangeLog changeLog = new FakeCatalogChangeLog();
+  public final FakeCatalogObjects objects = new FakeCatalogObjects(this);
+  public final FakeCatalogUploads uploads = new FakeCatalogUploads(this);
+  public final FakeCatalogGc gc = new FakeCatalogGc(this);
+  public final FakeCatalogChangeLog changeLog = new FakeCatalogChangeLog(this);
 
   public volatile boolean diskFull;
 
   public final LinkedBlockingQueue<OpenSession> sessionsRefused = new LinkedBlockingQueue<>();
 
   public final Map<Long, ActiveClaim> activeClaims = new ConcurrentHashMap<>();
+  private final Set<Long> claimedTaskIds = ConcurrentHashMap.newKeySet();
+  private final Map<Long, Integer> completedAttempts = new ConcurrentHashMap<>();
   public final LinkedBlockingQueue<RenewHeal> renewals = new LinkedBlockingQueue<>();
   public final LinkedBlockingQueue<ResetHealBackoff> backoffResets = new LinkedBlockingQueue<>();
 
@@ -170,20 +182,89 @@ public final class InMemoryCatalog {
   public void queueHeal(
       StoredSegment stored, HealMode mode, List<Damage> damages, int attempt, int failures) {
     var row = rows.getOrDefault(stored.writeId(), stored.row());
-    dueTasks.add(
-        new HealTask(
-            taskIds.incrementAndGet(),
-            attempt,
-            failures,
-            row.bucket(),
-            row.key(),
-            row.versionId(),
-            row.segment(),
-            damages,
-            Priority.NORMAL,
-            mode,
-            HealCause.SCAN,
-            null));
+    dueTasks.add(newTask(taskIds.incrementAndGet(), attempt, failures, row, damages, mode));
+  }
+
+  private static HealTask newTask(long id, int attempt, int failures, SegmentRow row, List<Damage> damages, HealMode mode) {
+    return new HealTask(id, attempt, failures, row.bucket(), row.key(), row.versionId(), row.segment(),
+        damages, Priority.NORMAL, mode, HealCause.SCAN, null);
+  }
+
+  /// Lets a healer outside the test hold the first claim on a task for a segment.
+  public void grantClaim(long taskId, Segment segment) {
+    var row = new SegmentRow("", "standard", "", null, 1, segment, Instant.EPOCH);
+    activeClaims.put(taskId, new ActiveClaim("healer", newTask(taskId, 1, 0, row, List.of(), HealMode.BACKGROUND)));
+  }
+
+  /// Returns a supplied or committed segment, or null if it is not live.
+  @Nullable SegmentRow findLive(String writeId) {
+    var row = rows.get(writeId);
+    return row != null ? row : objects.findLive(writeId);
+  }
+
+  /// Gives a live segment other locations, and makes garbage of those that it loses.
+  void relocate(SegmentRow row, List<ShardLocation> locations) {
+    var segment = row.segment();
+    if (rows.replace(segment.writeId(), withLocations(row, locations)) == null) {
+      objects.replaceSegment(segment.writeId(), segment.withLocations(locations));
+    }
+    segment.locations().stream()
+        .filter(old -> !locations.contains(old))
+        .forEach(old -> gc.addGarbage(segment.writeId(), old, segment.shardBytes()));
+  }
+
+  /// Returns the segments that are live, or dead but not retired.
+  List<Segment> unretiredSegments() {
+    return Stream.concat(rows.values().stream().map(SegmentRow::segment), objects.unretiredSegments().stream()).toList();
+  }
+
+  /// Returns whether the session of a write or an attempt can no longer commit it.
+  boolean isUncommittable(WriteId id) {
+    var session = HexFormat.of().toHexDigits(id.session());
+    return closedSessions.contains(session) || (id.counter() >= 0 && id.counter() < lowWatermarks.getOrDefault(session, 0L));
+  }
+
+  boolean isRefused(String writeId) {
+    return refusedWrites.contains(writeId);
+  }
+
+  private static void requireOfSession(String sessionId, List<ShardLocation> locations) {
+    if (locations.stream().anyMatch(location -> !location.attemptId().startsWith(sessionId))) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "a shard is of another session");
+    }
+  }
+
+  private void requireCanCommit(String sessionId, List<ShardLocation> locations) {
+    requireOfSession(sessionId, locations);
+    if (closedSessions.contains(sessionId)
+        || locations.stream().anyMatch(one -> isUncommittable(WriteId.parse(one.attemptId())))) {
+      throw sessionClosed();
+    }
+  }
+
+  void requireCanCommit(String sessionId, Segment segment) {
+    requireCanCommit(sessionId, segment.locations());
+    if (isRefused(segment.writeId())) {
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "the shards are discarded");
+    }
+  }
+
+  private @Nullable ActiveClaim findClaim(long taskId, int attempt) {
+    var claim = activeClaims.get(taskId);
+    return claim != null && claim.task().attempt() == attempt ? claim : null;
+  }
+
+  HealTask requireClaim(long taskId, int attempt, String writeId) {
+    var claim = findClaim(taskId, attempt);
+    if (claimsLost || claim == null || !claim.task().segment().writeId().equals(writeId)) {
+      throw claimLost();
+    }
+    return claim.task();
+  }
+
+  private boolean isHeld(long taskId, int attempt, String owner) {
+    var claim = findClaim(taskId, attempt);
+    return claim != null && claim.owner().equals(owner);
   }
 
   /// Returns the damage from all reports.
@@ -228,7 +309,7 @@ public final class InMemoryCatalog {
           if (discardsFail) {
             throw KintsugiException.of(FailureCode.UNAVAILABLE, "injected failure");
           }
-          discarded.addAll(request.shards());
+          discard(request);
           return new EmptyResponse();
         });
     bus.handle(
@@ -254,9 +335,11 @@ public final class InMemoryCatalog {
         CatalogContract.RENEW_SESSION,
         request -> {
           sessionRenewals.add(request);
-          return closedSessions.contains(request.sessionId())
-              ? Future.failedFuture(sessionClosed())
-              : Future.succeededFuture(new Session(request.sessionId(), sessionLeaseMillis));
+          if (closedSessions.contains(request.sessionId())) {
+            throw sessionClosed();
+          }
+          lowWatermarks.merge(request.sessionId(), request.lowWatermark(), Math::max);
+          return Future.succeededFuture(new Session(request.sessionId(), sessionLeaseMillis));
         });
     bus.handle(
         CatalogContract.CLOSE_SESSION,
@@ -266,6 +349,21 @@ public final class InMemoryCatalog {
         });
   }
 
+  private void discard(DiscardShards request) {
+    requireOfSession(request.sessionId(), request.shards().stream().map(WrittenShard::location).toList());
+    discarded.addAll(request.shards());
+    for (var shard : request.shards()) {
+      var segment = unretiredSegments().stream().filter(one -> one.writeId().equals(shard.writeId())).findAny();
+      if (segment.stream().flatMap(one -> one.locations().stream())
+          .noneMatch(location -> location.attemptId().equals(shard.location().attemptId()))) {
+        gc.addGarbage(shard.writeId(), shard.location(), shard.sizeBytes());
+      }
+      if (segment.isEmpty() && shard.writeId().startsWith(request.sessionId())) {
+        refusedWrites.add(shard.writeId());
+      }
+    }
+  }
+
   /// Closes a session and requeues its claimed tasks.
   public void closeSession(String id) {
     closedSessions.add(id);
@@ -273,7 +371,8 @@ public final class InMemoryCatalog {
         .filter(claim -> claim.owner().equals(id))
         .forEach(claim -> {
           activeClaims.remove(claim.task().taskId());
-          dueTasks.add(claim.task());
+          var task = claim.task();
+ dueTasks.add(new HealTask(task.taskId(), task.attempt() + 1, task.failures(), task.bucket(), task.key(), task.versionId(), task.segment(), task.knownDamage(), task.priority(), task.mode(), task.cause(), task.strategy()));
         });
   }
 
@@ -331,7 +430,8 @@ public final class InMemoryCatalog {
         request -> {
           unreferenced.addAll(request.names());
           return Future.succeededFuture(
-              new ConfirmedOrphans(request.names().stream().filter(orphans::contains).toList()));
+              new ConfirmedOrphans(request.names().stream()
+ .filter(name -> gc.recordCandidate(request.originId(), name) || orphans.contains(name)).toList()));
         });
   }
 
@@ -422,6 +522,7 @@ public final class InMemoryCatalog {
         CatalogHealContract.REPORT_DAMAGE,
         request -> {
           reports.add(request);
+ request.damages().stream().collect(Collectors.groupingBy(Damage::writeId)).forEach(this::queueIfCommitted);
           return Future.succeededFuture(
               new DamageReported(
                   (int) request.damages().stream().map(Damage::writeId).distinct().count()));
@@ -436,8 +537,7 @@ public final class InMemoryCatalog {
         CatalogHealContract.RENEW_HEAL,
         request -> {
           renewals.add(request);
-          return claimsLost
-              ? Future.failedFuture(claimLost())
+          return claimsLost || !isHeld(request.taskId(), request.attempt(), request.owner()) ? Future.failedFuture(claimLost())
               : Future.succeededFuture(new EmptyResponse());
         });
     bus.handle(
@@ -446,16 +546,10 @@ public final class InMemoryCatalog {
           backoffResets.add(request);
           return Future.succeededFuture(new HealBackoffReset(0));
         });
-    bus.handle(CatalogHealContract.MOVE_SHARDS, this::move);
-    bus.handle(CatalogHealContract.COMPLETE_HEALS, this::commitBatch);
-    bus.handle(
-        CatalogHealContract.COMPLETE_HEAL,
-        request -> {
-          activeClaims.remove(request.taskId());
-          healResults.add(request);
-          return Future.succeededFuture(new EmptyResponse());
-        });
-    bus.handle(
+    handle(bus, CatalogHealContract.MOVE_SHARDS, this::move);
+ handle(bus, CatalogHealContract.COMPLETE_HEALS, this::commitBatch);
+    handle(bus, CatalogHealContract.COMPLETE_HEAL, this::complete);
+bus.handle(
         CatalogHealContract.GET_HEAL_QUEUE,
         _ ->
             Future.succeededFuture(
@@ -467,6 +561,15 @@ public final class InMemoryCatalog {
           return Future.succeededFuture(new EmptyResponse());
         });
     bus.handle(CatalogHealContract.CREATE_HEAL_REQUEST, this::openHealRequest);
+  }
+
+  /// Tests that supply a segment also queue its tasks.
+  private void queueIfCommitted(String writeId, List<Damage> damages) {
+    var row = objects.findLive(writeId);
+    var open = Stream.concat(dueTasks.stream(), activeClaims.values().stream().map(ActiveClaim::task));
+    if (row != null && open.noneMatch(task -> task.segment().writeId().equals(writeId))) {
+      dueTasks.add(newTask(taskIds.incrementAndGet(), 1, 0, row, damages, HealMode.BACKGROUND));
+    }
   }
 
   private Future<HealRequest> openHealRequest(CreateHealRequest request) {
@@ -499,6 +602,8 @@ public final class InMemoryCatalog {
         task != null;
         task = pollTask(request, tasks)) {
       tasks.add(task);
+ claimedTaskIds.add(task.taskId());
+ completedAttempts.remove(task.taskId());
       activeClaims.put(task.taskId(), new ActiveClaim(request.owner(), task));
     }
     claims.add(request);
@@ -511,56 +616,90 @@ public final class InMemoryCatalog {
     return claimed.size() < max && !request.onDemandOnly() ? dueTasks.poll() : null;
   }
 
-  private Future<ShardsMoved> move(MoveShards request) {
+  private EmptyResponse complete(CompleteHeal request) {
+    if (request.outcome() == HealOutcome.CLAIM_LOST) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "a lost claim cannot be completed");
+    }
+    if (!claimedTaskIds.contains(request.taskId())) {
+      throw FakeCatalogObjects.notFound("task");
+    }
+    if (!isCompleted(request.taskId(), request.attempt())) {
+      if (!isHeld(request.taskId(), request.attempt(), request.owner())) {
+        throw claimLost();
+      }
+      endClaim(request.taskId(), request.attempt());
+      healResults.add(request);
+    }
+    return new EmptyResponse();
+  }
+
+  private boolean isCompleted(long taskId, int attempt) {
+    return completedAttempts.getOrDefault(taskId, 0) == attempt;
+  }
+
+  private void endClaim(long taskId, int attempt) {
+    activeClaims.remove(taskId);
+    completedAttempts.put(taskId, attempt);
+  }
+
+  private ShardsMoved move(MoveShards request) {
     beforeMove.accept(request);
-    if (closedSessions.contains(request.sessionId())) {
-      return Future.failedFuture(sessionClosed());
-    }
-    if (claimsLost) {
-      return Future.failedFuture(claimLost());
-    }
-    moves.add(request);
+    requireCanCommit(request.sessionId(), request.moves().stream().map(ShardMove::location).toList());
     var moved = new ArrayList<Integer>();
-    var row = rows.get(request.writeId());
-    if (row != null) {
+    if (findLive(request.writeId()) != null) {
+      var task = requireClaim(request.taskId(), request.attempt(), request.writeId());
       for (var move : request.moves()) {
         var old = move.oldAttemptId();
-        if (old == null
-            ? add(request.writeId(), move.location())
-            : swap(request.writeId(), old, move.location())) {
+        if (locationsOf(request.writeId()).contains(move.location())
+            || (old == null ? add(task, move.location()) : swap(request.writeId(), old, move.location()))) {
           moved.add(move.location().index());
         }
       }
     }
-    return Future.succeededFuture(new ShardsMoved(moved));
+    moves.add(request);
+    return new ShardsMoved(moved);
   }
 
-  private Future<HealsCompleted> commitBatch(CompleteHeals request) {
+  private List<ShardLocation> locationsOf(String writeId) {
+    var row = findLive(writeId);
+    return row == null ? List.of() : row.segment().locations();
+  }
+
+  private HealsCompleted commitBatch(CompleteHeals request) {
     batchCommits.add(request);
     if (batchCommitsFail) {
-      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "injected failure"));
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "injected failure");
     }
-    if (closedSessions.contains(request.sessionId())) {
-      return Future.failedFuture(sessionClosed());
+    var all = request.segments().stream().flatMap(healed -> healed.moves().stream()).toList();
+    if (all.stream().anyMatch(move -> move.oldAttemptId() == null || !move.location().durable())) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "a batch only replaces copies");
     }
+    requireCanCommit(request.sessionId(), all.stream().map(ShardMove::location).toList());
     var ended = new ArrayList<Long>();
     for (var healed : request.segments()) {
-      boolean allSwapped = !claimsLost;
-      for (var move : healed.moves()) {
-        var old = Objects.requireNonNull(move.oldAttemptId());
-        allSwapped = allSwapped && swap(healed.writeId(), old, move.location());
+      if (!claimsLost && isHeld(healed.taskId(), healed.attempt(), request.sessionId())
+          && healed.moves().stream().filter(move -> !swapInKind(healed.writeId(), move)).toList().isEmpty()) {
+        endClaim(healed.taskId(), healed.attempt());
       }
-      if (allSwapped) {
-        activeClaims.remove(healed.taskId());
+      if (isCompleted(healed.taskId(), healed.attempt())) {
         ended.add(healed.taskId());
       }
     }
-    return Future.succeededFuture(new HealsCompleted(ended));
+    return new HealsCompleted(ended);
+  }
+
+  /// Skips a move between a file and a pack. A deferred shard counts as packed.
+  private boolean swapInKind(String writeId, ShardMove move) {
+    boolean toPack = move.location().packed() != null;
+    return locationsOf(writeId).stream()
+        .filter(old -> old.attemptId().equals(move.oldAttemptId()))
+        .filter(old -> toPack == (old.packed() != null || old.deferred()))
+        .anyMatch(old -> swap(writeId, old.attemptId(), move.location()));
   }
 
   /// Replaces a shard location by compare-and-set.
   public boolean swap(String writeId, String oldAttemptId, ShardLocation location) {
-    var row = rows.get(writeId);
+    var row = findLive(writeId);
     if (row == null) {
       return false;
     }
@@ -569,21 +708,25 @@ public final class InMemoryCatalog {
       var old = locations.get(i);
       if (old.index() == location.index() && old.attemptId().equals(oldAttemptId)) {
         locations.set(i, location);
-        rows.put(writeId, withLocations(row, locations));
+        relocate(row, locations);
         return true;
       }
     }
     return false;
   }
 
-  private boolean add(String writeId, ShardLocation location) {
-    var row = rows.get(writeId);
-    if (row == null) {
+  /// Adds a copy, unless the shard has one that is neither damaged nor on an origin that is out.
+  private boolean add(HealTask task, ShardLocation location) {
+    var row = Objects.requireNonNull(findLive(task.segment().writeId()));
+    var damaged =
+        task.knownDamage().stream().filter(damage -> damage.evidence() != ShardStatus.ABSENT).map(Damage::attemptId).toList();
+    var locations = new ArrayList<>(row.segment().locations());
+    if (locations.stream().anyMatch(old ->
+        old.index() == location.index() && old.durable() && !damaged.contains(old.attemptId()) && !outages.isOut(old.originId()))) {
       return false;
     }
-    var locations = new ArrayList<>(row.segment().locations());
     locations.add(location);
-    rows.put(writeId, withLocations(row, locations));
+    relocate(row, locations);
     return true;
   }
 

@@ -227,7 +227,7 @@ public final class CatalogJournalContract {
   /// Replays changes, skipping those the catalog already has.
   ///
   /// @param acceptGap tolerates missing sequence numbers, which otherwise fail with CONFLICT
-  ///   (`what=gap`)
+  ///   (`what=journal-gap`)
   public record ReplayChanges(List<Change> changes, boolean acceptGap, long epoch) {
     public ReplayChanges(List<Change> changes, boolean acceptGap) {
       this(changes, acceptGap, NO_EPOCH);

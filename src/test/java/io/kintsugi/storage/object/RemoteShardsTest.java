@@ -120,7 +120,8 @@ class RemoteShardsTest extends ObjectTestBase {
     cloud.failsVerification = true;
     redeploy(CONFIG);
 
-    var request = new RestripeSegment(ObjectFixture.BUCKET, "k", old.writeId(), old, 7, 1);
+    fixture.catalog.grantClaim(7, old);
+ var request = new RestripeSegment(ObjectFixture.BUCKET, "k", old.writeId(), old, 7, 1);
     fixture.call(() -> fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, request));
 
     assertThat(fixture.segment("k", 0).locations()).hasSize(3).allMatch(ShardLocation::durable);

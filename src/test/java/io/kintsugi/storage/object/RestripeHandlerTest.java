@@ -35,7 +35,8 @@ class RestripeHandlerTest extends ObjectTestBase {
   }
 
   private RestripeSegment restripeRequest(Segment segment) {
-    return new RestripeSegment(ObjectFixture.BUCKET, "k", segment.writeId(), segment, 7, 1);
+    fixture.catalog.grantClaim(7, segment);
+ return new RestripeSegment(ObjectFixture.BUCKET, "k", segment.writeId(), segment, 7, 1);
   }
 
   @Test
