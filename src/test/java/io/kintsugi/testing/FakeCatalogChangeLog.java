@@ -65,19 +65,21 @@ public final class FakeCatalogChangeLog {
     bus.handle(CatalogJournalContract.GET_JOURNAL_STATE, _ -> succeeded(state()));
     bus.handle(CatalogJournalContract.READ_CHANGES, request -> succeeded(read(request)));
     bus.handle(CatalogJournalContract.SET_FENCE, request -> succeeded(setFence(request)));
-    bus.handle(CatalogJournalContract.RESTORE_TABLES, request -> {
-      requireMayRebuild(request.epoch());
-      return succeeded(new EmptyResponse());
-    });
     bus.handle(
-        CatalogJournalContract.BEGIN_REBUILD,
-        request -> succeeded(beginRebuild(request)));
+        CatalogJournalContract.RESTORE_TABLES,
+        request -> {
+          requireMayRebuild(request.epoch());
+          return succeeded(new EmptyResponse());
+        });
+    bus.handle(CatalogJournalContract.BEGIN_REBUILD, request -> succeeded(beginRebuild(request)));
     bus.handle(CatalogJournalContract.LOAD_SNAPSHOT, request -> succeeded(load(request)));
     bus.handle(CatalogJournalContract.REPLAY_CHANGES, request -> succeeded(replay(request)));
     bus.handle(
-        CatalogJournalContract.FIND_UNKNOWN_WRITES, request -> findUnknown(request, this::isKnownWrite));
+        CatalogJournalContract.FIND_UNKNOWN_WRITES,
+        request -> findUnknown(request, this::isKnownWrite));
     bus.handle(
-        CatalogJournalContract.FIND_UNKNOWN_VERSIONS, request -> findUnknown(request, catalog.objects::hasVersion));
+        CatalogJournalContract.FIND_UNKNOWN_VERSIONS,
+        request -> findUnknown(request, catalog.objects::hasVersion));
     bus.handle(CatalogJournalContract.CREATE_SNAPSHOT, _ -> succeeded(createSnapshot()));
     bus.handle(CatalogJournalContract.READ_SNAPSHOT, request -> readSnapshot(request));
     bus.handle(
@@ -85,10 +87,10 @@ public final class FakeCatalogChangeLog {
     bus.handle(
         CatalogJournalContract.FINISH_REBUILD,
         request -> {
- requireMayRebuild(request.epoch());
- rebuilding = false;
- prunedSeq = Math.max(prunedSeq, lastGapSeq);
- lastGapSeq = 0;
+          requireMayRebuild(request.epoch());
+          rebuilding = false;
+          prunedSeq = Math.max(prunedSeq, lastGapSeq);
+          lastGapSeq = 0;
           return succeeded(new CatalogContents(seq, Map.of("changes", (long) changes.size())));
         });
   }
@@ -107,12 +109,15 @@ public final class FakeCatalogChangeLog {
     FakeCatalogGc.requireEpoch(epoch);
   }
 
-  private static Future<UnknownWrites> findUnknown(FindUnknownWrites request, Predicate<String> known) {
-    return succeeded(new UnknownWrites(request.writeIds().stream().filter(known.negate()).toList()));
+  private static Future<UnknownWrites> findUnknown(
+      FindUnknownWrites request, Predicate<String> known) {
+    return succeeded(
+        new UnknownWrites(request.writeIds().stream().filter(known.negate()).toList()));
   }
 
   private boolean isKnownWrite(String id) {
-    return catalog.isRefused(id) || catalog.isUncommittable(WriteId.parse(id))
+    return catalog.isRefused(id)
+        || catalog.isUncommittable(WriteId.parse(id))
         || catalog.unretiredSegments().stream().anyMatch(segment -> segment.writeId().equals(id));
   }
 
@@ -150,7 +155,7 @@ public final class FakeCatalogChangeLog {
   public void reset(String newCluster) {
     rollBackTo(0);
     prunedSeq = 0;
- lastGapSeq = 0;
+    lastGapSeq = 0;
     clusterId = newCluster;
   }
 
@@ -202,14 +207,16 @@ public final class FakeCatalogChangeLog {
   }
 
   private JournalState beginRebuild(BeginRebuild request) {
- requireMayRebuild(request.epoch());
- rebuilding = true; if (request.fromEmpty()) { reset(clusterId);
+    requireMayRebuild(request.epoch());
+    rebuilding = true;
+    if (request.fromEmpty()) {
+      reset(clusterId);
     }
     return state();
   }
 
   private EmptyResponse load(LoadSnapshot request) {
- requireMayRebuild(request.epoch());
+    requireMayRebuild(request.epoch());
     for (var row : request.rows()) {
       long changeSeq = Long.parseLong(row.rowJson());
       changes.put(changeSeq, change(changeSeq, "{}"));
@@ -228,7 +235,8 @@ public final class FakeCatalogChangeLog {
     long previous = seq;
     for (var change : unapplied) {
       if (change.seq() <= previous || (change.seq() > previous + 1 && !request.acceptGap())) {
-        throw KintsugiException.of(FailureCode.CONFLICT, "a gap before " + change.seq(), FailureReason.JOURNAL_GAP);
+        throw KintsugiException.of(
+            FailureCode.CONFLICT, "a gap before " + change.seq(), FailureReason.JOURNAL_GAP);
       }
       previous = change.seq();
     }
@@ -243,7 +251,7 @@ public final class FakeCatalogChangeLog {
   }
 
   private SnapshotCreated createSnapshot() {
- requireUnfenced();
+    requireUnfenced();
     long end = seq;
     var rows =
         changes.keySet().stream()
@@ -270,7 +278,7 @@ public final class FakeCatalogChangeLog {
 
   private EmptyResponse prune(long upTo) {
     requireUnfenced();
- prunedSeq = Math.max(prunedSeq, Math.min(upTo, seq));
+    prunedSeq = Math.max(prunedSeq, Math.min(upTo, seq));
     return new EmptyResponse();
   }
 }

@@ -49,14 +49,19 @@ public final class FakeCatalogGc {
   /// The received operations, in order.
   public final List<String> log = new CopyOnWriteArrayList<>();
 
-  private enum OrphanState { SEEN, MARKED, QUARANTINED }
+  private enum OrphanState {
+    SEEN,
+    MARKED,
+    QUARANTINED
+  }
 
   private final InMemoryCatalog catalog;
 
   /// Garbage that a test has supplied has no entry, and belongs to any incarnation.
   private final Map<GarbageShard, String> incarnations = new ConcurrentHashMap<>();
 
-  private final Map<String, NavigableMap<String, OrphanState>> candidates = new ConcurrentHashMap<>();
+  private final Map<String, NavigableMap<String, OrphanState>> candidates =
+      new ConcurrentHashMap<>();
 
   FakeCatalogGc(InMemoryCatalog catalog) {
     this.catalog = catalog;
@@ -72,7 +77,9 @@ public final class FakeCatalogGc {
           log.add("retire");
           var dead = catalog.objects.retire(request.max());
           for (var segment : dead) {
-            segment.locations().forEach(one -> addGarbage(segment.writeId(), one, segment.shardBytes()));
+            segment
+                .locations()
+                .forEach(one -> addGarbage(segment.writeId(), one, segment.shardBytes()));
           }
           return new SegmentsRetired(dead.size(), dead.size() == request.max());
         });
@@ -87,7 +94,8 @@ public final class FakeCatalogGc {
           requireMayDelete(request.epoch());
           return new GarbageShardPage(
               garbage.getOrDefault(request.originId(), List.of()).stream()
-                  .filter(shard -> isOn(shard, request.incarnation())).skip(request.skip())
+                  .filter(shard -> isOn(shard, request.incarnation()))
+                  .skip(request.skip())
                   .limit(request.max())
                   .toList());
         });
@@ -135,8 +143,12 @@ public final class FakeCatalogGc {
         request -> {
           var states = candidatesOn(request.originId());
           request.resolved().forEach(states::remove);
-          request.quarantined().forEach(file -> states.replace(file.name(), OrphanState.MARKED, OrphanState.QUARANTINED));
-          log.add("%s recorded quarantined=%s resolved=%s freed=%d"
+          request
+              .quarantined()
+              .forEach(
+                  file -> states.replace(file.name(), OrphanState.MARKED, OrphanState.QUARANTINED));
+          log.add(
+              "%s recorded quarantined=%s resolved=%s freed=%d"
                   .formatted(
                       request.originId(),
                       request.quarantined().stream().map(moved -> moved.name()).toList(),
@@ -167,8 +179,13 @@ public final class FakeCatalogGc {
 
   void addGarbage(String writeId, ShardLocation location, long shardBytes) {
     var packed = location.packed();
-    var shard = new GarbageShard(writeId, location.index(), location.attemptId(),
-        packed == null ? null : packed.pack(), packed == null ? shardBytes : packed.sizeBytes());
+    var shard =
+        new GarbageShard(
+            writeId,
+            location.index(),
+            location.attemptId(),
+            packed == null ? null : packed.pack(),
+            packed == null ? shardBytes : packed.sizeBytes());
     if (!location.deferred() && !garbageOn(location.originId()).contains(shard)) {
       incarnations.put(shard, location.incarnation());
       garbageOn(location.originId()).add(shard);
@@ -187,7 +204,10 @@ public final class FakeCatalogGc {
     var shards = request.shards().stream().filter(one -> isOn(one, request.incarnation())).toList();
     garbageOn(request.originId()).removeAll(Set.copyOf(shards));
     // A pack that has lost its last shard takes the way of an orphan.
-    shards.stream().map(GarbageShard::pack).filter(Objects::nonNull).forEach(pack -> recordCandidate(request.originId(), pack));
+    shards.stream()
+        .map(GarbageShard::pack)
+        .filter(Objects::nonNull)
+        .forEach(pack -> recordCandidate(request.originId(), pack));
   }
 
   private NavigableMap<String, OrphanState> candidatesOn(String originId) {
@@ -208,9 +228,13 @@ public final class FakeCatalogGc {
     return catalog.unretiredSegments().stream()
             .flatMap(segment -> segment.locations().stream())
             .filter(one -> one.originId().equals(originId))
-            .anyMatch(one -> one.packed() == null ? one.attemptId().equals(attemptId) : one.packed().pack().equals(name))
+            .anyMatch(one ->
+                one.packed() == null
+                    ? one.attemptId().equals(attemptId)
+                    : one.packed().pack().equals(name))
         || garbage.getOrDefault(originId, List.of()).stream()
-            .anyMatch(one -> one.packed() ? name.equals(one.pack()) : one.attemptId().equals(attemptId));
+            .anyMatch(
+                one -> one.packed() ? name.equals(one.pack()) : one.attemptId().equals(attemptId));
   }
 
   /// Returns false for a file that is neither a shard nor a pack.
@@ -225,7 +249,9 @@ public final class FakeCatalogGc {
   private OrphanClassification classify(ClassifyOrphans request) {
     var states = candidatesOn(request.originId());
     var names =
-        states.tailMap(Objects.requireNonNullElse(request.after(), ""), false).keySet().stream().limit(request.max()).toList();
+        states.tailMap(Objects.requireNonNullElse(request.after(), ""), false).keySet().stream()
+            .limit(request.max())
+            .toList();
     var quarantine = new ArrayList<String>();
     var restore = new ArrayList<String>();
     var remove = new ArrayList<String>();
@@ -239,7 +265,8 @@ public final class FakeCatalogGc {
         (states.get(name) == OrphanState.MARKED ? quarantine : remove).add(name);
       }
     }
-    return new OrphanClassification(quarantine, restore, remove, names.size() == request.max() ? names.getLast() : null);
+    return new OrphanClassification(
+        quarantine, restore, remove, names.size() == request.max() ? names.getLast() : null);
   }
 
   private void requireMayDelete(long epoch) {

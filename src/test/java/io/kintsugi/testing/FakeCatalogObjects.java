@@ -66,7 +66,6 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -173,7 +172,7 @@ public final class FakeCatalogObjects {
         CatalogContract.DELETE_BUCKET,
         request -> {
           var deleted = deleteBucket(request.name());
- catalog.uploads.abortAll(request.name());
+          catalog.uploads.abortAll(request.name());
           bus.publish(
               CatalogAttributeContract.BUCKET_DOCUMENTS_CHANGED,
               new CatalogAttributeContract.BucketDocumentsChanged(request.name()));
@@ -239,6 +238,9 @@ public final class FakeCatalogObjects {
     }
     ensureBucket(create.name());
     documentsOf(create.name()).putAll(create.documents());
+    if (create.documents().containsKey(BucketDocumentKind.OBJECT_LOCK)) {
+      buckets.put(create.name(), new BucketState(Instant.now(), 1, "Enabled"));
+    }
     return bucket(create.name());
   }
 
@@ -329,17 +331,32 @@ public final class FakeCatalogObjects {
       versions.removeIf(StoredVersion::nullVersion);
     }
     versions.addFirst(stored);
- remember(stored.segments());
+    remember(stored.segments());
   }
 
-  public StoredVersion put(String bucket, String key, byte[] bytes, ObjectInfo info, List<Long> partSizes, WritePrecondition condition) {
+  public StoredVersion put(
+      String bucket,
+      String key,
+      byte[] bytes,
+      ObjectInfo info,
+      List<Long> partSizes,
+      WritePrecondition condition) {
     return put(bucket, key, bytes, List.of(), info, partSizes, condition);
   }
 
-  synchronized StoredVersion put(String bucket, String key, byte[] bytes, List<Segment> segments, ObjectInfo info, List<Long> partSizes, WritePrecondition condition) {
+  synchronized StoredVersion put(
+      String bucket,
+      String key,
+      byte[] bytes,
+      List<Segment> segments,
+      ObjectInfo info,
+      List<Long> partSizes,
+      WritePrecondition condition) {
     check(bucket, key, condition);
     boolean nullVersion = !"Enabled".equals(bucket(bucket).versioning());
-    var stored = new StoredVersion(nextVersionId(), info, Buffer.buffer(bytes), segments, partSizes, false, nullVersion);
+    var stored =
+        new StoredVersion(
+            nextVersionId(), info, Buffer.buffer(bytes), segments, partSizes, false, nullVersion);
     add(bucket, key, stored);
     return stored;
   }
@@ -374,7 +391,8 @@ public final class FakeCatalogObjects {
 
   private synchronized DeleteResult delete(DeleteObjects request) {
     objectsIn(request.bucket());
-    return new DeleteResult(request.keys().stream().map(key -> deleteIfAllowed(request.bucket(), key)).toList());
+    return new DeleteResult(
+        request.keys().stream().map(key -> deleteIfAllowed(request.bucket(), key)).toList());
   }
 
   private DeletedKey deleteIfAllowed(String bucket, DeleteKey request) {
@@ -389,11 +407,15 @@ public final class FakeCatalogObjects {
     if (!condition.matchesEtag(info == null ? null : info.etag())
         || (info != null && !condition.matchesSizeAndTime(info.sizeBytes(), info.created()))) {
       refusal = target.isEmpty() ? FailureCode.NOT_FOUND : FailureCode.PRECONDITION_FAILED;
-    } else if (versionId != null && info != null
-        && ObjectLockDecision.preventsDeletion(info.attributes(), Instant.now(), request.bypassGovernance())) {
+    } else if (versionId != null
+        && info != null
+        && ObjectLockDecision.preventsDeletion(
+            info.attributes(), Instant.now(), request.bypassGovernance())) {
       refusal = FailureCode.FORBIDDEN;
     }
-    return refusal == null ? delete(bucket, request) : new DeletedKey(request.key(), info != null, refusal.name(), versionId, null);
+    return refusal == null
+        ? delete(bucket, request)
+        : new DeletedKey(request.key(), info != null, refusal.name(), versionId, null);
   }
 
   private DeletedKey delete(String bucket, DeleteKey request) {
@@ -406,7 +428,8 @@ public final class FakeCatalogObjects {
           new StoredVersion(
               nextVersionId(), info, Buffer.buffer(), List.of(), List.of(), true, nullVersion);
       boolean existed = current(bucket, request.key()) != null;
- add(bucket, request.key(), marker); return new DeletedKey(request.key(), existed, null, null, marker.publicId());
+      add(bucket, request.key(), marker);
+      return new DeletedKey(request.key(), existed, null, null, marker.publicId());
     }
     var versions = objectsIn(bucket).getOrDefault(request.key(), new ArrayList<>());
     var removed =
@@ -616,8 +639,17 @@ public final class FakeCatalogObjects {
   }
 
   static Segment at(Segment segment, int ordinal, long offset) {
-    return new Segment(ordinal, segment.writeId(), offset, segment.sizeBytes(), segment.layout(), segment.footerBytes(),
-        segment.footerSha256(), segment.shardSha256(), segment.shardBytes(), segment.locations());
+    return new Segment(
+        ordinal,
+        segment.writeId(),
+        offset,
+        segment.sizeBytes(),
+        segment.layout(),
+        segment.footerBytes(),
+        segment.footerSha256(),
+        segment.shardSha256(),
+        segment.shardBytes(),
+        segment.locations());
   }
 
   /// Returns null unless the segment belongs to a version.
@@ -627,8 +659,14 @@ public final class FakeCatalogObjects {
         for (var stored : history.getValue()) {
           for (var segment : stored.segments()) {
             if (segment.writeId().equals(writeId)) {
-              return new SegmentRow(bucket.getKey(), "standard", history.getKey(), stored.versionId(),
-                  stored.segments().size(), segment, stored.info().created());
+              return new SegmentRow(
+                  bucket.getKey(),
+                  "standard",
+                  history.getKey(),
+                  stored.versionId(),
+                  stored.segments().size(),
+                  segment,
+                  stored.info().created());
             }
           }
         }
@@ -640,8 +678,11 @@ public final class FakeCatalogObjects {
   synchronized void replaceSegment(String writeId, Segment replacement) {
     var row = requireNonNull(findLive(writeId));
     requireNonNull(objectsIn(row.bucket()).get(row.key()))
-        .replaceAll(stored -> stored.withSegments(
-            stored.segments().stream().map(old -> old.writeId().equals(writeId) ? replacement : old).toList()));
+        .replaceAll(stored ->
+            stored.withSegments(
+                stored.segments().stream()
+                    .map(old -> old.writeId().equals(writeId) ? replacement : old)
+                    .toList()));
     remember(List.of(replacement));
   }
 

@@ -62,10 +62,14 @@ public final class FakeCatalogOutages {
         request -> {
           stored.compute(
               request.originId(),
-              (id, old) -> old == null && !request.lost() ? null : new Outage(id,
-                      old == null ? request.at() : old.since(),
-                      request.lost(),
-                      old != null && old.out()));
+              (id, old) ->
+                  old == null && !request.lost()
+                      ? null
+                      : new Outage(
+                          id,
+                          old == null ? request.at() : old.since(),
+                          request.lost(),
+                          old != null && old.out()));
           return listOutages();
         });
     bus.handle(CatalogOutageContract.FIND_NEEDED_ORIGINS, this::findNeeded);
@@ -93,7 +97,9 @@ public final class FakeCatalogOutages {
 
   private Future<OutageList> recordOutages(RecordOutages request) {
     for (var outage : request.down()) {
-      stored.merge(outage.originId(), new Outage(outage.originId(), outage.since(), false, outage.out()),
+      stored.merge(
+          outage.originId(),
+          new Outage(outage.originId(), outage.since(), false, outage.out()),
           (old, updated) ->
               new Outage(old.originId(), old.since(), old.markedLost(), updated.out()));
     }
@@ -119,17 +125,18 @@ public final class FakeCatalogOutages {
       return Future.succeededFuture(new ShardsTrimmed(List.of()));
     }
     catalog.requireClaim(request.taskId(), request.attempt(), request.writeId());
-    var named = request.trims().stream().map(ShardTrim::attemptId).toList();
+
     var remaining = new ArrayList<>(row.segment().locations());
     var intact =
         remaining.stream()
-            .filter(one -> one.durable() && !named.contains(one.attemptId()))
+            .filter(one ->
+                one.durable() && request.trims().stream().noneMatch(trim -> names(trim, one)))
             .filter(one -> !stored.containsKey(one.originId()))
             .toList();
     var dropped = new ArrayList<String>();
     for (var trim : request.trims()) {
       if (isCovered(trim, intact, row.segment().layout().k())
-          && remaining.removeIf(one -> one.index() == trim.shardIndex() && one.attemptId().equals(trim.attemptId()))) {
+          && remaining.removeIf(one -> names(trim, one))) {
         dropped.add(trim.attemptId());
       }
     }
@@ -137,11 +144,16 @@ public final class FakeCatalogOutages {
     return Future.succeededFuture(new ShardsTrimmed(dropped));
   }
 
+  private static boolean names(ShardTrim trim, ShardLocation location) {
+    return location.index() == trim.shardIndex() && location.attemptId().equals(trim.attemptId());
+  }
+
   private static boolean isCovered(ShardTrim trim, List<ShardLocation> intact, int k) {
     var copies = trim.copies();
     long origins = intact.stream().map(ShardLocation::originId).distinct().count();
     return intact.stream()
         .filter(kept -> kept.attemptId().equals(trim.keptAttemptId()))
-        .anyMatch(kept -> copies == null ? kept.index() == trim.shardIndex() : k == 1 && copies <= origins);
+        .anyMatch(kept ->
+            copies == null ? kept.index() == trim.shardIndex() : k == 1 && copies <= origins);
   }
 }

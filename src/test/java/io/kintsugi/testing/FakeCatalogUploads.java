@@ -45,7 +45,12 @@ import org.jspecify.annotations.Nullable;
 /// The multipart uploads of [InMemoryCatalog]. Confined to the event loop that registered it.
 public final class FakeCatalogUploads {
   private record StoredPart(
-      String etag, long sizeBytes, Buffer body, Instant created, @Nullable BodyChecksum checksum, List<Segment> segments) {
+      String etag,
+      long sizeBytes,
+      Buffer body,
+      Instant created,
+      @Nullable BodyChecksum checksum,
+      List<Segment> segments) {
     byte[] bytes() {
       return body.getBytes();
     }
@@ -72,7 +77,10 @@ public final class FakeCatalogUploads {
 
   void register(MessageBus bus) {
     handle(bus, CatalogMultipartContract.CREATE_UPLOAD, this::create);
-    handle(bus, CatalogMultipartContract.FIND_UPLOAD, request -> find(request.bucket(), request.key(), request.uploadId()).upload());
+    handle(
+        bus,
+        CatalogMultipartContract.FIND_UPLOAD,
+        request -> find(request.bucket(), request.key(), request.uploadId()).upload());
     handle(bus, CatalogMultipartContract.COMMIT_PART, this::commitPart);
     handle(bus, CatalogMultipartContract.LIST_PARTS, this::parts);
     handle(bus, CatalogMultipartContract.LIST_UPLOADS, this::list);
@@ -85,7 +93,8 @@ public final class FakeCatalogUploads {
   }
 
   private Part commitPart(CommitPart request) {
-    return partsByWriteId.computeIfAbsent(request.segments().getFirst().writeId(), _ -> addPart(request));
+    return partsByWriteId.computeIfAbsent(
+        request.segments().getFirst().writeId(), _ -> addPart(request));
   }
 
   private Part addPart(CommitPart request) {
@@ -98,8 +107,9 @@ public final class FakeCatalogUploads {
             request.sizeBytes(),
             Buffer.buffer(),
             Instant.now(),
-            request.checksum(), request.segments());
- open.parts().put(request.number(), part);
+            request.checksum(),
+            request.segments());
+    open.parts().put(request.number(), part);
     committedParts.add(request);
     return new Part(
         request.number(),
@@ -139,7 +149,8 @@ public final class FakeCatalogUploads {
         .parts()
         .put(
             number,
-            new StoredPart(etag, bytes.length, Buffer.buffer(bytes), Instant.now(), checksum, List.of()));
+            new StoredPart(
+                etag, bytes.length, Buffer.buffer(bytes), Instant.now(), checksum, List.of()));
     return etag;
   }
 
@@ -246,12 +257,18 @@ public final class FakeCatalogUploads {
             Instant.now(),
             uploadInfo.attributes());
     var stored =
-        catalog.objects.put(request.bucket(), request.key(), all.toByteArray(), segments,
+        catalog.objects.put(
+            request.bucket(),
+            request.key(),
+            all.toByteArray(),
+            segments,
             info,
             List.copyOf(sizes),
             request.condition());
     uploads.remove(request.uploadId());
-    var result = new CommitResult(stored.versionId(), 1, info, catalog.objects.publicId(request.bucket(), stored));
+    var result =
+        new CommitResult(
+            stored.versionId(), 1, info, catalog.objects.publicId(request.bucket(), stored));
     completed.put(request.uploadId(), new Completion(request.parts(), result));
     return result;
   }

@@ -53,7 +53,6 @@ import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
-import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
@@ -86,9 +85,9 @@ import org.jspecify.annotations.Nullable;
 /// The fake catalog for unit tests. This class handles sessions, scans and heals; the other
 /// contracts are in the parts it exposes.
 ///
-/// `CatalogConformance` checks it against PostgreSQL. Tests may commit objects and report damage, or
-/// supply the segments, heal tasks and garbage directly. The change log is always supplied. There
-/// are no grace periods, and a task whose claim was completed is not retried.
+/// `CatalogConformance` checks it against PostgreSQL. Tests may commit objects and report damage,
+/// or supply the segments, heal tasks and garbage directly. The change log is always supplied.
+/// There are no grace periods, and a task whose claim was completed is not retried.
 public final class InMemoryCatalog {
   private static final int PAGE_ROWS = 3;
 
@@ -185,15 +184,29 @@ public final class InMemoryCatalog {
     dueTasks.add(newTask(taskIds.incrementAndGet(), attempt, failures, row, damages, mode));
   }
 
-  private static HealTask newTask(long id, int attempt, int failures, SegmentRow row, List<Damage> damages, HealMode mode) {
-    return new HealTask(id, attempt, failures, row.bucket(), row.key(), row.versionId(), row.segment(),
-        damages, Priority.NORMAL, mode, HealCause.SCAN, null);
+  private static HealTask newTask(
+      long id, int attempt, int failures, SegmentRow row, List<Damage> damages, HealMode mode) {
+    return new HealTask(
+        id,
+        attempt,
+        failures,
+        row.bucket(),
+        row.key(),
+        row.versionId(),
+        row.segment(),
+        damages,
+        Priority.NORMAL,
+        mode,
+        HealCause.SCAN,
+        null);
   }
 
   /// Lets a healer outside the test hold the first claim on a task for a segment.
   public void grantClaim(long taskId, Segment segment) {
     var row = new SegmentRow("", "standard", "", null, 1, segment, Instant.EPOCH);
-    activeClaims.put(taskId, new ActiveClaim("healer", newTask(taskId, 1, 0, row, List.of(), HealMode.BACKGROUND)));
+    activeClaims.put(
+        taskId,
+        new ActiveClaim("healer", newTask(taskId, 1, 0, row, List.of(), HealMode.BACKGROUND)));
   }
 
   /// Returns a supplied or committed segment, or null if it is not live.
@@ -215,13 +228,16 @@ public final class InMemoryCatalog {
 
   /// Returns the segments that are live, or dead but not retired.
   List<Segment> unretiredSegments() {
-    return Stream.concat(rows.values().stream().map(SegmentRow::segment), objects.unretiredSegments().stream()).toList();
+    return Stream.concat(
+            rows.values().stream().map(SegmentRow::segment), objects.unretiredSegments().stream())
+        .toList();
   }
 
   /// Returns whether the session of a write or an attempt can no longer commit it.
   boolean isUncommittable(WriteId id) {
     var session = HexFormat.of().toHexDigits(id.session());
-    return closedSessions.contains(session) || (id.counter() >= 0 && id.counter() < lowWatermarks.getOrDefault(session, 0L));
+    return closedSessions.contains(session)
+        || (id.counter() >= 0 && id.counter() < lowWatermarks.getOrDefault(session, 0L));
   }
 
   boolean isRefused(String writeId) {
@@ -350,11 +366,16 @@ public final class InMemoryCatalog {
   }
 
   private void discard(DiscardShards request) {
-    requireOfSession(request.sessionId(), request.shards().stream().map(WrittenShard::location).toList());
+    requireOfSession(
+        request.sessionId(), request.shards().stream().map(WrittenShard::location).toList());
     discarded.addAll(request.shards());
     for (var shard : request.shards()) {
-      var segment = unretiredSegments().stream().filter(one -> one.writeId().equals(shard.writeId())).findAny();
-      if (segment.stream().flatMap(one -> one.locations().stream())
+      var segment =
+          unretiredSegments().stream()
+              .filter(one -> one.writeId().equals(shard.writeId()))
+              .findAny();
+      if (segment.stream()
+          .flatMap(one -> one.locations().stream())
           .noneMatch(location -> location.attemptId().equals(shard.location().attemptId()))) {
         gc.addGarbage(shard.writeId(), shard.location(), shard.sizeBytes());
       }
@@ -372,7 +393,20 @@ public final class InMemoryCatalog {
         .forEach(claim -> {
           activeClaims.remove(claim.task().taskId());
           var task = claim.task();
- dueTasks.add(new HealTask(task.taskId(), task.attempt() + 1, task.failures(), task.bucket(), task.key(), task.versionId(), task.segment(), task.knownDamage(), task.priority(), task.mode(), task.cause(), task.strategy()));
+          dueTasks.add(
+              new HealTask(
+                  task.taskId(),
+                  task.attempt() + 1,
+                  task.failures(),
+                  task.bucket(),
+                  task.key(),
+                  task.versionId(),
+                  task.segment(),
+                  task.knownDamage(),
+                  task.priority(),
+                  task.mode(),
+                  task.cause(),
+                  task.strategy()));
         });
   }
 
@@ -430,8 +464,11 @@ public final class InMemoryCatalog {
         request -> {
           unreferenced.addAll(request.names());
           return Future.succeededFuture(
-              new ConfirmedOrphans(request.names().stream()
- .filter(name -> gc.recordCandidate(request.originId(), name) || orphans.contains(name)).toList()));
+              new ConfirmedOrphans(
+                  request.names().stream()
+                      .filter(name ->
+                          gc.recordCandidate(request.originId(), name) || orphans.contains(name))
+                      .toList()));
         });
   }
 
@@ -522,7 +559,9 @@ public final class InMemoryCatalog {
         CatalogHealContract.REPORT_DAMAGE,
         request -> {
           reports.add(request);
- request.damages().stream().collect(Collectors.groupingBy(Damage::writeId)).forEach(this::queueIfCommitted);
+          request.damages().stream()
+              .collect(Collectors.groupingBy(Damage::writeId))
+              .forEach(this::queueIfCommitted);
           return Future.succeededFuture(
               new DamageReported(
                   (int) request.damages().stream().map(Damage::writeId).distinct().count()));
@@ -537,7 +576,8 @@ public final class InMemoryCatalog {
         CatalogHealContract.RENEW_HEAL,
         request -> {
           renewals.add(request);
-          return claimsLost || !isHeld(request.taskId(), request.attempt(), request.owner()) ? Future.failedFuture(claimLost())
+          return claimsLost || !isHeld(request.taskId(), request.attempt(), request.owner())
+              ? Future.failedFuture(claimLost())
               : Future.succeededFuture(new EmptyResponse());
         });
     bus.handle(
@@ -547,9 +587,9 @@ public final class InMemoryCatalog {
           return Future.succeededFuture(new HealBackoffReset(0));
         });
     handle(bus, CatalogHealContract.MOVE_SHARDS, this::move);
- handle(bus, CatalogHealContract.COMPLETE_HEALS, this::commitBatch);
+    handle(bus, CatalogHealContract.COMPLETE_HEALS, this::commitBatch);
     handle(bus, CatalogHealContract.COMPLETE_HEAL, this::complete);
-bus.handle(
+    bus.handle(
         CatalogHealContract.GET_HEAL_QUEUE,
         _ ->
             Future.succeededFuture(
@@ -566,7 +606,8 @@ bus.handle(
   /// Tests that supply a segment also queue its tasks.
   private void queueIfCommitted(String writeId, List<Damage> damages) {
     var row = objects.findLive(writeId);
-    var open = Stream.concat(dueTasks.stream(), activeClaims.values().stream().map(ActiveClaim::task));
+    var open =
+        Stream.concat(dueTasks.stream(), activeClaims.values().stream().map(ActiveClaim::task));
     if (row != null && open.noneMatch(task -> task.segment().writeId().equals(writeId))) {
       dueTasks.add(newTask(taskIds.incrementAndGet(), 1, 0, row, damages, HealMode.BACKGROUND));
     }
@@ -602,8 +643,8 @@ bus.handle(
         task != null;
         task = pollTask(request, tasks)) {
       tasks.add(task);
- claimedTaskIds.add(task.taskId());
- completedAttempts.remove(task.taskId());
+      claimedTaskIds.add(task.taskId());
+      completedAttempts.remove(task.taskId());
       activeClaims.put(task.taskId(), new ActiveClaim(request.owner(), task));
     }
     claims.add(request);
@@ -644,14 +685,17 @@ bus.handle(
 
   private ShardsMoved move(MoveShards request) {
     beforeMove.accept(request);
-    requireCanCommit(request.sessionId(), request.moves().stream().map(ShardMove::location).toList());
+    requireCanCommit(
+        request.sessionId(), request.moves().stream().map(ShardMove::location).toList());
     var moved = new ArrayList<Integer>();
     if (findLive(request.writeId()) != null) {
       var task = requireClaim(request.taskId(), request.attempt(), request.writeId());
       for (var move : request.moves()) {
         var old = move.oldAttemptId();
         if (locationsOf(request.writeId()).contains(move.location())
-            || (old == null ? add(task, move.location()) : swap(request.writeId(), old, move.location()))) {
+            || (old == null
+                ? add(task, move.location())
+                : swap(request.writeId(), old, move.location()))) {
           moved.add(move.location().index());
         }
       }
@@ -677,8 +721,12 @@ bus.handle(
     requireCanCommit(request.sessionId(), all.stream().map(ShardMove::location).toList());
     var ended = new ArrayList<Long>();
     for (var healed : request.segments()) {
-      if (!claimsLost && isHeld(healed.taskId(), healed.attempt(), request.sessionId())
-          && healed.moves().stream().filter(move -> !swapInKind(healed.writeId(), move)).toList().isEmpty()) {
+      if (!claimsLost
+          && isHeld(healed.taskId(), healed.attempt(), request.sessionId())
+          && healed.moves().stream()
+              .filter(move -> !swapInKind(healed.writeId(), move))
+              .toList()
+              .isEmpty()) {
         endClaim(healed.taskId(), healed.attempt());
       }
       if (isCompleted(healed.taskId(), healed.attempt())) {
@@ -719,10 +767,17 @@ bus.handle(
   private boolean add(HealTask task, ShardLocation location) {
     var row = Objects.requireNonNull(findLive(task.segment().writeId()));
     var damaged =
-        task.knownDamage().stream().filter(damage -> damage.evidence() != ShardStatus.ABSENT).map(Damage::attemptId).toList();
+        task.knownDamage().stream()
+            .filter(damage -> damage.shardIndex() == location.index())
+            .map(Damage::attemptId)
+            .toList();
     var locations = new ArrayList<>(row.segment().locations());
-    if (locations.stream().anyMatch(old ->
-        old.index() == location.index() && old.durable() && !damaged.contains(old.attemptId()) && !outages.isOut(old.originId()))) {
+    if (locations.stream()
+        .anyMatch(old ->
+            old.index() == location.index()
+                && old.durable()
+                && !damaged.contains(old.attemptId())
+                && !outages.isOut(old.originId()))) {
       return false;
     }
     locations.add(location);

@@ -139,7 +139,9 @@ public final class HealthSurvey {
                                     gauges.result().value(), database.result().value()))
                             .withWarning(lowSpaceWarning(gauges.result().value()))));
     var files = tryRequest(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
-    var unconfigured = tryRequest(CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, new ListUnconfiguredOrigins());
+    var unconfigured =
+        tryRequest(
+            CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, new ListUnconfiguredOrigins());
     var writeRejection = findWriteRejection();
     var origins =
         checkCritical(
@@ -149,23 +151,34 @@ public final class HealthSurvey {
                 list -> ComponentHealth.origins(list.origins(), env.clock().instant()))
             .compose(
                 shards -> files.map(fileOrigins -> shards.withFileOrigins(fileOrigins.value())))
-            .compose(component -> Future.all(unconfigured, catalog).map(_ -> {
-                  var found = unconfigured.result().value();
-                  return found == null
-                      ? component.withWarning(unknownWarning("the list of unconfigured origins", catalog.result()))
-                      : component.withUnconfiguredOrigins(found.origins());
-                }))
-            .compose(
-                component -> writeRejection.map(reason -> component.withWarning(reason.value()))
-   .otherwise(_ -> component.withWarning(unknownWarning("whether the pool accepts writes", component))));
+            .compose(component ->
+                Future.all(unconfigured, catalog)
+                    .map(_ -> {
+                      var found = unconfigured.result().value();
+                      return found == null
+                          ? component.withWarning(
+                              unknownWarning("the list of unconfigured origins", catalog.result()))
+                          : component.withUnconfiguredOrigins(found.origins());
+                    }))
+            .compose(component ->
+                writeRejection
+                    .map(reason -> component.withWarning(reason.value()))
+                    .otherwise(_ ->
+                        component.withWarning(
+                            unknownWarning("whether the pool accepts writes", component))));
     var node = tryRequest(MemberContract.GET_NODE, new GetNode());
     var policies = tryRequest(RuntimeSettingsContract.GET_POLICIES, new GetPolicies());
     var survey = ServiceSurvey.listAll(env);
     var listedNodes = listMissingNodes();
     var missingNodes = listedNodes.otherwise(List.of());
-    var services = checkServices(survey, missingNodes, policies)
-        .compose(component -> catalog.map(source ->
-            component.withWarning(listedNodes.failed() ? unknownWarning("the list of nodes", source) : null)));
+    var services =
+        checkServices(survey, missingNodes, policies)
+            .compose(component ->
+                catalog.map(source ->
+                    component.withWarning(
+                        listedNodes.failed()
+                            ? unknownWarning("the list of nodes", source)
+                            : null)));
     var verdict =
         env.bus().isClustered()
             ? tryRequest(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss())
@@ -243,7 +256,9 @@ public final class HealthSurvey {
 
   /// Reports a check that has failed, unless its source is down, which says more.
   private static @Nullable String unknownWarning(String subject, ComponentHealth source) {
-    return source.condition() == ComponentHealth.Condition.UNHEALTHY ? null : subject + " is unknown";
+    return source.condition() == ComponentHealth.Condition.UNHEALTHY
+        ? null
+        : subject + " is unknown";
   }
 
   /// Returns whether a component is silent because no node is configured to run it. That is only
@@ -275,7 +290,6 @@ public final class HealthSurvey {
         });
   }
 
-  
   private Future<List<String>> listMissingNodes() {
     if (!env.bus().isClustered()) {
       return Future.succeededFuture(List.of());

@@ -47,7 +47,7 @@ public final class MetricHistoryContract {
   /// @param metrics Prometheus names, with or without the `kintsugi_` prefix
   /// @param labels labels that a series must all have; `instance` selects a node
   /// @param groupBy the labels that the result keeps, which may include `instance`. `*` alone keeps
-  ///     all others
+  ///   all others
   /// @param toMillis exclusive
   public record HistoryQuery(
       List<String> metrics,
@@ -73,7 +73,7 @@ public final class MetricHistoryContract {
   ///
   /// @param observed the starts of the steps in which a selected node ran, oldest first
   /// @param complete whether every reachable node has answered, and analytics has confirmed that it
-  ///     returned all that it stores
+  ///   returned all that it stores
   public record HistoryResult(
       TimeSteps steps, List<Long> observed, List<HistorySeries> series, boolean complete) {
     public HistoryResult {

@@ -132,8 +132,8 @@ public final class MetricsContract {
   /// @param labels labels that a series must all have
   /// @param periodMillis at most 400 days
   /// @param maxPoints 1 to 1,000; the steps are chosen to fit
-  /// @param rate whether to return a counter's increase per second. Otherwise a built-in counter has
-  ///     its increase per step
+  /// @param rate whether to return a counter's increase per second. Otherwise a built-in counter
+  ///   has its increase per step
   public record QuerySeries(
       String metric, Map<String, String> labels, long periodMillis, int maxPoints, boolean rate) {
     public QuerySeries {
@@ -151,7 +151,8 @@ public final class MetricsContract {
 
     /// Cuts the series off at the limit.
     public static SeriesList of(List<Series> all, boolean partial) {
-      return new SeriesList(all.stream().limit(MAX_SERIES).toList(), partial || all.size() > MAX_SERIES);
+      return new SeriesList(
+          all.stream().limit(MAX_SERIES).toList(), partial || all.size() > MAX_SERIES);
     }
   }
 

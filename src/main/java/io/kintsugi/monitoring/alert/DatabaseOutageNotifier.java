@@ -186,7 +186,9 @@ final class DatabaseOutageNotifier {
             return Future.succeededFuture();
           }
           // A status that is unknown neither starts nor ends the outage.
-          if (commitsBlocked.succeeded() ? commitsBlocked.result() : blocked.since != null && loaded.succeeded()) {
+          if (commitsBlocked.succeeded()
+              ? commitsBlocked.result()
+              : blocked.since != null && loaded.succeeded()) {
             return onCommitsBlocked();
           }
           blocked.since = null;

@@ -1,7 +1,5 @@
 package io.kintsugi.monitoring.alert;
 
-import static java.util.Objects.requireNonNullElse;
-
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract.ChannelSettings;

@@ -35,7 +35,10 @@ final class CounterIncreases {
   private final Instant startedAt;
 
   CounterIncreases(
-      RuntimeEnvironment env, MetricsCollector collector, SeriesStore store, HistoryRecorder recorder) {
+      RuntimeEnvironment env,
+      MetricsCollector collector,
+      SeriesStore store,
+      HistoryRecorder recorder) {
     this.env = env;
     this.collector = collector;
     this.store = store;
@@ -47,9 +50,11 @@ final class CounterIncreases {
   Future<Totals> since(Instant start, Set<MetricDefinition> counters) {
     var inMemory = new HashMap<MetricDefinition, Double>();
     counters.forEach(counter ->
-        inMemory.put(counter, store.increaseSince(counter, start.toEpochMilli(), collector.get(counter))));
+        inMemory.put(
+            counter, store.increaseSince(counter, start.toEpochMilli(), collector.get(counter))));
     var memoryStart =
-        Collections.max(List.of(start, startedAt, env.clock().instant().minus(SeriesStore.RETENTION)));
+        Collections.max(
+            List.of(start, startedAt, env.clock().instant().minus(SeriesStore.RETENTION)));
     var local = new Totals(memoryStart, inMemory);
     if (memoryStart.equals(start) && !env.bus().isClustered()) {
       return Future.succeededFuture(local);
@@ -58,7 +63,8 @@ final class CounterIncreases {
     var totals = new HashMap<>(inMemory);
     var requests =
         counters.stream()
-            .map(counter -> readStored(counter, start).map(total -> totals.merge(counter, total, Math::max)))
+            .map(counter ->
+                readStored(counter, start).map(total -> totals.merge(counter, total, Math::max)))
             .toList();
     return Future.all(requests).map(new Totals(start, totals)).otherwise(local);
   }
@@ -70,7 +76,8 @@ final class CounterIncreases {
     double currentValue = collector.get(counter);
     return env.bus()
         .request(AnalyticsContract.AGGREGATE, query, TIMEOUT_MILLIS)
-        .map(stored -> addNodes(counter, stored, recorder.unflushedIncrease(counter, currentValue)));
+        .map(
+            stored -> addNodes(counter, stored, recorder.unflushedIncrease(counter, currentValue)));
   }
 
   private double addNodes(MetricDefinition counter, AggregateResult stored, double unflushed) {
@@ -80,8 +87,10 @@ final class CounterIncreases {
     var byNode = new HashMap<@Nullable String, Double>();
     byNode.put(env.node(), unflushed);
     for (var group : stored.aggregates().groups()) {
-      byNode.merge(group.labels().get(HistoryRecorder.INSTANCE_TAG), group.summary().sum(), Double::sum);
+      byNode.merge(
+          group.labels().get(HistoryRecorder.INSTANCE_TAG), group.summary().sum(), Double::sum);
     }
-    return HistoryCombiner.addNodes(counter.metricName(), byNode.values().stream().mapToDouble(Double::doubleValue));
+    return HistoryCombiner.addNodes(
+        counter.metricName(), byNode.values().stream().mapToDouble(Double::doubleValue));
   }
 }

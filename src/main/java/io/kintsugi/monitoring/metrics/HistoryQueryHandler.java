@@ -74,7 +74,8 @@ final class HistoryQueryHandler {
   static void requireValidPeriod(long periodMillis) {
     if (periodMillis < 1 || periodMillis > MAX_PERIOD.toMillis()) {
       var problem = "must be from 1ms to 400d, the metrics retention period";
-      throw KintsugiException.of(FailureCode.VALIDATION_ERROR, "period " + problem, "period", problem);
+      throw KintsugiException.of(
+          FailureCode.VALIDATION_ERROR, "period " + problem, "period", problem);
     }
   }
 
@@ -149,15 +150,15 @@ final class HistoryQueryHandler {
   }
 
   private List<Future<RecentHistory>> askNodes(HistoryQuery query, RecentHistoryQuery request) {
- return Stream.concat(Stream.of(env.node()), env.bus().reachablePeers().stream())
-            .filter(node -> node.equals(query.labels().getOrDefault(INSTANCE_TAG, node)))
-            .map(node ->
-                node.equals(env.node())
-                    ? readRecent(request)
-                    : env.bus()
-                        .request(MetricHistoryContract.READ_RECENT_HISTORY.onNode(node), request))
-            .toList();
-    }
+    return Stream.concat(Stream.of(env.node()), env.bus().reachablePeers().stream())
+        .filter(node -> node.equals(query.labels().getOrDefault(INSTANCE_TAG, node)))
+        .map(node ->
+            node.equals(env.node())
+                ? readRecent(request)
+                : env.bus()
+                    .request(MetricHistoryContract.READ_RECENT_HISTORY.onNode(node), request))
+        .toList();
+  }
 
   private boolean isFine(TimeSteps steps) {
     return steps.stepMillis() < 2 * intervalMillis;
@@ -176,8 +177,10 @@ final class HistoryQueryHandler {
             steps.fromMillis(),
             steps.toMillis() + (isFine(steps) ? intervalMillis : 0),
             tags);
-    var groupBy = grouping.groupBy().equals(AggregateQuery.EACH_SERIES) ? AggregateQuery.EACH_SERIES
- : Stream.concat(grouping.groupBy().stream(), Stream.of(INSTANCE_TAG)).toList();
+    var groupBy =
+        grouping.groupBy().equals(AggregateQuery.EACH_SERIES)
+            ? AggregateQuery.EACH_SERIES
+            : Stream.concat(grouping.groupBy().stream(), Stream.of(INSTANCE_TAG)).toList();
     long window = isFine(steps) ? FINE_WINDOW_MILLIS : steps.stepMillis();
     return aggregate(new AggregateQuery(filter, groupBy, window, window, false))
         .map(result -> new Stored(grouping, result.aggregates().groups(), !result.partial()))
@@ -200,7 +203,7 @@ final class HistoryQueryHandler {
 
   private HistoryResult combine(
       HistoryQuery query, TimeSteps steps, List<Stored> stored, List<Future<RecentHistory>> nodes) {
- var recent = nodes.stream().filter(Future::succeeded).map(Future::result).toList();
+    var recent = nodes.stream().filter(Future::succeeded).map(Future::result).toList();
     // Metrics lie in different partitions. A counter that could not be read must not look idle.
     boolean usable =
         !query.statistic().readsCounters()

@@ -2,7 +2,6 @@ package io.kintsugi.monitoring.metrics;
 
 import io.kintsugi.core.Pure;
 import java.util.Arrays;
-import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -108,8 +107,6 @@ enum MetricDefinition {
   }
 
   static final String PREFIX = "kintsugi_";
-
-  
 
   private final String metricName;
   private final String alias;

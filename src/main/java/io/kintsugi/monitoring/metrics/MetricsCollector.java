@@ -33,7 +33,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -101,7 +100,7 @@ final class MetricsCollector {
     this.env = env;
     this.pollInterval = pollInterval;
     pacer = new IdlePacer(env);
-    
+
     set(MetricDefinition.SCANS_COMPLETED, 0);
     BY_SEVERITY.values().forEach(metric -> set(metric, 0));
   }
@@ -344,8 +343,6 @@ final class MetricsCollector {
   @Nullable List<Bucket> buckets() {
     return isKnown(MetricDefinition.BUCKETS) ? lastBuckets : null;
   }
-
-  
 
   List<String> unavailableSources() {
     return consecutiveFailures.entrySet().stream()

@@ -46,7 +46,7 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
   }
 
   private static final Logger LOG = LoggerFactory.getLogger(MetricsVerticle.class);
-  
+
   private static final long FINAL_FLUSH_SECONDS = 2;
 
   private @Nullable PrometheusExporter exporter;
@@ -74,7 +74,7 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
     var historyInterval = Duration.ofMillis(settings().historyMillis());
     var recorder = new HistoryRecorder(env);
     historyRecorder = recorder;
-    
+
     var userMetrics = new UserMetrics(env);
     var pacer = new IdlePacer(env);
     new PeriodicJob(
@@ -94,7 +94,9 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
     history.register();
     var series = new SeriesRequestHandler(env, conditions, store, history, userMetrics);
     var increases = new CounterIncreases(env, collector, store, recorder);
-    var queries = new SystemQueryHandler(env.clock(), collector, increases, userMetrics, series::builtInNames);
+    var queries =
+        new SystemQueryHandler(
+            env.clock(), collector, increases, userMetrics, series::builtInNames);
     bus.handle(MetricsContract.QUERY_METRICS, queries::query);
     bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
     collector.start();
@@ -106,7 +108,7 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
       collector.pollCatalogFreeSpace(
           () -> vertx.executeBlocking(() -> Files.getFileStore(directory).getUsableSpace()));
     }
-    
+
     return bus.registered();
   }
 

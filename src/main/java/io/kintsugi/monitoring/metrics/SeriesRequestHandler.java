@@ -72,8 +72,8 @@ final class SeriesRequestHandler {
         isBuiltIn(query.metric()) || userMetrics.contains(query.metric())
             ? Future.succeededFuture()
             : userMetrics.refreshNames();
-    return refreshed.compose(_ ->
-        isUserMetric(query.metric()) ? userMetrics.query(query) : queryBuiltIn(query));
+    return refreshed.compose(
+        _ -> isUserMetric(query.metric()) ? userMetrics.query(query) : queryBuiltIn(query));
   }
 
   private Future<SeriesList> queryBuiltIn(QuerySeries query) {
@@ -82,9 +82,15 @@ final class SeriesRequestHandler {
     labels.putIfAbsent(HistoryRecorder.INSTANCE_TAG, env.node());
     long now = env.clock().millis();
     return history
-        .query(new HistoryQuery(List.of(query.metric()),
-            query.rate() ? Statistic.RATE : counter ? Statistic.INCREASE : Statistic.AVG,
-            labels, AggregateQuery.EACH_SERIES, now - query.periodMillis(), now, query.maxPoints()))
+        .query(
+            new HistoryQuery(
+                List.of(query.metric()),
+                query.rate() ? Statistic.RATE : counter ? Statistic.INCREASE : Statistic.AVG,
+                labels,
+                AggregateQuery.EACH_SERIES,
+                now - query.periodMillis(),
+                now,
+                query.maxPoints()))
         .map(result -> result.series().stream().map(one -> new Series(one.labels(), one.points())))
         .map(series -> SeriesList.of(series.toList(), false));
   }

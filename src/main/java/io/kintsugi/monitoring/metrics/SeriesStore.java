@@ -3,14 +3,8 @@ package io.kintsugi.monitoring.metrics;
 import io.kintsugi.contract.analytics.Aggregation;
 import io.kintsugi.contract.metrics.MetricHistoryContract.SampleSpan;
 import io.kintsugi.contract.metrics.MetricHistoryContract.SeriesGrouping;
-import io.kintsugi.contract.metrics.MetricsContract.QuerySeries;
-import io.kintsugi.contract.metrics.MetricsContract.Series;
-import io.kintsugi.contract.metrics.MetricsContract.SeriesList;
-import io.kintsugi.contract.metrics.MetricsContract.SeriesPoint;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesSelector;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesValue;
-import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -37,7 +31,6 @@ final class SeriesStore {
   private static final int COARSE_SLOTS = 290;
   private static final int COARSE_STEP = 30;
   private static final long FIRST_SAMPLE_MILLIS = 10_000;
-  
 
   private static final class StoredSeries {
     final Map<String, String> labels;

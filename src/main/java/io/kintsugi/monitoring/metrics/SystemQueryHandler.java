@@ -14,7 +14,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
@@ -76,8 +75,13 @@ final class SystemQueryHandler {
     return increases
         .since(end.minusMillis(periodMillis), counters)
         .map(totals ->
-            new MetricValues(totals.start(), end,
-                metrics.stream().filter(collector::isKnown).map(metric -> toValue(metric, totals)).toList()));
+            new MetricValues(
+                totals.start(),
+                end,
+                metrics.stream()
+                    .filter(collector::isKnown)
+                    .map(metric -> toValue(metric, totals))
+                    .toList()));
   }
 
   private MetricValue toValue(MetricDefinition metric, CounterIncreases.Totals totals) {
@@ -125,7 +129,8 @@ final class SystemQueryHandler {
     var problem =
         "contains unknown names: %s; expected the key of a recent user metric or any of: %s"
             .formatted(String.join(", ", names), String.join(", ", MetricDefinition.names()));
-    return KintsugiException.of(FailureCode.VALIDATION_ERROR, "metrics " + problem, "metrics", problem);
+    return KintsugiException.of(
+        FailureCode.VALIDATION_ERROR, "metrics " + problem, "metrics", problem);
   }
 
   private List<MetricValue> toValues(LatestSamples latest) {

@@ -105,7 +105,8 @@ final class UserMetrics {
     return request(query.metric(), query.labels(), query.periodMillis(), query.maxPoints())
         .map(result -> {
           var groups = result.aggregates().groups();
-          return SeriesList.of(groups.stream()
+          return SeriesList.of(
+              groups.stream()
                   .map(group -> new Series(group.labels(), points(group.windows(), query.rate())))
                   .toList(),
               result.partial());

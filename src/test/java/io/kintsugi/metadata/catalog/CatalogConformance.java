@@ -302,11 +302,15 @@ abstract class CatalogConformance {
     assertFails(DELETE_BUCKET, new DeleteBucket(bucket), "CONFLICT bucket-not-empty");
     assertThat(delete("k", null).existed()).isTrue();
     assertThat(delete("k", null).existed()).isFalse();
-    assertThat(call(LIST_BUCKETS, new ListBuckets()).buckets()).anyMatch(one -> one.name().equals(bucket));
+    assertThat(call(LIST_BUCKETS, new ListBuckets()).buckets())
+        .anyMatch(one -> one.name().equals(bucket));
     call(DELETE_BUCKET, new DeleteBucket(bucket));
     assertFails(GET_BUCKET, new GetBucket(bucket), "NOT_FOUND bucket");
     assertFails(DELETE_BUCKET, new DeleteBucket(bucket), "NOT_FOUND bucket");
-    assertFails(DELETE_OBJECTS, new DeleteObjects(bucket, List.of(new DeleteKey("k", null, WritePrecondition.NONE))), "NOT_FOUND bucket");
+    assertFails(
+        DELETE_OBJECTS,
+        new DeleteObjects(bucket, List.of(new DeleteKey("k", null, WritePrecondition.NONE))),
+        "NOT_FOUND bucket");
   }
 
   @Test
@@ -324,10 +328,10 @@ abstract class CatalogConformance {
   void retriedCommitDoesNotOverwriteLaterCommit() {
     var request = commitRequest("k", new WritePrecondition(null, "*"));
     var result = call(COMMIT_OBJECT, request);
- var later = put("k");
+    var later = put("k");
 
- assertThat(call(COMMIT_OBJECT, request)).isEqualTo(result);
- assertThat(currentVersion("k")).isEqualTo(later.versionId());
+    assertThat(call(COMMIT_OBJECT, request)).isEqualTo(result);
+    assertThat(currentVersion("k")).isEqualTo(later.versionId());
   }
 
   @Test
@@ -426,7 +430,9 @@ abstract class CatalogConformance {
   void readPastEndOfChangeLogDetectsRollback() {
     var unfence = new SetFence(FenceCode.READY, null, null);
     call(SET_FENCE, unfence);
-    long seq = call(GET_JOURNAL_STATE, new GetJournalState()).seq();
+    // A read first appends the rows that are queued for the journal.
+    readChanges(0);
+    long seq = journalState().seq();
     assertThat(call(READ_CHANGES, new ReadChanges(seq, 1, 1000)).changes()).isEmpty();
     try {
       assertFails(READ_CHANGES, new ReadChanges(seq + 1, 1, 1000), "UNAVAILABLE catalog-behind");
@@ -442,8 +448,10 @@ abstract class CatalogConformance {
     var ifCurrent = new WritePrecondition(put("k").info().etag(), null);
     var ifOlder = new WritePrecondition(older.info().etag(), null);
 
-    assertThat(delete(new DeleteKey("k", older.versionId(), ifCurrent)).failedCode()).isEqualTo("PRECONDITION_FAILED");
-    assertThat(delete(new DeleteKey("other", null, ifCurrent))).isEqualTo(new DeletedKey("other", false, "NOT_FOUND"));
+    assertThat(delete(new DeleteKey("k", older.versionId(), ifCurrent)).failedCode())
+        .isEqualTo("PRECONDITION_FAILED");
+    assertThat(delete(new DeleteKey("other", null, ifCurrent)))
+        .isEqualTo(new DeletedKey("other", false, "NOT_FOUND"));
     assertThat(collect(first)).isEmpty();
     assertThat(delete(new DeleteKey("k", older.versionId(), ifOlder)).failedCode()).isNull();
     assertThat(collect(first)).hasSize(1);
@@ -454,10 +462,15 @@ abstract class CatalogConformance {
   void lockedVersionIsNotDeleted() {
     bucket += "-locked";
     var lock = StoredPolicyCodec.encode(new ObjectLockConfiguration(null));
-    call(CREATE_BUCKET, new CreateBucket(bucket, null, null, null, Map.of(BucketDocumentKind.OBJECT_LOCK, lock), null));
+    call(
+        CREATE_BUCKET,
+        new CreateBucket(
+            bucket, null, null, null, Map.of(BucketDocumentKind.OBJECT_LOCK, lock), null));
     var version = put("k").versionId();
     var hold = Map.of(VersionAttributes.LEGAL_HOLD, "ON");
-    call(UPDATE_VERSION_ATTRIBUTES, new UpdateVersionAttributes(bucket, "k", version, List.of(), hold));
+    call(
+        UPDATE_VERSION_ATTRIBUTES,
+        new UpdateVersionAttributes(bucket, "k", version, List.of(), hold));
 
     assertThat(delete("k", version).failedCode()).isEqualTo("FORBIDDEN");
     assertThat(delete("k", null).markerId()).isNotNull();
@@ -547,7 +560,8 @@ abstract class CatalogConformance {
     var task = claimRepair(store("k"));
     var parity = move(task, null, copy(1, spare));
 
-    assertThat(call(MOVE_SHARDS, move(task, null, copy(0, spare))).movedIndexes()).containsExactly(0);
+    assertThat(call(MOVE_SHARDS, move(task, null, copy(0, spare))).movedIndexes())
+        .containsExactly(0);
     assertThat(call(MOVE_SHARDS, move(task, null, copy(0, spare))).movedIndexes()).isEmpty();
     recordOutage(second, false);
     assertThat(call(MOVE_SHARDS, parity).movedIndexes()).isEmpty();
@@ -567,12 +581,18 @@ abstract class CatalogConformance {
     var late = move(task, old, copy(0, spare));
 
     assertFails(MOVE_SHARDS, move(task, old, foreign), "INVALID_REQUEST");
-    assertFails(MOVE_SHARDS, new MoveShards(session, task.taskId(), task.attempt(), other.writeId(), ofOther), "CONFLICT claim");
+    assertFails(
+        MOVE_SHARDS,
+        new MoveShards(session, task.taskId(), task.attempt(), other.writeId(), ofOther),
+        "CONFLICT claim");
     call(RENEW_SESSION, new RenewSession(session, ++counter));
     assertFails(MOVE_SHARDS, late, "CONFLICT session");
     closeSession();
     assertFails(MOVE_SHARDS, move(task, old, copy(0, spare)), "CONFLICT session");
-    assertFails(COMPLETE_HEALS, batch(task, new ShardMove(old.attemptId(), copy(0, spare))), "CONFLICT session");
+    assertFails(
+        COMPLETE_HEALS,
+        batch(task, new ShardMove(old.attemptId(), copy(0, spare))),
+        "CONFLICT session");
     assertThat(find("k")).isEqualTo(segment);
   }
 
@@ -591,10 +611,20 @@ abstract class CatalogConformance {
     call(RENEW_HEAL, new RenewHeal(id, current.attempt(), session, 600_000));
     assertFails(RENEW_HEAL, new RenewHeal(id, stale.attempt(), session, 1), "CONFLICT claim");
     assertFails(MOVE_SHARDS, move(stale, old, copy(0, spare)), "CONFLICT claim");
-    assertFails(TRIM_SHARDS, new TrimShards(session, id, stale.attempt(), segment.writeId(), List.of()), "CONFLICT claim");
-    assertFails(SWAP_SEGMENT, new SwapSegment(session, id, stale.attempt(), segment.writeId(), segment(100)), "CONFLICT claim");
-    assertFails(COMPLETE_HEAL, outcome(id, stale.attempt(), session, HealOutcome.HEALED), "CONFLICT claim");
-    assertThat(call(COMPLETE_HEALS, batch(stale, new ShardMove(old.attemptId(), copy(0, spare)))).taskIds()).isEmpty();
+    assertFails(
+        TRIM_SHARDS,
+        new TrimShards(session, id, stale.attempt(), segment.writeId(), List.of()),
+        "CONFLICT claim");
+    assertFails(
+        SWAP_SEGMENT,
+        new SwapSegment(session, id, stale.attempt(), segment.writeId(), segment(100)),
+        "CONFLICT claim");
+    assertFails(
+        COMPLETE_HEAL, outcome(id, stale.attempt(), session, HealOutcome.HEALED), "CONFLICT claim");
+    assertThat(
+            call(COMPLETE_HEALS, batch(stale, new ShardMove(old.attemptId(), copy(0, spare))))
+                .taskIds())
+        .isEmpty();
     assertThat(find("k")).isEqualTo(segment);
   }
 
@@ -607,9 +637,14 @@ abstract class CatalogConformance {
     delete("k", null);
 
     assertThat(call(MOVE_SHARDS, move(task, old, copy(0, spare))).movedIndexes()).isEmpty();
-    assertThat(call(COMPLETE_HEALS, batch(task, new ShardMove(old.attemptId(), copy(0, spare)))).taskIds()).isEmpty();
-    assertThat(trim(task, new ShardTrim(0, old.attemptId(), shard(segment, 1).attemptId(), 1))).isEmpty();
-    var swap = new SwapSegment(session, task.taskId(), task.attempt(), segment.writeId(), segment(100));
+    assertThat(
+            call(COMPLETE_HEALS, batch(task, new ShardMove(old.attemptId(), copy(0, spare))))
+                .taskIds())
+        .isEmpty();
+    assertThat(trim(task, new ShardTrim(0, old.attemptId(), shard(segment, 1).attemptId(), 1)))
+        .isEmpty();
+    var swap =
+        new SwapSegment(session, task.taskId(), task.attempt(), segment.writeId(), segment(100));
     assertThat(call(SWAP_SEGMENT, swap).swapped()).isFalse();
     call(COMPLETE_HEAL, outcome(task.taskId(), task.attempt(), session, HealOutcome.GONE));
     assertThat(collect(first)).containsExactly(old.attemptId());
@@ -623,8 +658,12 @@ abstract class CatalogConformance {
     long id = task.taskId();
     var healthy = outcome(id, task.attempt(), session, HealOutcome.HEALTHY);
     assertFails(COMPLETE_HEAL, outcome(-1, 1, session, HealOutcome.HEALTHY), "NOT_FOUND task");
-    assertFails(COMPLETE_HEAL, outcome(id, task.attempt(), "other", HealOutcome.HEALTHY), "CONFLICT claim");
-    assertFails(COMPLETE_HEAL, outcome(id, task.attempt(), session, HealOutcome.CLAIM_LOST), "INVALID_REQUEST");
+    assertFails(
+        COMPLETE_HEAL, outcome(id, task.attempt(), "other", HealOutcome.HEALTHY), "CONFLICT claim");
+    assertFails(
+        COMPLETE_HEAL,
+        outcome(id, task.attempt(), session, HealOutcome.CLAIM_LOST),
+        "INVALID_REQUEST");
 
     call(COMPLETE_HEAL, healthy);
     call(COMPLETE_HEAL, healthy);
@@ -640,13 +679,16 @@ abstract class CatalogConformance {
     var data = new ShardMove(shard(segment, 0).attemptId(), copy(0, spare));
     var parity = new ShardMove(shard(segment, 1).attemptId(), copy(1, second));
     var intoPack = new ShardMove(data.oldAttemptId(), packedCopy(0, spare));
-    assertFails(COMPLETE_HEALS, batch(task, new ShardMove(null, copy(0, spare))), "INVALID_REQUEST");
+    assertFails(
+        COMPLETE_HEALS, batch(task, new ShardMove(null, copy(0, spare))), "INVALID_REQUEST");
 
     assertThat(call(COMPLETE_HEALS, batch(task, intoPack, parity)).taskIds()).isEmpty();
     assertThat(find("k").locations()).containsExactly(shard(segment, 0), parity.location());
 
     assertThat(call(COMPLETE_HEALS, batch(task, data)).taskIds()).containsExactly(task.taskId());
-    assertThat(call(COMPLETE_HEALS, batch(task, data)).taskIds()).as("a retry").containsExactly(task.taskId());
+    assertThat(call(COMPLETE_HEALS, batch(task, data)).taskIds())
+        .as("a retry")
+        .containsExactly(task.taskId());
     assertThat(find("k").locations()).containsExactly(data.location(), parity.location());
     assertThat(collect(first)).containsExactly(data.oldAttemptId());
   }
@@ -686,7 +728,8 @@ abstract class CatalogConformance {
   void segmentIsSwappedOnceForOneOfTheSameSize() {
     var old = store("k");
     var task = claimRepair(old);
-    Function<Segment, SwapSegment> swap = segment -> new SwapSegment(session, task.taskId(), task.attempt(), old.writeId(), segment);
+    Function<Segment, SwapSegment> swap =
+        segment -> new SwapSegment(session, task.taskId(), task.attempt(), old.writeId(), segment);
     var wider = segment(100);
     assertFails(SWAP_SEGMENT, swap.apply(segment(99)), "INVALID_REQUEST");
 
@@ -701,13 +744,16 @@ abstract class CatalogConformance {
   @Test
   void lostMarkIsKeptByObservationsAndEndsWithTheOutage() {
     var at = Instant.parse("2026-01-01T00:00:00Z");
-    assertThat(call(MARK_LOST, new MarkLost(first, false, at)).outages()).noneMatch(outage -> outage.originId().equals(first));
+    assertThat(call(MARK_LOST, new MarkLost(first, false, at)).outages())
+        .noneMatch(outage -> outage.originId().equals(first));
 
     call(MARK_LOST, new MarkLost(first, true, at));
     recordOutage(first, true);
 
-    assertThat(call(LIST_OUTAGES, new ListOutages()).outages()).contains(new Outage(first, at, true, true));
-    assertThat(call(RECORD_OUTAGES, new RecordOutages(List.of(), List.of(first))).outages()).noneMatch(outage -> outage.originId().equals(first));
+    assertThat(call(LIST_OUTAGES, new ListOutages()).outages())
+        .contains(new Outage(first, at, true, true));
+    assertThat(call(RECORD_OUTAGES, new RecordOutages(List.of(), List.of(first))).outages())
+        .noneMatch(outage -> outage.originId().equals(first));
   }
 
   @Test
@@ -715,12 +761,14 @@ abstract class CatalogConformance {
     var dead = store("k");
     store("k");
     assertThat(listGarbage(first)).isEmpty();
-    assertFails(RETIRE_SEGMENTS, new RetireSegments(epoch(GC_LEASE) + 1, 9, false), "CONFLICT lease");
+    assertFails(
+        RETIRE_SEGMENTS, new RetireSegments(epoch(GC_LEASE) + 1, 9, false), "CONFLICT lease");
 
     assertThat(collect(first)).containsExactly(shard(dead, 0).attemptId());
 
     var garbage = listGarbage(first);
-    assertThat(call(RETIRE_SEGMENTS, new RetireSegments(epoch(GC_LEASE), 9, false))).isEqualTo(new SegmentsRetired(0, false));
+    assertThat(call(RETIRE_SEGMENTS, new RetireSegments(epoch(GC_LEASE), 9, false)))
+        .isEqualTo(new SegmentsRetired(0, false));
     var ofAnotherDisk = new ListGarbageShards(epoch(GC_LEASE), first, "other", 0, 9, false);
     assertThat(call(LIST_GARBAGE_SHARDS, ofAnotherDisk).shards()).isEmpty();
     call(CONFIRM_DELETED, new ConfirmDeleted(first, "other", garbage, 0));
@@ -734,7 +782,10 @@ abstract class CatalogConformance {
   void discardSparesCommittedShardsAndRefusesALateCommit() {
     var committed = store("k");
     var abandoned = segment(100);
-    var shards = Stream.of(committed, abandoned).map(segment -> new WrittenShard(segment.writeId(), shard(segment, 0), 200)).toList();
+    var shards =
+        Stream.of(committed, abandoned)
+            .map(segment -> new WrittenShard(segment.writeId(), shard(segment, 0), 200))
+            .toList();
     assertFails(DISCARD_SHARDS, new DiscardShards("f".repeat(16), shards), "INVALID_REQUEST");
 
     call(DISCARD_SHARDS, new DiscardShards(session, shards));
@@ -744,7 +795,8 @@ abstract class CatalogConformance {
     var pending = nextId();
     var ids = new FindUnknownWrites(List.of(committed.writeId(), abandoned.writeId(), pending));
     assertThat(call(FIND_UNKNOWN_WRITES, ids).writeIds()).containsExactly(pending);
-    assertThat(call(FIND_UNKNOWN_VERSIONS, ids).writeIds()).containsExactlyInAnyOrder(abandoned.writeId(), pending);
+    assertThat(call(FIND_UNKNOWN_VERSIONS, ids).writeIds())
+        .containsExactlyInAnyOrder(abandoned.writeId(), pending);
   }
 
   @Test
@@ -757,9 +809,14 @@ abstract class CatalogConformance {
     closeSession();
 
     assertThat(recordCandidates(referenced, orphan, "notes.txt")).containsExactly(orphan);
-    assertFails(CLASSIFY_ORPHANS, new ClassifyOrphans(epoch(GC_LEASE) + 1, first, null, 9, false), "CONFLICT lease");
+    assertFails(
+        CLASSIFY_ORPHANS,
+        new ClassifyOrphans(epoch(GC_LEASE) + 1, first, null, 9, false),
+        "CONFLICT lease");
     awaitOrphans(List.of(orphan), List.of(), List.of());
-    call(RECORD_ORPHAN_RESULTS, new RecordOrphanResults(first, List.of(new QuarantinedFile(orphan, 200)), List.of(), 0, 0));
+    call(
+        RECORD_ORPHAN_RESULTS,
+        new RecordOrphanResults(first, List.of(new QuarantinedFile(orphan, 200)), List.of(), 0, 0));
     awaitOrphans(List.of(), List.of(), List.of(orphan));
     call(RECORD_ORPHAN_RESULTS, new RecordOrphanResults(first, List.of(), List.of(orphan), 1, 200));
     awaitOrphans(List.of(), List.of(), List.of());
@@ -786,7 +843,9 @@ abstract class CatalogConformance {
     delete("k", null);
     collect(first);
 
-    call(RECORD_PACKS, new RecordPacks(first, List.of(new SealedPack(pack, 256), new SealedPack(unused, 256))));
+    call(
+        RECORD_PACKS,
+        new RecordPacks(first, List.of(new SealedPack(pack, 256), new SealedPack(unused, 256))));
     awaitOrphans(List.of(unused), List.of(), List.of());
 
     call(CONFIRM_DELETED, new ConfirmDeleted(first, INCARNATION, listGarbage(first), 0));
@@ -801,7 +860,8 @@ abstract class CatalogConformance {
     setFence(FenceCode.BEHIND);
 
     assertFails(RETIRE_SEGMENTS, new RetireSegments(epoch, 9, false), fenced);
-    assertFails(LIST_GARBAGE_SHARDS, new ListGarbageShards(epoch, first, INCARNATION, 0, 9, false), fenced);
+    assertFails(
+        LIST_GARBAGE_SHARDS, new ListGarbageShards(epoch, first, INCARNATION, 0, 9, false), fenced);
     assertFails(CLASSIFY_ORPHANS, new ClassifyOrphans(epoch, first, null, 9, false), fenced);
     assertFails(CREATE_SNAPSHOT, new CreateSnapshot(), fenced);
     assertFails(TRUNCATE_CHANGES, new TruncateChanges(1), fenced);
@@ -817,7 +877,8 @@ abstract class CatalogConformance {
     setFence(FenceCode.LOST);
     assertRebuildFails(epoch + 1, "CONFLICT lease");
 
-    assertFails(SET_FENCE, new SetFence(FenceCode.LOST, "test", "f".repeat(32)), "CONFLICT cluster");
+    assertFails(
+        SET_FENCE, new SetFence(FenceCode.LOST, "test", "f".repeat(32)), "CONFLICT cluster");
     assertThat(journalState().seq()).isEqualTo(seq);
     assertThat(journalState().rebuilding()).isFalse();
   }
@@ -837,7 +898,8 @@ abstract class CatalogConformance {
     var withGap = List.of(changes.getFirst(), changes.getLast());
 
     assertFails(REPLAY_CHANGES, new ReplayChanges(withGap, false, epoch), "CONFLICT journal-gap");
-    assertFails(REPLAY_CHANGES, new ReplayChanges(withGap.reversed(), true, epoch), "CONFLICT journal-gap");
+    assertFails(
+        REPLAY_CHANGES, new ReplayChanges(withGap.reversed(), true, epoch), "CONFLICT journal-gap");
     assertThat(journalState().seq()).isZero();
     call(REPLAY_CHANGES, new ReplayChanges(changes.subList(0, 2), false, epoch));
     assertThat(call(REPLAY_CHANGES, new ReplayChanges(changes, false, epoch)).seq()).isEqualTo(3);
@@ -854,7 +916,9 @@ abstract class CatalogConformance {
     var changes = restartLogWith(3);
     long epoch = beginRebuildFromEmpty();
 
-    call(REPLAY_CHANGES, new ReplayChanges(List.of(changes.getFirst(), changes.getLast()), true, epoch));
+    call(
+        REPLAY_CHANGES,
+        new ReplayChanges(List.of(changes.getFirst(), changes.getLast()), true, epoch));
     call(FINISH_REBUILD, new FinishRebuild(epoch));
 
     assertThat(journalState().firstRetainedSeq()).isEqualTo(3);
@@ -865,7 +929,8 @@ abstract class CatalogConformance {
     var changes = restartLogWith(3);
     var replaced = call(CREATE_SNAPSHOT, new CreateSnapshot());
     var created = call(CREATE_SNAPSHOT, new CreateSnapshot());
-    assertFails(READ_SNAPSHOT, new ReadSnapshot(replaced.snapshotId(), 0, 100, 1 << 20), "UNAVAILABLE");
+    assertFails(
+        READ_SNAPSHOT, new ReadSnapshot(replaced.snapshotId(), 0, 100, 1 << 20), "UNAVAILABLE");
     var rows = new ArrayList<SnapshotRow>();
     for (Long next = 0L; next != null; ) {
       var page = call(READ_SNAPSHOT, new ReadSnapshot(created.snapshotId(), next, 100, 1 << 20));
@@ -912,7 +977,17 @@ abstract class CatalogConformance {
   private Segment segment(long sizeBytes) {
     var digest = "ab".repeat(32);
     var locations = List.of(copy(0, first), copy(1, second));
-    return new Segment(0, nextId(), 0, sizeBytes, new ErasureLayout(1, 1), 10, digest, List.of(digest, digest), 200, locations);
+    return new Segment(
+        0,
+        nextId(),
+        0,
+        sizeBytes,
+        new ErasureLayout(1, 1),
+        10,
+        digest,
+        List.of(digest, digest),
+        200,
+        locations);
   }
 
   private ShardLocation copy(int index, String origin) {
@@ -934,7 +1009,8 @@ abstract class CatalogConformance {
   }
 
   private CommitObject commitRequest(String key, Segment segment) {
-    return CatalogFixture.commitRequest(session, bucket, key, WritePrecondition.NONE, List.of(segment));
+    return CatalogFixture.commitRequest(
+        session, bucket, key, WritePrecondition.NONE, List.of(segment));
   }
 
   private Segment find(String key) {
@@ -956,7 +1032,15 @@ abstract class CatalogConformance {
 
   /// Reports shard 0 as missing, and claims the task.
   private HealTask claimRepair(Segment segment) {
-    var damage = new Damage(segment.writeId(), 0, shard(segment, 0).attemptId(), first, ShardStatus.MISSING, false, "");
+    var damage =
+        new Damage(
+            segment.writeId(),
+            0,
+            shard(segment, 0).attemptId(),
+            first,
+            ShardStatus.MISSING,
+            false,
+            "");
     call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
     return claim(segment).orElseThrow();
   }
@@ -969,11 +1053,14 @@ abstract class CatalogConformance {
 
   private MoveShards move(HealTask task, @Nullable ShardLocation old, ShardLocation copy) {
     var move = new ShardMove(old == null ? null : old.attemptId(), copy);
-    return new MoveShards(session, task.taskId(), task.attempt(), task.segment().writeId(), List.of(move));
+    return new MoveShards(
+        session, task.taskId(), task.attempt(), task.segment().writeId(), List.of(move));
   }
 
   private CompleteHeals batch(HealTask task, ShardMove... moves) {
-    var healed = new HealedSegment(task.taskId(), task.attempt(), task.segment().writeId(), List.of(moves), HEALED);
+    var healed =
+        new HealedSegment(
+            task.taskId(), task.attempt(), task.segment().writeId(), List.of(moves), HEALED);
     return new CompleteHeals(session, List.of(healed));
   }
 
@@ -982,7 +1069,11 @@ abstract class CatalogConformance {
   }
 
   private List<String> trim(HealTask task, ShardTrim... trims) {
-    return call(TRIM_SHARDS, new TrimShards(session, task.taskId(), task.attempt(), task.segment().writeId(), List.of(trims))).attemptIds();
+    return call(
+            TRIM_SHARDS,
+            new TrimShards(
+                session, task.taskId(), task.attempt(), task.segment().writeId(), List.of(trims)))
+        .attemptIds();
   }
 
   private static ShardTrim dropFor(ShardLocation dropped, ShardLocation kept) {
@@ -990,7 +1081,9 @@ abstract class CatalogConformance {
   }
 
   private void recordOutage(String origin, boolean out) {
-    call(RECORD_OUTAGES, new RecordOutages(List.of(new Outage(origin, Instant.EPOCH, false, out)), List.of()));
+    call(
+        RECORD_OUTAGES,
+        new RecordOutages(List.of(new Outage(origin, Instant.EPOCH, false, out)), List.of()));
   }
 
   private long epoch(String lease) {
@@ -998,7 +1091,10 @@ abstract class CatalogConformance {
   }
 
   private List<GarbageShard> listGarbage(String origin) {
-    return call(LIST_GARBAGE_SHARDS, new ListGarbageShards(epoch(GC_LEASE), origin, INCARNATION, 0, 100, false)).shards();
+    return call(
+            LIST_GARBAGE_SHARDS,
+            new ListGarbageShards(epoch(GC_LEASE), origin, INCARNATION, 0, 100, false))
+        .shards();
   }
 
   /// Retires what is dead, and returns the attempt ids that the origin may then delete.
@@ -1008,7 +1104,8 @@ abstract class CatalogConformance {
   }
 
   private List<String> recordCandidates(String... names) {
-    return call(RECORD_ORPHAN_CANDIDATES, new RecordOrphanCandidates(first, "000", List.of(names))).names();
+    return call(RECORD_ORPHAN_CANDIDATES, new RecordOrphanCandidates(first, "000", List.of(names)))
+        .names();
   }
 
   private OrphanClassification classify() {
@@ -1017,8 +1114,12 @@ abstract class CatalogConformance {
 
   /// PostgreSQL delays a decision while any older transaction runs.
   private void awaitOrphans(List<String> quarantine, List<String> restore, List<String> remove) {
-    Awaitility.await().pollInSameThread().pollDelay(Duration.ZERO).untilAsserted(() ->
-        assertThat(classify()).isEqualTo(new OrphanClassification(quarantine, restore, remove, null)));
+    Awaitility.await()
+        .pollInSameThread()
+        .pollDelay(Duration.ZERO)
+        .untilAsserted(() ->
+            assertThat(classify())
+                .isEqualTo(new OrphanClassification(quarantine, restore, remove, null)));
   }
 
   private void setFence(FenceCode code) {
@@ -1050,7 +1151,8 @@ abstract class CatalogConformance {
   }
 
   private String createUpload() {
-    return call(CREATE_UPLOAD, new CreateUpload(bucket, "k", CatalogFixture.info(0, ""))).uploadId();
+    return call(CREATE_UPLOAD, new CreateUpload(bucket, "k", CatalogFixture.info(0, "")))
+        .uploadId();
   }
 
   private CommitPart part(String uploadId, int number) {

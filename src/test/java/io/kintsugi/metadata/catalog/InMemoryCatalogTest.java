@@ -32,16 +32,31 @@ class InMemoryCatalogTest extends CatalogConformance {
   private static final List<RpcMethod<?, ?>> HARMLESS =
       List.of(
           // Fixed answers and statistics.
-          CatalogContract.CHECK_QUOTA, CatalogContract.GET_DURABILITY, CatalogGcContract.GET_GARBAGE_STATS,
-          CatalogGcContract.RECORD_VERIFY_STATS, CatalogHealContract.GET_HEAL_QUEUE, CatalogLeaseContract.RELEASE_LEASE,
-          CatalogOriginContract.GET_CLUSTER, CatalogOriginContract.LIST_ORIGIN_ROWS,
+          CatalogContract.CHECK_QUOTA,
+          CatalogContract.GET_DURABILITY,
+          CatalogGcContract.GET_GARBAGE_STATS,
+          CatalogGcContract.RECORD_VERIFY_STATS,
+          CatalogHealContract.GET_HEAL_QUEUE,
+          CatalogLeaseContract.RELEASE_LEASE,
+          CatalogOriginContract.GET_CLUSTER,
+          CatalogOriginContract.LIST_ORIGIN_ROWS,
           // What a scan reads, and its coverage.
-          CatalogPackContract.FIND_SHARDS, CatalogPackContract.LIST_PACKS, CatalogPackContract.LIST_RECORDS,
-          CatalogPackContract.RECORD_PACKS_VERIFIED, CatalogPackContract.SUMMARIZE_PACKS, CatalogScanContract.GET_HORIZON,
-          CatalogScanContract.LIST_PARTITIONS, CatalogScanContract.LIST_SHARDS, CatalogScanContract.RECORD_VERIFIED,
+          CatalogPackContract.FIND_SHARDS,
+          CatalogPackContract.LIST_PACKS,
+          CatalogPackContract.LIST_RECORDS,
+          CatalogPackContract.RECORD_PACKS_VERIFIED,
+          CatalogPackContract.SUMMARIZE_PACKS,
+          CatalogScanContract.GET_HORIZON,
+          CatalogScanContract.LIST_PARTITIONS,
+          CatalogScanContract.LIST_SHARDS,
+          CatalogScanContract.RECORD_VERIFIED,
           // Which tasks are queued, and when.
-          CatalogHealContract.CREATE_HEAL_REQUEST, CatalogHealContract.REMAP_PRIORITIES, CatalogHealContract.RESET_HEAL_BACKOFF,
-          CatalogOutageContract.ENQUEUE_BACKFILLS, CatalogOutageContract.ENQUEUE_TRIMS, CatalogOutageContract.FIND_NEEDED_ORIGINS,
+          CatalogHealContract.CREATE_HEAL_REQUEST,
+          CatalogHealContract.REMAP_PRIORITIES,
+          CatalogHealContract.RESET_HEAL_BACKOFF,
+          CatalogOutageContract.ENQUEUE_BACKFILLS,
+          CatalogOutageContract.ENQUEUE_TRIMS,
+          CatalogOutageContract.FIND_NEEDED_ORIGINS,
           CatalogRestripeContract.ENQUEUE_RESTRIPES);
 
   private final InMemoryCatalog catalog = new InMemoryCatalog();
@@ -51,14 +66,16 @@ class InMemoryCatalogTest extends CatalogConformance {
 
   @BeforeAll
   void setUp() {
-    InvocationHandler recorder = (_, method, arguments) -> {
-      if (method.getName().equals("handle")) {
-        handledAddresses.add(((RpcMethod<?, ?>) arguments[0]).address());
-      }
-      return method.invoke(bus, arguments);
-    };
+    InvocationHandler recorder =
+        (_, method, arguments) -> {
+          if (method.getName().equals("handle")) {
+            handledAddresses.add(((RpcMethod<?, ?>) arguments[0]).address());
+          }
+          return method.invoke(bus, arguments);
+        };
     Class<?>[] types = {MessageBus.class};
-    catalog.register((MessageBus) Proxy.newProxyInstance(getClass().getClassLoader(), types, recorder));
+    catalog.register(
+        (MessageBus) Proxy.newProxyInstance(getClass().getClassLoader(), types, recorder));
     CatalogFixture.await(bus.registered());
   }
 
@@ -100,7 +117,8 @@ class InMemoryCatalogTest extends CatalogConformance {
 
     var uncompared = new HashSet<>(suite.handledAddresses);
     uncompared.removeAll(suite.calledAddresses);
-    System.out.println("COUNT "+suite.handledAddresses.size()+" "+suite.calledAddresses.size());
+    System.out.println(
+        "COUNT " + suite.handledAddresses.size() + " " + suite.calledAddresses.size());
     assertThat(uncompared)
         .as("the calls of the fake that CatalogConformance does not make")
         .containsExactlyInAnyOrderElementsOf(HARMLESS.stream().map(RpcMethod::address).toList());

@@ -6,7 +6,8 @@ import org.junit.jupiter.api.AfterAll;
 
 /// Runs the conformance suite against the real catalog.
 class PostgresCatalogIT extends CatalogConformance {
-  private final CatalogFixture catalog = new CatalogFixture(JsonObject.of("graceMillis", 0, "orphanGraceMillis", 0));
+  private final CatalogFixture catalog =
+      new CatalogFixture(JsonObject.of("graceMillis", 0, "orphanGraceMillis", 0));
   private int buckets;
 
   @AfterAll
@@ -21,7 +22,9 @@ class PostgresCatalogIT extends CatalogConformance {
 
   @Override
   void addOrigin(String id) {
-    catalog.sql("INSERT INTO origin VALUES ('%s', 'local', '/%s', 'ready', '%s')".formatted(id, id, CatalogFixture.ORIGIN_INCARNATION));
+    catalog.sql(
+        "INSERT INTO origin VALUES ('%s', 'local', '/%s', 'ready', '%s')"
+            .formatted(id, id, CatalogFixture.ORIGIN_INCARNATION));
   }
 
   @Override

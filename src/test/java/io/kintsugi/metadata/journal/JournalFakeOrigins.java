@@ -93,7 +93,6 @@ final class JournalFakeOrigins {
   /// Whether reads of journal files time out at the moment.
   volatile BooleanSupplier readsTimeOut = () -> false;
 
-
   private volatile boolean initialized;
   private final Map<String, Map<String, byte[]>> directories = new ConcurrentSkipListMap<>();
 
@@ -166,7 +165,11 @@ final class JournalFakeOrigins {
   private void register(MessageBus bus, String id) {
     bus.handle(OriginJournalContract.LIST_JOURNAL.at(id), _ -> respond(id, list(id)));
     bus.handle(
-        OriginJournalContract.READ_JOURNAL.at(id), request -> readsTimeOut.getAsBoolean() ? Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "no response")) : respond(id, read(id, request)));
+        OriginJournalContract.READ_JOURNAL.at(id),
+        request ->
+            readsTimeOut.getAsBoolean()
+                ? Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "no response"))
+                : respond(id, read(id, request)));
     bus.handle(OriginJournalContract.APPEND_JOURNAL.at(id), request -> append(id, request));
     bus.handle(OriginJournalContract.REMOVE_JOURNAL.at(id), request -> remove(id, request));
     bus.handle(

@@ -552,8 +552,11 @@ class AlertVerticleIT {
       var bus = client.env().bus();
       bus.handle(
           DatabaseContract.GET_STATUS,
-          _ -> statusFailures.getAndDecrement() > 0 ? Future.failedFuture("no status") :
- Future.succeededFuture(new DatabaseReport(new DatabaseStatus(mode.get(), null, List.of(), null))));
+          _ ->
+              statusFailures.getAndDecrement() > 0
+                  ? Future.failedFuture("no status")
+                  : Future.succeededFuture(
+                      new DatabaseReport(new DatabaseStatus(mode.get(), null, List.of(), null))));
       return bus;
     });
     updateRule("{'name':'DatabaseCommitsBlocked','forMillis':0}");

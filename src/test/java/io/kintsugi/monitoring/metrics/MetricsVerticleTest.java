@@ -637,8 +637,7 @@ class MetricsVerticleTest {
     for (var name : List.of("scan_rate", "scan_rate_objects_per_second", "kintsugi_scan_rate")) {
       assertThat(value(name)).isEqualTo(117.5);
     }
-    var all =
-        bus.request(MetricsContract.QUERY_METRICS, new QueryMetrics(1, List.of())).await();
+    var all = bus.request(MetricsContract.QUERY_METRICS, new QueryMetrics(1, List.of())).await();
     assertThat(all.end().toEpochMilli() - all.start().toEpochMilli()).isEqualTo(1);
     assertThat(all.metrics().stream().map(MetricValue::name))
         .contains("objects_total", "heal_success_rate", "origins_free_bytes");
@@ -710,7 +709,8 @@ class MetricsVerticleTest {
 
     var query = new QueryMetrics(3_600_000, List.of("scans_completed"));
 
-    assertThat(bus.request(MetricsContract.QUERY_METRICS, query).await().start()).isAfter(beforeStart);
+    assertThat(bus.request(MetricsContract.QUERY_METRICS, query).await().start())
+        .isAfter(beforeStart);
   }
 
   @Test
@@ -718,14 +718,21 @@ class MetricsVerticleTest {
     deploy();
     bus.publish(
         MetricsContract.USAGE_COUNTED,
-        new Usage("s3", Map.of("requests_total{method=\"GET\"}", 6L, "requests_total{method=\"PUT\"}", 2L)));
+        new Usage(
+            "s3",
+            Map.of("requests_total{method=\"GET\"}", 6L, "requests_total{method=\"PUT\"}", 2L)));
     var query = new QuerySeries("s3_requests_total", Map.of(), 3_600_000, 12, false);
 
     var series =
-        pollUntil(() -> bus.request(MetricsContract.QUERY_SERIES, query).await().series(), found -> found.size() == 2);
+        pollUntil(
+            () -> bus.request(MetricsContract.QUERY_SERIES, query).await().series(),
+            found -> found.size() == 2);
 
-    assertThat(series).extracting(Series::labels).containsExactly(Map.of("method", "GET"), Map.of("method", "PUT"));
-    assertThat(series.getFirst().points().stream().mapToDouble(SeriesPoint::value).sum()).isBetween(5.99, 6.01);
+    assertThat(series)
+        .extracting(Series::labels)
+        .containsExactly(Map.of("method", "GET"), Map.of("method", "PUT"));
+    assertThat(series.getFirst().points().stream().mapToDouble(SeriesPoint::value).sum())
+        .isBetween(5.99, 6.01);
   }
 
   @Test

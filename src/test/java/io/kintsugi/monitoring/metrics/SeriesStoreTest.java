@@ -3,8 +3,6 @@ package io.kintsugi.monitoring.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.analytics.Aggregation;
-import io.kintsugi.contract.metrics.MetricsContract.QuerySeries;
-import io.kintsugi.contract.metrics.MetricsContract.SeriesPoint;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesSelector;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesValue;
 import java.util.List;
@@ -74,7 +72,7 @@ class SeriesStoreTest {
     }
     assertThat(value(Aggregation.INCREASE, 86_400_000)).isBetween(8_640.0, 8_670.0);
     assertThat(value(Aggregation.RATE, 86_400_000)).isEqualTo(0.1);
-    }
+  }
 
   @Test
   void dropsSeriesBeyondLimitUntilOldOnesExpire() {

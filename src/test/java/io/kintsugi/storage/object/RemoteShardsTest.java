@@ -121,7 +121,7 @@ class RemoteShardsTest extends ObjectTestBase {
     redeploy(CONFIG);
 
     fixture.catalog.grantClaim(7, old);
- var request = new RestripeSegment(ObjectFixture.BUCKET, "k", old.writeId(), old, 7, 1);
+    var request = new RestripeSegment(ObjectFixture.BUCKET, "k", old.writeId(), old, 7, 1);
     fixture.call(() -> fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, request));
 
     assertThat(fixture.segment("k", 0).locations()).hasSize(3).allMatch(ShardLocation::durable);

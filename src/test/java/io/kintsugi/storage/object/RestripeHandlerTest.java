@@ -36,7 +36,7 @@ class RestripeHandlerTest extends ObjectTestBase {
 
   private RestripeSegment restripeRequest(Segment segment) {
     fixture.catalog.grantClaim(7, segment);
- return new RestripeSegment(ObjectFixture.BUCKET, "k", segment.writeId(), segment, 7, 1);
+    return new RestripeSegment(ObjectFixture.BUCKET, "k", segment.writeId(), segment, 7, 1);
   }
 
   @Test

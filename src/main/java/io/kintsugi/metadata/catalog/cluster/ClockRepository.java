@@ -184,7 +184,8 @@ final class ClockRepository {
         // The database may be back by the time that the caller deletes.
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.UNAVAILABLE)
-                ? Future.succeededFuture(new ClockVerdict("The clock cannot be checked without the database", null))
+                ? Future.succeededFuture(
+                    new ClockVerdict("The clock cannot be checked without the database", null))
                 : Future.failedFuture(cause));
   }
 

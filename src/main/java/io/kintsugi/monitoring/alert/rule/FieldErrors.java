@@ -1,14 +1,10 @@
 package io.kintsugi.monitoring.alert.rule;
 
-import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.ValidationErrors;
 import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Adds the checks of names, texts and labels in alerting requests to [ValidationErrors].

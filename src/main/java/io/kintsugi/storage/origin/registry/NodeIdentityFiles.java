@@ -97,8 +97,10 @@ final class NodeIdentityFiles {
             .fileSystem()
             .readFile(dataDirectory.resolve(name).toString())
             .map(content -> Optional.of(content.toString(StandardCharsets.UTF_8).strip()))
- .recover(cause -> cause.getCause() instanceof NoSuchFileException
-    ? Future.succeededFuture(Optional.empty()) : Future.failedFuture(cause));
+            .recover(cause ->
+                cause.getCause() instanceof NoSuchFileException
+                    ? Future.succeededFuture(Optional.empty())
+                    : Future.failedFuture(cause));
   }
 
   private Future<?> write(String name, String text) {

@@ -137,16 +137,19 @@ class ClockRepositoryIT {
 
   @Test
   void clockThatCannotBeCheckedIsInDoubt() throws SQLException {
-    try (var connection = catalog.connect(); var statement = connection.createStatement()) {
+    try (var connection = catalog.connect();
+        var statement = connection.createStatement()) {
       connection.setAutoCommit(false);
       statement.execute("LOCK TABLE clock_mark");
       var verdict = catalog.bus.request(CatalogClockContract.CHECK_CLOCK, new CheckClock());
 
-      await().until(() -> {
-        catalog.sql("SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity"
-            + " WHERE datname = current_database() AND wait_event_type = 'Lock'");
-        return verdict.isComplete();
-      });
+      await()
+          .until(() -> {
+            catalog.sql(
+                "SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity"
+                    + " WHERE datname = current_database() AND wait_event_type = 'Lock'");
+            return verdict.isComplete();
+          });
 
       assertThat(CatalogFixture.await(verdict).doubt()).contains("cannot be checked");
       assertThat(verdict.result().suspect()).isNull();

@@ -177,11 +177,16 @@ class SystemResourceTest extends RestFixture {
   void componentWithoutAStatusOfItsOwnDegradesHealthWhenItDoesNotRespond() {
     Map<RpcMethod<?, ?>, String> messages =
         Map.of(
-            MemberContract.GET_NODE, "member on node-1: not responding",
-            RuntimeSettingsContract.GET_POLICIES, "settings on node-1: not responding",
-            OriginFileReadContract.LIST_FILE_ORIGINS, "the state of the file origins is unknown",
- CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, "the list of unconfigured origins is unknown",
- OriginRegistryContract.EXPLAIN_PLACEMENT, "whether the pool accepts writes is unknown");
+            MemberContract.GET_NODE,
+            "member on node-1: not responding",
+            RuntimeSettingsContract.GET_POLICIES,
+            "settings on node-1: not responding",
+            OriginFileReadContract.LIST_FILE_ORIGINS,
+            "the state of the file origins is unknown",
+            CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS,
+            "the list of unconfigured origins is unknown",
+            OriginRegistryContract.EXPLAIN_PLACEMENT,
+            "whether the pool accepts writes is unknown");
     messages.forEach((call, message) -> {
       stubs.reset();
       stubs.fail(call, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
