@@ -220,10 +220,10 @@ class S3VerticleTest {
     assertThat(part.response().partsCount()).isEqualTo(2);
     assertThatThrownBy(() -> s3.getObject(b -> b.bucket(bucket).key("big").partNumber(3)))
         .satisfies(e -> assertError(e, 416, "InvalidPartNumber"));
-    assertThatThrownBy(() ->
-            s3.completeMultipartUpload(
-                b -> b.bucket(bucket).key("big").uploadId(id).multipartUpload(m -> m.parts(parts))))
-        .satisfies(e -> assertError(e, 404, "NoSuchUpload"));
+    var repeated =
+        s3.completeMultipartUpload(
+            b -> b.bucket(bucket).key("big").uploadId(id).multipartUpload(m -> m.parts(parts)));
+    assertThat(repeated.eTag()).isEqualTo(done.eTag());
   }
 
   private String part(String id, int number, byte[] bytes) {

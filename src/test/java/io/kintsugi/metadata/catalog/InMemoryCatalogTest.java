@@ -117,8 +117,6 @@ class InMemoryCatalogTest extends CatalogConformance {
 
     var uncompared = new HashSet<>(suite.handledAddresses);
     uncompared.removeAll(suite.calledAddresses);
-    System.out.println(
-        "COUNT " + suite.handledAddresses.size() + " " + suite.calledAddresses.size());
     assertThat(uncompared)
         .as("the calls of the fake that CatalogConformance does not make")
         .containsExactlyInAnyOrderElementsOf(HARMLESS.stream().map(RpcMethod::address).toList());

@@ -359,7 +359,7 @@ public final class ObjectFixture extends VerticleBase {
             null,
             new ByteRange(first, last, null),
             BUCKET,
-            "whole",
+            "k",
             UPLOAD,
             1,
             "whole",
