@@ -259,7 +259,7 @@ paths:
         - {name: points, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 120}}
         - name: rate
           in: query
-          description: Returns a counter's increase per second
+          description: Returns a counter's increase per second instead of per step
           schema: {type: boolean, default: false}
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/SeriesList"}}
@@ -575,7 +575,7 @@ components:
                  description: "Pairs of a step's start and value; a step without data has none"}
               overall: {type: number, description: The statistic over all steps}
             required: [metric, labels, points, overall]
-        complete: {type: boolean, description: False if analytics is unavailable or may lack samples}
+        complete: {type: boolean, description: "False if a node or analytics did not answer, or samples may be missing"}
       required: [from, to, step_millis, observed, series, complete]
 
     MetricNames:

@@ -2,7 +2,6 @@ package io.kintsugi.monitoring.metrics;
 
 import io.kintsugi.core.Pure;
 import java.util.Arrays;
-import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -109,8 +108,6 @@ enum MetricDefinition {
 
   static final String PREFIX = "kintsugi_";
 
-  private static final Map<MetricDefinition, Integer> SLOTS = slots();
-
   private final String metricName;
   private final String alias;
   private final Kind kind;
@@ -137,19 +134,6 @@ enum MetricDefinition {
     this.severity = severity;
   }
 
-  private static Map<MetricDefinition, Integer> slots() {
-    var slots = new EnumMap<MetricDefinition, Integer>(MetricDefinition.class);
-    for (var definition : values()) {
-      slots.put(definition, slots.size());
-    }
-    return slots;
-  }
-
-  /// Returns this metric's index in a sample array.
-  int slot() {
-    return SLOTS.getOrDefault(this, 0);
-  }
-
   /// Returns the name used in REST responses; Prometheus adds [#PREFIX].
   String metricName() {
     return metricName;
@@ -173,7 +157,7 @@ enum MetricDefinition {
 
   /// Finds the series with this name or alias. The prefix is optional.
   static Optional<List<MetricDefinition>> findByName(String name) {
-    var unprefixed = name.startsWith(PREFIX) ? name.substring(PREFIX.length()) : name;
+    var unprefixed = HistoryRecorder.withoutPrefix(name);
     var matches =
         Arrays.stream(values())
             .filter(definition ->

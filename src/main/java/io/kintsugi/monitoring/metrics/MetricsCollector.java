@@ -33,7 +33,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -77,7 +76,7 @@ final class MetricsCollector {
   private final RuntimeEnvironment env;
   private final IdlePacer pacer;
   private final Duration pollInterval;
-  private final double[] values = new double[MetricDefinition.values().length];
+  private final Map<MetricDefinition, Double> values = new EnumMap<>(MetricDefinition.class);
   private final Map<String, OriginState> origins = new TreeMap<>();
   private final TreeMap<String, Integer> consecutiveFailures = new TreeMap<>();
 
@@ -101,7 +100,7 @@ final class MetricsCollector {
     this.env = env;
     this.pollInterval = pollInterval;
     pacer = new IdlePacer(env);
-    Arrays.fill(values, Double.NaN);
+
     set(MetricDefinition.SCANS_COMPLETED, 0);
     BY_SEVERITY.values().forEach(metric -> set(metric, 0));
   }
@@ -323,12 +322,12 @@ final class MetricsCollector {
     if (currentSource != null) {
       sourceByMetric.put(metric, currentSource);
     }
-    values[metric.slot()] = value;
+    values.put(metric, value);
   }
 
   /// Returns NaN if the value is unknown.
   double get(MetricDefinition metric) {
-    return values[metric.slot()];
+    return values.getOrDefault(metric, Double.NaN);
   }
 
   boolean isKnown(MetricDefinition metric) {
@@ -343,10 +342,6 @@ final class MetricsCollector {
   /// Returns the buckets with their usage, or null while that source is unavailable.
   @Nullable List<Bucket> buckets() {
     return isKnown(MetricDefinition.BUCKETS) ? lastBuckets : null;
-  }
-
-  double[] sample() {
-    return values.clone();
   }
 
   List<String> unavailableSources() {

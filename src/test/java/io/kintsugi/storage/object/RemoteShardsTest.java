@@ -120,6 +120,7 @@ class RemoteShardsTest extends ObjectTestBase {
     cloud.failsVerification = true;
     redeploy(CONFIG);
 
+    fixture.catalog.grantClaim(7, old);
     var request = new RestripeSegment(ObjectFixture.BUCKET, "k", old.writeId(), old, 7, 1, null);
     fixture.call(() -> fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, request));
 
