@@ -8,11 +8,12 @@ RUN mv /release/kintsugi-* /opt/kintsugi
 
 FROM $BASE
 # openssl brings libcrypto, whose package has different names in different releases.
+# smartmontools is for deploy/collect-smart, which runs in a container of its own.
 # tini reaps the embedded PostgreSQL, which detaches from the node. New named volumes take their
 # owner from the mount points that are created here.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends curl openssl tini \
+    && apt-get install -y --no-install-recommends curl openssl smartmontools tini \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --gid 10001 kintsugi \
     && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /var/lib/kintsugi \

@@ -35,6 +35,11 @@ disks:
   size: 100Gi
   storageClass: ""
 
+# Adds a privileged container that collects the SMART data of local disks. It mounts no secret and no
+# data volume, and the node's container stays unprivileged.
+smart:
+  enabled: false
+
 # The data directory, which holds the content cache.
 data:
   size: 20Gi

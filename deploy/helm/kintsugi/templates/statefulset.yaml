@@ -120,8 +120,31 @@ spec:
             {{- range $disks }}
             - {name: disk-{{ . }}, mountPath: /mnt/disk-{{ . }}}
             {{- end }}
+            {{- if .Values.smart.enabled }}
+            - {name: smart, mountPath: /run/kintsugi-smart, readOnly: true}
+            {{- end }}
+        {{- if .Values.smart.enabled }}
+        - name: smart
+          image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [tini, --, sh, /opt/kintsugi/deploy/collect-smart]
+          resources:
+            requests: {cpu: 10m, memory: 16Mi}
+            limits: {memory: 64Mi}
+          # Kubernetes lets only a privileged container open the host's disks.
+          securityContext:
+            privileged: true
+            runAsNonRoot: false
+            runAsUser: 0
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: smart, mountPath: /run/kintsugi-smart}
+        {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        {{- if .Values.smart.enabled }}
+        - {name: smart, emptyDir: {medium: Memory, sizeLimit: 16Mi}}
+        {{- end }}
         {{- range $name, $secret := .Values.secrets }}
         - name: {{ $name }}
           secret: {secretName: {{ $secret }}, defaultMode: 0440}

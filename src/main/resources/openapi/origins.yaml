@@ -706,6 +706,7 @@ components:
           description: The disk behind a local origin
           properties:
             smart: {type: string, enum: [passed, failing, unknown]}
+            smart_reason: {type: [string, "null"], description: "Why `smart` is unknown, and how to get the data"}
             io_errors: {type: [integer, "null"], description: "The kernel's counter, if readable"}
             problems: {type: array, items: {type: string}}
         flags:

@@ -242,7 +242,7 @@ class DashboardIT extends DashboardFixture {
   void originDialogShowsDeviceHealth() {
     open("origins");
     browser.click("Manage");
-    browser.awaitText("dialog", "SMART");
+    browser.awaitText("dialog", "No SMART data: ");
     browser.driver().findElement(By.cssSelector("dialog .btn-close")).click();
     browser.awaitAbsent("dialog");
   }

@@ -25,8 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Tests what the operator is told about damage, tasks and devices, on a node whose `smartctl`
-/// reports a failing disk.
+/// Tests what the operator is told about damage, tasks and devices.
 @ExtendWith(NodeLogs.class)
 class DiagnosticsIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -37,14 +36,10 @@ class DiagnosticsIT {
 
   @BeforeAll
   static void startNode() throws Exception {
-    var smartctl =
-        Files.writeString(
-            tools.resolve("smartctl"), "#!/bin/sh\necho '{\"smart_status\":{\"passed\":false}}'\n");
-    assertThat(smartctl.toFile().setExecutable(true)).isTrue();
     node =
         RunningNode.start(
             data,
-            List.of("env", "PATH=" + tools + ":" + System.getenv("PATH")),
+            List.of("env", "JAVA_TOOL_OPTIONS=-Dkintsugi.smartReports=" + tools),
             "--verticles",
             AlertsIT.writeFastVerticles(tools).toString());
     cli("buckets add photos --layout 2+1");
@@ -194,21 +189,32 @@ class DiagnosticsIT {
   }
 
   @Test
-  void failingDiskRaisesAlertThatSuggestsDrain() throws Exception {
+  @DisplayName("A15: SMART data is reported as missing, and then a failing disk raises an alert")
+  void scanAndHealthReportSmartData() throws Exception {
+    var device = cli("scan status --json " + scanQuickly()).json().findPath("device").asText();
+    assertThat(cli("origins health disk-1").out())
+        .containsPattern("device.smart +unknown")
+        .containsPattern("device.smart_reason +No SMART data: .*" + device);
+
+    var diskseq = Path.of("/sys/block", device, "diskseq");
+    var sequence = Files.exists(diskseq) ? Files.readString(diskseq).strip() : "0";
+    Files.writeString(
+        tools.resolve(device + "-" + sequence + ".json"), "{\"smart_status\":{\"passed\":false}}");
+
+    assertThat(cli("scan status " + scanQuickly()).out())
+        .containsPattern("disk-1 +unhealthy +ours +yes .* ms .*failing .*self-assessment failed");
+    assertThat(cli("origins health disk-1").out())
+        .contains("device-failing", "self-assessment failed")
+        .doesNotContain("No SMART data");
     await()
         .atMost(TIMEOUT)
         .until(() -> cli("alerts list --json").out().contains("kintsugi origins drain disk-1"));
-    assertThat(cli("origins health disk-1").out())
-        .contains("device-failing", "self-assessment failed");
   }
 
-  @Test
-  @DisplayName("A15: a scan reports what SMART says about its devices")
-  void scanReportsFailingDevices() throws Exception {
+  private static String scanQuickly() throws Exception {
     var id = node.rest().startScan("Quick");
     node.rest().awaitScan(id);
-    assertThat(cli("scan status " + id).out())
-        .containsPattern("disk-1 +unhealthy +ours +yes .* ms .*failing .*self-assessment failed");
+    return id;
   }
 
   @Test

@@ -461,7 +461,7 @@ public final class RestBusStubs {
                 5_000L,
                 0.42,
                 "sda",
-                new DeviceHealth(DeviceHealth.SmartStatus.PASSED, 2L, List.of())),
+                new DeviceHealth(DeviceHealth.SmartStatus.PASSED, null, 2L, List.of())),
             DeviceCheck.unknown("disk-3", "no response within 10 s", AT)));
   }
 

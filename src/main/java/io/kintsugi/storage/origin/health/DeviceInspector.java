@@ -1,7 +1,5 @@
 package io.kintsugi.storage.origin.health;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.DeviceHealth.SmartStatus;
 import io.kintsugi.core.Schedules;
@@ -12,42 +10,47 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// Reads the kernel's error counter and the SMART data of one disk. Calls block and must not
 /// overlap.
 ///
+/// The node may not open block devices. `deploy/collect-smart` runs as root and writes the output
+/// of `smartctl` to one file per disk, which this class reads.
+///
 /// The kernel also counts harmless errors, such as unsupported commands, so only a burst within
 /// about ten minutes counts as failure. It is reported for a day.
 public final class DeviceInspector {
-  private static final Logger LOG = LoggerFactory.getLogger(DeviceInspector.class);
   static final Duration INTERVAL = Duration.ofMinutes(10);
   private static final long ERROR_BURST = 20;
   private static final Duration BURST_MEMORY = Duration.ofDays(1);
-  private static final Duration SMARTCTL_TIMEOUT = Duration.ofSeconds(20);
-  private static final int MAX_OUTPUT_BYTES = 1 << 20;
+
+  /// The collector queries even an unused disk every six hours.
+  private static final Duration MAX_REPORT_AGE = Duration.ofHours(7);
+
+  private static final Path REPORTS =
+      Path.of(System.getProperty("kintsugi.smartReports", "/run/kintsugi-smart"));
+  private static final String ENABLE_COLLECTOR =
+      "Install smartmontools and enable the service kintsugi-smart, or add compose.smart.yaml in"
+          + " Compose, or set smart.enabled in Helm; see docs/how-to/deploy.md.";
 
   private final String device;
   private final Path sysBlock;
-  private final String searchPath;
-  private SmartReport smart = SmartReport.UNKNOWN;
+  private final Path reports;
+  private @Nullable SmartReport lastFailure;
   private @Nullable Long lastErrors;
   private Instant lastErrorsAt = Instant.EPOCH;
   private Instant lastBurst = Instant.EPOCH;
 
   /// @param device a name such as `sda`, or `major:minor`
   public DeviceInspector(String device) {
-    this(device, Path.of("/sys/block"), Objects.toString(System.getenv("PATH"), "") + ":/usr/sbin");
+    this(device, Path.of("/sys/block"), REPORTS);
   }
 
-  DeviceInspector(String device, Path sysBlock, String searchPath) {
+  DeviceInspector(String device, Path sysBlock, Path reports) {
     this.device = device;
     this.sysBlock = sysBlock;
-    this.searchPath = searchPath;
+    this.reports = reports;
   }
 
   public String device() {
@@ -55,12 +58,13 @@ public final class DeviceInspector {
   }
 
   public DeviceHealth inspect(Instant now) {
-    var report = readSmart();
+    var smart = readSmart(now);
     // A disk that sleeps or stops responding has not recovered.
-    if (report.status() != SmartStatus.UNKNOWN || smart.status() != SmartStatus.FAILING) {
-      smart = report;
+    if (smart.status() == SmartStatus.UNKNOWN && lastFailure != null) {
+      smart = lastFailure;
     }
-    var errors = readErrorCount();
+    lastFailure = smart.status() == SmartStatus.FAILING ? smart : null;
+    var errors = readNumber("device/ioerr_cnt");
     boolean burst = errors != null && lastErrors != null && errors - lastErrors >= ERROR_BURST;
     if (burst) {
       lastBurst = now;
@@ -76,53 +80,32 @@ public final class DeviceInspector {
     if (!Schedules.isDue(lastBurst, BURST_MEMORY, now)) {
       problems.add("the kernel counted a burst of I/O errors at " + lastBurst);
     }
-    return new DeviceHealth(smart.status(), errors, problems);
+    return new DeviceHealth(smart.status(), smart.reason(), errors, problems);
   }
 
-  private @Nullable Long readErrorCount() {
+  private @Nullable Long readNumber(String attribute) {
     try {
-      return Long.decode(
-          Files.readString(sysBlock.resolve(device).resolve("device/ioerr_cnt")).strip());
+      return Long.decode(Files.readString(sysBlock.resolve(device).resolve(attribute)).strip());
     } catch (IOException | NumberFormatException _) {
       return null;
     }
   }
 
-  private SmartReport readSmart() {
-    return Stream.of(searchPath.split(":", -1))
-        .map(directory -> Path.of(directory, "smartctl"))
-        .filter(file -> file.isAbsolute() && Files.isExecutable(file))
-        .findFirst()
-        .map(this::runSmartctl)
-        .orElse(SmartReport.UNKNOWN);
-  }
-
-  /// Does not wake a sleeping disk. The exit code is ignored, because a failing disk also sets it.
-  private SmartReport runSmartctl(Path smartctl) {
-    var node = (device.contains(":") ? "/dev/block/" : "/dev/") + device;
+  private SmartReport readSmart(Instant now) {
+    // The sequence number keeps a new disk from inheriting the report of one that had its name.
+    long sequence = Objects.requireNonNullElse(readNumber("diskseq"), 0L);
+    var file = reports.resolve(device + "-" + sequence + ".json");
     try {
-      var process =
-          new ProcessBuilder(
-                  smartctl.toString(),
-                  "--json",
-                  "--nocheck=standby",
-                  "--health",
-                  "--attributes",
-                  "--log=error",
-                  node)
-              .redirectError(ProcessBuilder.Redirect.DISCARD)
-              .start();
-      var _ =
-          process
-              .onExit()
-              .orTimeout(SMARTCTL_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-              .exceptionally(_ -> process.destroyForcibly());
-      try (var output = process.getInputStream()) {
-        return SmartReport.parse(new String(output.readNBytes(MAX_OUTPUT_BYTES), UTF_8));
-      }
-    } catch (IOException e) {
-      LOG.debug("Failed to run smartctl device={}", device, e);
-      return SmartReport.UNKNOWN;
+      var written = Files.getLastModifiedTime(file).toInstant();
+      return Duration.between(written, now).abs().compareTo(MAX_REPORT_AGE) > 0
+          ? SmartReport.unknown(file + " is out of date. " + ENABLE_COLLECTOR)
+          : SmartReport.parse(Files.readString(file));
+    } catch (IOException _) {
+      return SmartReport.unknown(
+          device.startsWith("sd") || device.startsWith("nvme")
+              ? file + " is missing or unreadable. " + ENABLE_COLLECTOR
+              : "device %s is not a single SATA, SAS or NVMe disk. Run smartd for the disks behind it."
+                  .formatted(device));
     }
   }
 }

@@ -1,11 +1,9 @@
 package io.kintsugi.storage.origin.health;
 
-import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
-import java.time.Duration;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -14,13 +12,9 @@ import org.jspecify.annotations.Nullable;
 /// most one inspection runs at a time, so a hung disk occupies one worker thread. Confined to the
 /// origin's context.
 public final class DeviceMonitor {
-  /// A SMART query restarts the standby timer of many disks. This exceeds the longest such timer.
-  private static final Duration IDLE_INTERVAL = Duration.ofHours(6);
-
   private final Context context;
   private final RuntimeEnvironment env;
   private final Consumer<DeviceHealth> listener;
-  private final IdlePacer pacer;
   private @Nullable DeviceInspector inspector;
   private @Nullable String incarnation;
   private Future<DeviceHealth> latest = Future.succeededFuture(DeviceHealth.UNKNOWN);
@@ -30,14 +24,12 @@ public final class DeviceMonitor {
     this.context = context;
     this.env = env;
     this.listener = listener;
-    pacer = new IdlePacer(env);
   }
 
   /// Starts an inspection if one is due.
   public void onProbe(String device, @Nullable String probedIncarnation) {
-    var interval = pacer.isIdle() ? IDLE_INTERVAL : DeviceInspector.INTERVAL;
     if (!isInspecting(device, probedIncarnation)
-        || env.nanos() - inspectedNanos >= interval.toNanos()) {
+        || env.nanos() - inspectedNanos >= DeviceInspector.INTERVAL.toNanos()) {
       inspect(device, probedIncarnation);
     }
   }

@@ -57,7 +57,7 @@ final class DeviceAssessment {
       return new Verdict(HealthStatus.UNHEALTHY, result.failureReason());
     }
     if (inspection == null) {
-      return new Verdict(HealthStatus.UNKNOWN, "the disk did not report its SMART data in time");
+      return new Verdict(HealthStatus.UNKNOWN, "the disk could not be inspected in time");
     }
     if (!inspection.problems().isEmpty()) {
       return new Verdict(HealthStatus.UNHEALTHY, String.join("; ", inspection.problems()));

@@ -38,6 +38,7 @@ const outageOf = ({ id }, healing) => current(healing.outages)?.origins.find((ou
 
 const Device = ({ device }) => html`
   <${Status} value=${device.smart} tone=${device.smart === 'unknown' ? 'secondary' : undefined}>SMART ${device.smart}<//>
+  ${device.smart_reason && html`<${Detail}>${device.smart_reason}<//>`}
   <${Detail}>${device.io_errors == null ? 'I/O errors unknown' : format.plural(device.io_errors, 'I/O error')}<//>
   ${device.problems.map((problem) => html`<${Detail}>${problem}<//>`)}`;
 

@@ -107,6 +107,7 @@ final class OriginHealthResource {
             "device",
             new JsonObject()
                 .put("smart", health.device().smart().label())
+                .put("smart_reason", health.device().smartReason())
                 .put("io_errors", health.device().ioErrors())
                 .put("problems", health.device().problems()))
         .put("consecutive_failures", health.consecutiveFailures())
