@@ -75,13 +75,13 @@ final class ReleaseInstallation {
     }
   }
 
-  private List<String> command(String... args) {
+  private static List<String> command(String program, String... args) {
     // A node cannot handle SIGHUP if it inherits it as ignored, as when the tests run under nohup.
     var command = new ArrayList<>(List.of("env", "--default-signal=HUP"));
     if ("root".equals(System.getProperty("user.name"))) {
       command.addAll(AS_NOBODY);
     }
-    command.add(launcher.toString());
+    command.add(program);
     command.addAll(List.of(args));
     return command;
   }
@@ -103,10 +103,21 @@ final class ReleaseInstallation {
   }
 
   CommandRunner.Result run(Map<String, String> variables, String... args) throws Exception {
+    return run(variables, command(launcher.toString(), args));
+  }
+
+  /// Runs a bash script that finds `kintsugi` on its `PATH` and stops at the first error.
+  CommandRunner.Result runScript(Map<String, String> variables, String script) throws Exception {
+    var path = "PATH=" + launcher.getParent() + ":" + System.getenv("PATH");
+    return run(variables, command("env", path, "bash", "-e", "-c", script));
+  }
+
+  private CommandRunner.Result run(Map<String, String> variables, List<String> command)
+      throws Exception {
     var runner = new CommandRunner(directory);
     environment().forEach(runner::withEnv);
     variables.forEach(runner::withEnv);
-    return runner.run(command(args).toArray(String[]::new));
+    return runner.run(command.toArray(String[]::new));
   }
 
   /// Starts a node and waits for its `ready` line.
@@ -114,7 +125,7 @@ final class ReleaseInstallation {
     var output = Files.createTempFile(directory, "output", ".txt");
     var log = Files.createTempFile(directory, "log", ".txt");
     var builder =
-        new ProcessBuilder(command(args))
+        new ProcessBuilder(command(launcher.toString(), args))
             .directory(directory.toFile())
             .redirectOutput(output.toFile())
             .redirectError(log.toFile());
