@@ -40,7 +40,7 @@ public final class VirtualThreads {
           } catch (Throwable cause) {
             result.fail(
                 cause instanceof InterruptedException
-                    ? KintsugiException.of(FailureCode.CANCELLED, "The service was stopped")
+                    ? KintsugiException.cancelled("The service was stopped")
                     : cause);
           }
         });

@@ -145,7 +145,7 @@ class DiagnosticsIT {
   @Test
   void jobThatKeepsFailingRaisesAlertUntilItSucceeds() throws Exception {
     var database = new NodeDatabase(data);
-    var labels = "{service=\"retention\",task_id=\"retention\"} ";
+    var labels = "{service=\"retention\",task_id=\"expiry\"} ";
     cli("alerts rules set JobFailing --for 0s");
     database.execute(
         """
@@ -157,15 +157,15 @@ class DiagnosticsIT {
       for (int run = 0; run < 3; run++) {
         runRetentionSweep();
       }
-      await().atMost(TIMEOUT).until(() -> jobAlerts().equals(List.of("retention firing")));
-      assertThat(cli("tasks").out()).containsPattern("retention +retention +failing .* audit: ");
+      await().atMost(TIMEOUT).until(() -> jobAlerts().equals(List.of("expiry firing")));
+      assertThat(cli("tasks").out()).containsPattern("expiry +expiry +failing .* audit: ");
       assertThat(node.rest().text("/metrics"))
           .containsPattern(Pattern.quote("kintsugi_job_consecutive_failures" + labels) + "[3-9]");
     } finally {
       database.execute("DROP FUNCTION access.refuse CASCADE");
       runRetentionSweep();
     }
-    await().atMost(TIMEOUT).until(() -> jobAlerts().equals(List.of("retention resolved")));
+    await().atMost(TIMEOUT).until(() -> jobAlerts().equals(List.of("expiry resolved")));
     assertThat(node.rest().text("/metrics"))
         .contains(
             "kintsugi_job_consecutive_failures" + labels + "0",

@@ -82,7 +82,7 @@ public final class PeriodicJob {
   public static Future<Void> outcome(@Nullable String error, @Nullable FailureReason reason) {
     return error == null
         ? Future.succeededFuture()
-        : Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, error, reason));
+        : Future.failedFuture(KintsugiException.unavailable(error, reason));
   }
 
   /// Runs at a fixed rate. A run that falls due during another is skipped.

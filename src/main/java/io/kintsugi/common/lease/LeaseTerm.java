@@ -121,12 +121,11 @@ public final class LeaseTerm implements RuntimeEnvironment {
   }
 
   private KintsugiException cancelled() {
-    return KintsugiException.of(FailureCode.CANCELLED, leaseLost().text());
+    return KintsugiException.cancelled(leaseLost().text());
   }
 
   private KintsugiException leaseLost() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Node " + env.node() + " no longer runs the " + name + " service");
+    return KintsugiException.unavailable("Node " + env.node() + " no longer runs the " + name + " service");
   }
 
   @Override

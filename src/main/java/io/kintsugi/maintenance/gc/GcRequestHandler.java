@@ -48,16 +48,10 @@ final class GcRequestHandler {
   private void requireConfirmable(String originId) {
     if (collector.report().origins().stream()
         .noneMatch(origin -> origin.originId().equals(originId))) {
-      throw KintsugiException.of(
-          FailureCode.NOT_FOUND,
-          "Cannot confirm orphans: there is no origin " + originId,
-          FailureReason.ORIGIN);
+      throw KintsugiException.notFound("Cannot confirm orphans: there is no origin " + originId, FailureReason.ORIGIN);
     }
     if (collector.isRunning()) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
-          "Cannot confirm orphans while a GC pass is running. Retry after it ends.",
-          FailureReason.GC_PASS);
+      throw KintsugiException.conflict("Cannot confirm orphans while a GC pass is running. Retry after it ends.", FailureReason.GC_PASS);
     }
   }
 

@@ -24,7 +24,7 @@ record GcTaskContext(
   <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> method, Q request) {
     return shouldContinue.getAsBoolean()
         ? env.bus().request(method, request)
-        : Future.failedFuture(KintsugiException.of(FailureCode.CANCELLED, "GC pass was stopped"));
+        : Future.failedFuture(KintsugiException.cancelled("GC pass was stopped"));
   }
 
   <Q extends Record, A extends Record> A call(RpcMethod<Q, A> method, Q request) {

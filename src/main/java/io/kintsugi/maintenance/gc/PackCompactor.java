@@ -335,8 +335,7 @@ final class PackCompactor {
   private static void failIfCopyRejected(RecordsCopied copied) {
     for (var record : copied.records()) {
       if (record.status() == ShardStatus.HEALTHY && record.packLocation() == null) {
-        throw KintsugiException.of(
-            FailureCode.UNAVAILABLE, "Cannot copy pack record: " + record.detail());
+        throw KintsugiException.unavailable("Cannot copy pack record: " + record.detail());
       }
     }
   }

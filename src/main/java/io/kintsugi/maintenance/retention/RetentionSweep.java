@@ -103,7 +103,7 @@ final class RetentionSweep {
           }
           finish();
           return state == SweepState.CANCELLED
-              ? Future.failedFuture(KintsugiException.of(FailureCode.CANCELLED, "Sweep cancelled"))
+              ? Future.failedFuture(KintsugiException.cancelled("Sweep cancelled"))
               : PeriodicJob.outcome(error, errorReason);
         });
   }

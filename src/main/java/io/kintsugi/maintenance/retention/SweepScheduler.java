@@ -23,7 +23,7 @@ final class SweepScheduler {
 
   SweepScheduler(LeaseTerm term) {
     this.term = term;
-    job = new PeriodicJob(term, TaskKind.RETENTION, () -> ClockGuard.run(term, this::sweep));
+    job = new PeriodicJob(term, TaskKind.EXPIRY, () -> ClockGuard.run(term, this::sweep));
   }
 
   void start(Duration firstDelay, Duration period) {

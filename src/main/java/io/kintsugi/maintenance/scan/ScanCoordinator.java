@@ -148,8 +148,7 @@ final class ScanCoordinator {
         policies == null ? null : ageMonitor.status(policies.scan(), remoteMonitor.oldest());
     return status == null
         ? Future.failedFuture(
-            KintsugiException.of(
-                FailureCode.UNAVAILABLE, "Verification ages have not been measured yet"))
+            KintsugiException.unavailable("Verification ages have not been measured yet"))
         : Future.succeededFuture(status);
   }
 
@@ -498,7 +497,7 @@ final class ScanCoordinator {
         .compose(_ ->
             ended.getAsBoolean()
                 ? Future.failedFuture(
-                    KintsugiException.of(FailureCode.CANCELLED, "The scan task has ended"))
+                    KintsugiException.cancelled("The scan task has ended"))
                 : Future.succeededFuture(new EmptyResponse()));
   }
 

@@ -79,9 +79,7 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
             .formatted(FormatMismatch.CURRENT, clusterId, createdAt);
     var file = header + "\n" + SecretCipher.wrap(keys, header, bytes.toByteArray()) + "\n";
     if (file.length() > MAX_BACKUP_BYTES) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
-          "Cannot create the backup: its %d bytes exceed the limit of %d. Use pg_dump instead."
+      throw KintsugiException.conflict("Cannot create the backup: its %d bytes exceed the limit of %d. Use pg_dump instead."
               .formatted(file.length(), MAX_BACKUP_BYTES));
     }
     return file;
@@ -91,23 +89,17 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
     var prefix = PREFIX.matcher(file);
     int format = prefix.lookingAt() ? Integer.parseInt(prefix.group(1)) : FormatMismatch.CURRENT;
     if (format != FormatMismatch.CURRENT) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
-          "Cannot restore: " + new FormatMismatch(format).describe("the backup"));
+      throw KintsugiException.conflict("Cannot restore: " + new FormatMismatch(format).describe("the backup"));
     }
     var parts = FILE.matcher(file);
     if (!prefix.lookingAt() || !parts.matches()) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "Cannot restore: the file is not a complete Kintsugi backup");
+      throw KintsugiException.invalid("Cannot restore: the file is not a complete Kintsugi backup");
     }
     byte[] compressed;
     try {
       compressed = SecretCipher.unwrap(keys, parts.group(1), parts.group(4));
     } catch (IllegalArgumentException e) {
-      throw KintsugiException.of(
-              FailureCode.INVALID_REQUEST,
-              "Cannot restore: the backup of cluster %s is damaged or needs another cluster key (%s)"
+      throw KintsugiException.invalid("Cannot restore: the backup of cluster %s is damaged or needs another cluster key (%s)"
                   .formatted(parts.group(2), e.getMessage()))
           .withCause(e);
     }
@@ -134,9 +126,7 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
   }
 
   static KintsugiException newerVersion(String evidence) {
-    return KintsugiException.of(
-        FailureCode.CONFLICT,
-        "Cannot restore: the backup is from a newer version of Kintsugi ("
+    return KintsugiException.conflict("Cannot restore: the backup is from a newer version of Kintsugi ("
             + evidence
             + "). Upgrade first.");
   }

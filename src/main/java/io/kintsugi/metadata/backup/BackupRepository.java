@@ -70,9 +70,7 @@ final class BackupRepository {
       begin(connection, Connection.TRANSACTION_READ_COMMITTED);
       var cluster = cluster(connection);
       if (!cluster.provisional() && !cluster.id().equals(archive.clusterId())) {
-        throw KintsugiException.of(
-            FailureCode.CONFLICT,
-            "Cannot restore: the backup is from cluster %s, but this is cluster %s"
+        throw KintsugiException.conflict("Cannot restore: the backup is from cluster %s, but this is cluster %s"
                 .formatted(archive.clusterId(), cluster.id()));
       }
       var written = new ArrayList<TableRows>();
@@ -121,7 +119,7 @@ final class BackupRepository {
             statement.executeQuery(
                 "SELECT cluster_id, NOT written FROM cluster, change_sequence")) {
       if (!row.next()) {
-        throw KintsugiException.of(FailureCode.UNAVAILABLE, "The catalog has not started yet");
+        throw KintsugiException.unavailable("The catalog has not started yet");
       }
       return new ClusterIdentity(row.getString(1), row.getBoolean(2));
     }
@@ -131,14 +129,10 @@ final class BackupRepository {
   private static KintsugiException translate(String action, SQLException failure) {
     var state = String.valueOf(failure.getSQLState());
     if (state.startsWith("22") || state.startsWith("23")) {
-      return KintsugiException.of(
-          FailureCode.CONFLICT,
-          "Cannot %s: a row does not fit the current schema (SQL state %s). Nothing was changed."
+      return KintsugiException.conflict("Cannot %s: a row does not fit the current schema (SQL state %s). Nothing was changed."
               .formatted(action, state));
     }
-    return KintsugiException.of(
-            FailureCode.UNAVAILABLE,
-            "Cannot %s: the database failed with SQL state %s. Try again.".formatted(action, state))
+    return KintsugiException.unavailable("Cannot %s: the database failed with SQL state %s. Try again.".formatted(action, state))
         .withCause(failure);
   }
 }

@@ -192,8 +192,7 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
   /// Admits one call at a time, because each holds a whole backup in memory.
   private <T> Future<T> runExclusive(Supplier<T> task) {
     if (busy) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT, "Another backup or restore is running; retry later");
+      throw KintsugiException.conflict("Another backup or restore is running; retry later");
     }
     busy = true;
     return async(task).andThen(_ -> busy = false);

@@ -116,7 +116,7 @@ final class KeyRotation {
     var pendingId = ring.pendingKeyId();
     if (pendingId == null || keys.findClusterKey(pendingId) == null) {
       if (keys.generations().keys().size() >= KeyGenerations.MAX_COUNT) {
-        throw conflict(
+        throw KintsugiException.conflict(
             "The store has %d key generations. Run 'kintsugi cluster-key retire' first."
                 .formatted(KeyGenerations.MAX_COUNT));
       }
@@ -132,12 +132,12 @@ final class KeyRotation {
     var pendingId = pendingKeyId();
     var expectedId = pendingId == null ? keyId() : pendingId;
     if (pendingId != null && !pendingId.equals(request.keyId())) {
-      throw conflict(
+      throw KintsugiException.conflict(
           "A rotation waits for a copy of the new cluster key, whose id is %s. Copy %s, and name the copy."
               .formatted(pendingId, settings.newKeyFile()));
     }
     if (request.keyId() != null && !request.keyId().equals(expectedId)) {
-      throw conflict(
+      throw KintsugiException.conflict(
           "The copy is not this store's cluster key, whose id is %s. Copy %s again."
               .formatted(expectedId, settings.keyFile()));
     }
@@ -155,7 +155,7 @@ final class KeyRotation {
     var origins = listOrigins();
     if (!origins.isEmpty()
         && origins.stream().allMatch(origin -> lagging.contains("origin " + origin.id()))) {
-      throw conflict("No origin has the new key yet. Bring one back, and confirm again.");
+      throw KintsugiException.conflict("No origin has the new key yet. Bring one back, and confirm again.");
     }
     var ring = loadRing();
     if (newKeyId.equals(pendingKeyId())) {
@@ -173,10 +173,10 @@ final class KeyRotation {
 
   ClusterKeyState retire() {
     if (loadRing().pendingKeyId() != null) {
-      throw conflict("A rotation is not finished. Run 'kintsugi cluster-key confirm COPY' first.");
+      throw KintsugiException.conflict("A rotation is not finished. Run 'kintsugi cluster-key confirm COPY' first.");
     }
     if (keys.generations().keys().size() == 1) {
-      throw conflict("There is no old key generation. Run 'kintsugi cluster-key rotate' first.");
+      throw KintsugiException.conflict("There is no old key generation. Run 'kintsugi cluster-key rotate' first.");
     }
     activate();
     update(KeyGenerations::trustingOnlyActive);
@@ -206,13 +206,13 @@ final class KeyRotation {
     }
     var clusterKeys = keyIds.stream().map(keys::findClusterKey).filter(Objects::nonNull).toList();
     if (after == null || clusterKeys.size() < keyIds.size()) {
-      throw conflict("This node lacks a cluster key. Run 'kintsugi cluster-key rotate' again.");
+      throw KintsugiException.conflict("This node lacks a cluster key. Run 'kintsugi cluster-key rotate' again.");
     }
     var next = ring.next(after, clusterKeys);
     var swap = new SwapKeyRing(ring.toString(), next.toString());
     var stored = env.bus().call(KeyRingContract.SWAP_KEY_RING, swap);
     if (!next.toString().equals(stored.text())) {
-      throw conflict("The keys were changed at the same time. Try again.");
+      throw KintsugiException.conflict("The keys were changed at the same time. Try again.");
     }
     CrashPoint.KEYS_SWAPPED.hit();
     LOG.info(
@@ -270,9 +270,5 @@ final class KeyRotation {
         .filter(origin -> !origin.hasCurrentKeys())
         .map(OriginState::id)
         .toList();
-  }
-
-  private static KintsugiException conflict(String message) {
-    return KintsugiException.of(FailureCode.CONFLICT, message);
   }
 }

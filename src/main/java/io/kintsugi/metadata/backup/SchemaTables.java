@@ -201,9 +201,7 @@ final class SchemaTables {
   }
 
   private KintsugiException incompatible(String what) {
-    return KintsugiException.of(
-        FailureCode.CONFLICT,
-        "Cannot restore: schema %s has no %s. Restore with the version of Kintsugi that made the backup."
+    return KintsugiException.conflict("Cannot restore: schema %s has no %s. Restore with the version of Kintsugi that made the backup."
             .formatted(scope.feature(), what));
   }
 

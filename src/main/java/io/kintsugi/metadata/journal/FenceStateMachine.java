@@ -352,7 +352,7 @@ record FenceStateMachine(boolean offline, FoundingPolicy founding) {
 
   private static void admitIf(boolean admitted, FailureReason reason, String refusal) {
     if (!admitted) {
-      throw KintsugiException.of(FailureCode.CONFLICT, refusal, reason);
+      throw KintsugiException.conflict(refusal, reason);
     }
   }
 

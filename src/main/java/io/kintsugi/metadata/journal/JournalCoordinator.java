@@ -567,8 +567,7 @@ final class JournalCoordinator {
   }
 
   private static KintsugiException foundingRefused(String reason) {
-    return KintsugiException.of(
-        FailureCode.CONFLICT, "Cannot found a new store: " + reason, FailureReason.CLUSTER);
+    return KintsugiException.conflict("Cannot found a new store: " + reason, FailureReason.CLUSTER);
   }
 
   /// Other nodes can initialize their origins only once they have learned that the fence is lifted.
@@ -589,10 +588,7 @@ final class JournalCoordinator {
     return waitAtMost(RECHECK_WAIT, recheck)
         .compose(_ -> {
           if (isRebuildRunning()) {
-            throw KintsugiException.of(
-                FailureCode.CONFLICT,
-                "A catalog rebuild is already running",
-                FailureReason.REBUILD);
+            throw KintsugiException.conflict("A catalog rebuild is already running", FailureReason.REBUILD);
           }
           return fire(new Event.RebuildRequested(request, !recheck.isComplete(), remedy));
         })
@@ -628,8 +624,7 @@ final class JournalCoordinator {
             state.isConsistent()
                 ? restoreOrigins()
                 : Future.failedFuture(
-                    KintsugiException.of(
-                        FailureCode.CONFLICT, "The rebuild is incomplete: " + fenceMessage())));
+                    KintsugiException.conflict("The rebuild is incomplete: " + fenceMessage())));
   }
 
   /// A failure does not fail the rebuild, because the origin feature keeps trying and reports it.

@@ -155,7 +155,7 @@ final class RuntimeSettingsManager {
 
   private Policies policies() {
     if (policies == null) {
-      throw KintsugiException.of(FailureCode.UNAVAILABLE, "Policies are not loaded yet");
+      throw KintsugiException.unavailable("Policies are not loaded yet");
     }
     return policies;
   }

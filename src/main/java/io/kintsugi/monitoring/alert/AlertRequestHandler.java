@@ -96,9 +96,7 @@ final class AlertRequestHandler {
   /// Throws CONFLICT if no further item of this kind may be created.
   static void requireBelowLimit(long count, int limit, String items) {
     if (count >= limit) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
-          "The limit of %d %s is reached. Remove one first.".formatted(limit, items));
+      throw KintsugiException.conflict("The limit of %d %s is reached. Remove one first.".formatted(limit, items));
     }
   }
 
@@ -122,9 +120,7 @@ final class AlertRequestHandler {
                 .get(id)
                 .compose(alert -> {
                   if (alert.state() == AlertState.PENDING) {
-                    throw KintsugiException.of(
-                        FailureCode.CONFLICT,
-                        "Alert " + id + " has not fired yet. Create a silence to suppress it.");
+                    throw KintsugiException.conflict("Alert " + id + " has not fired yet. Create a silence to suppress it.");
                   }
                   var changed = transition.apply(new AlertBuilder(alert)).build();
                   Future<Void> reported =
@@ -210,8 +206,7 @@ final class AlertRequestHandler {
         .inTransaction(db -> db.silences().delete(request.id()))
         .map(existed -> {
           if (!existed) {
-            throw KintsugiException.of(
-                FailureCode.NOT_FOUND, "No silence has the id '" + request.id() + "'");
+            throw KintsugiException.notFound("No silence has the id '" + request.id() + "'");
           }
           return new EmptyResponse();
         });

@@ -72,7 +72,7 @@ final class ChannelRequestHandler {
         .filter(channel -> nameOf.apply(channel).equals(name))
         .findFirst()
         .orElseThrow(() ->
-            KintsugiException.of(FailureCode.NOT_FOUND, "No channel is named '" + name + "'"));
+            KintsugiException.notFound("No channel is named '" + name + "'"));
   }
 
   private static Future<ChannelInfo> describe(Repositories db, String name) {
@@ -90,9 +90,7 @@ final class ChannelRequestHandler {
             .list()
             .compose(all -> {
               if (all.stream().anyMatch(other -> other.name().equals(channel.name()))) {
-                throw KintsugiException.of(
-                    FailureCode.CONFLICT,
-                    "A channel named '" + channel.name() + "' already exists");
+                throw KintsugiException.conflict("A channel named '" + channel.name() + "' already exists");
               }
               AlertRequestHandler.requireBelowLimit(all.size(), MAX_CHANNELS, "channels");
               return db.channels().save(channel);

@@ -72,7 +72,7 @@ final class RuleRequestHandler {
   private static AlertRule find(Map<String, AlertRule> rules, String name) {
     var rule = rules.get(name);
     if (rule == null) {
-      throw KintsugiException.of(FailureCode.NOT_FOUND, "No rule is named '" + name + "'");
+      throw KintsugiException.notFound("No rule is named '" + name + "'");
     }
     return rule;
   }
@@ -95,9 +95,7 @@ final class RuleRequestHandler {
                     .load()
                     .compose(rules -> {
                       if (rules.containsKey(rule.name())) {
-                        throw KintsugiException.of(
-                            FailureCode.CONFLICT,
-                            "A rule named '" + rule.name() + "' already exists");
+                        throw KintsugiException.conflict("A rule named '" + rule.name() + "' already exists");
                       }
                       AlertRequestHandler.requireBelowLimit(rules.size(), MAX_RULES, "rules");
                       RuleEditor.validate(rule, rules, metrics);
@@ -147,8 +145,7 @@ final class RuleRequestHandler {
   }
 
   private static KintsugiException notBuiltIn(AlertRule rule) {
-    return KintsugiException.of(
-        FailureCode.CONFLICT, "Rule '" + rule.name() + "' is not built in, so it has no defaults");
+    return KintsugiException.conflict("Rule '" + rule.name() + "' is not built in, so it has no defaults");
   }
 
   private Future<EmptyResponse> delete(RuleName request) {
@@ -167,15 +164,11 @@ final class RuleRequestHandler {
 
   private static void requireDeletable(AlertRule rule, Map<String, AlertRule> rules) {
     if (rule.builtIn()) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
-          "Rule '" + rule.name() + "' is built in and cannot be deleted. Disable it instead.");
+      throw KintsugiException.conflict("Rule '" + rule.name() + "' is built in and cannot be deleted. Disable it instead.");
     }
     for (var other : rules.values()) {
       if (other.inhibitedBy().contains(rule.name())) {
-        throw KintsugiException.of(
-            FailureCode.CONFLICT,
-            "Rule '%s' cannot be deleted while rule '%s' lists it in inhibited_by"
+        throw KintsugiException.conflict("Rule '%s' cannot be deleted while rule '%s' lists it in inhibited_by"
                 .formatted(rule.name(), other.name()));
       }
     }

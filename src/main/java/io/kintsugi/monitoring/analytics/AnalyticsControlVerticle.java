@@ -79,12 +79,10 @@ public final class AnalyticsControlVerticle
     var live = directory.live();
     if (live.stream().noneMatch(worker -> worker.id().equals(id))
         && !directory.missing().contains(id)) {
-      throw KintsugiException.of(FailureCode.NOT_FOUND, "There is no worker with id " + id);
+      throw KintsugiException.notFound("There is no worker with id " + id);
     }
     if (live.stream().allMatch(worker -> worker.id().equals(id) || worker.leaving())) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
-          "Cannot remove worker " + id + ": no other worker is running. Start one first.");
+      throw KintsugiException.conflict("Cannot remove worker " + id + ": no other worker is running. Start one first.");
     }
     return Future.all(
             live.stream()

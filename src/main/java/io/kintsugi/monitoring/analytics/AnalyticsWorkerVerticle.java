@@ -113,8 +113,7 @@ public final class AnalyticsWorkerVerticle
       return storage.replicas().receive(request);
     } catch (IOException | IllegalStateException e) {
       LOG.debug("Raft request refused", e);
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE, "Raft request refused: " + e.getMessage());
+      throw KintsugiException.unavailable("Raft request refused: " + e.getMessage());
     }
   }
 

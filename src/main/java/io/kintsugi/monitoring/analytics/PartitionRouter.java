@@ -61,7 +61,7 @@ final class PartitionRouter {
   Future<Ingested> ingest(Ingest batch) {
     int size = batch.samples().size();
     if (size == 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The batch has no samples");
+      throw KintsugiException.invalid("The batch has no samples");
     }
     if (pendingSamples + size > MAX_PENDING_SAMPLES) {
       throw KintsugiException.of(
@@ -80,8 +80,7 @@ final class PartitionRouter {
     for (var sample : batch.samples()) {
       // Such a value has no histogram bucket, so the roll-up would fail on every replica for good.
       if (!Double.isFinite(sample.value())) {
-        throw KintsugiException.of(
-            FailureCode.INVALID_REQUEST, "The value of " + sample.key() + " is not finite");
+        throw KintsugiException.invalid("The value of " + sample.key() + " is not finite");
       }
       var partition = partitions.computeIfAbsent(sample.key(), PartitionRouter::partitionOf);
       samples.computeIfAbsent(partition, _ -> new ArrayList<>()).add(sample);
@@ -90,8 +89,7 @@ final class PartitionRouter {
     samples.forEach((partition, part) -> {
       var entry = PartitionCommand.encodeBatch(batch.batchId(), nowMillis, part);
       if (entry.length > ReplicaSet.MAX_ENTRY_BYTES) {
-        throw KintsugiException.of(
-            FailureCode.INVALID_REQUEST, "The batch has too much data; send smaller batches");
+        throw KintsugiException.invalid("The batch has too much data; send smaller batches");
       }
       parts.add(new AppendBatch(partition, InlineBytes.of(entry), samples.size() > 1));
     });
@@ -166,12 +164,9 @@ final class PartitionRouter {
     var known = directory.lastKnown(partition);
     int required = known.map(replica -> replica.members().size() / 2 + 1).orElse(1);
     int available = directory.replicas(partition).size();
-    return KintsugiException.of(
-            FailureCode.UNAVAILABLE,
-            ("Partition %d needs %d workers and has %d. The batch may be"
+    return KintsugiException.unavailable(("Partition %d needs %d workers and has %d. The batch may be"
                     + " stored later; send it again with the same Idempotency-Key.")
-                .formatted(partition, required, available),
-            FailureReason.RAFT)
+                .formatted(partition, required, available), FailureReason.RAFT)
         .withDetails(
             Map.of(
                 "term", "" + known.map(ReplicaStatus::term).orElse(0L),
@@ -187,7 +182,7 @@ final class PartitionRouter {
         && (query.percentiles()
             || query.windowMillis() > 0
             || !List.of(AnalyticsContract.KEY_LABEL).containsAll(query.groupBy()))) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "This query requires a metric");
+      throw KintsugiException.invalid("This query requires a metric");
     }
     var partitions =
         metric == null

@@ -131,8 +131,7 @@ final class WorkerRequestHandler {
           proposalFailures++;
           LOG.debug("Proposal failed partition={}", request.partition(), result.cause());
           return Future.failedFuture(
-              KintsugiException.of(
-                  FailureCode.UNAVAILABLE, "The batch was not committed", FailureReason.RAFT));
+              KintsugiException.unavailable("The batch was not committed", FailureReason.RAFT));
         });
   }
 

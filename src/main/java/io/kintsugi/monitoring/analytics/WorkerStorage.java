@@ -107,8 +107,7 @@ final class WorkerStorage {
   ReplicaSet replicas() {
     var open = replicas;
     if (open == null) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE, "The analytics storage is not open: " + closedReason);
+      throw KintsugiException.unavailable("The analytics storage is not open: " + closedReason);
     }
     return open;
   }
@@ -272,9 +271,7 @@ final class WorkerStorage {
     // Their logs must never be mixed.
     if (replicas().status(env.clock().instant()).stream()
         .anyMatch(one -> one.partition() == partition && one.members().equals(List.of(member)))) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
-          "Worker "
+      throw KintsugiException.conflict("Worker "
               + member
               + " has partitions from before it joined this cluster. Stop one of the two workers and delete its analytics directory.");
     }

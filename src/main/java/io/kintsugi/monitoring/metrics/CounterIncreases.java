@@ -82,7 +82,7 @@ final class CounterIncreases {
 
   private double addNodes(MetricDefinition counter, AggregateResult stored, double unflushed) {
     if (stored.partial()) {
-      throw KintsugiException.of(FailureCode.UNAVAILABLE, "The history is incomplete");
+      throw KintsugiException.unavailable("The history is incomplete");
     }
     var byNode = new HashMap<@Nullable String, Double>();
     byNode.put(env.node(), unflushed);

@@ -72,7 +72,7 @@ final class ImportRequestHandler {
         .load(id)
         .map(rows -> {
           if (rows.isEmpty()) {
-            throw KintsugiException.of(FailureCode.NOT_FOUND, "Import " + id + " does not exist");
+            throw KintsugiException.notFound("Import " + id + " does not exist");
           }
           return rows.getFirst();
         });
@@ -121,8 +121,7 @@ final class ImportRequestHandler {
         .compose(_ -> connector.listBuckets(term, source, credentials))
         .recover(cause ->
             Future.failedFuture(
-                KintsugiException.of(
-                    FailureCode.INVALID_REQUEST, KintsugiException.from(cause).text())));
+                KintsugiException.invalid(KintsugiException.from(cause).text())));
   }
 
   private Future<?> probe(ImportSource source, SourceCredentials credentials, String name) {
@@ -132,9 +131,7 @@ final class ImportRequestHandler {
         .andThen(_ -> bucket.close())
         .recover(cause ->
             Future.failedFuture(
-                KintsugiException.of(
-                    FailureCode.INVALID_REQUEST,
-                    "Cannot list bucket " + name + ". " + KintsugiException.from(cause).text())));
+                KintsugiException.invalid("Cannot list bucket " + name + ". " + KintsugiException.from(cause).text())));
   }
 
   private Future<Void> requireFree(ImportSource source, List<String> names) {
@@ -144,7 +141,7 @@ final class ImportRequestHandler {
         .compose(found -> {
           for (var claim : found.claims()) {
             if (!claim.cancelled() && wanted.contains(claim.bucket())) {
-              throw conflict(
+              throw KintsugiException.conflict(
                   "Bucket %s belongs to %s. Continue, finish or cancel that import."
                       .formatted(claim.bucket(), claim.importId()));
             }
@@ -161,7 +158,7 @@ final class ImportRequestHandler {
           return existing.isEmpty() || source.merge()
               ? Future.succeededFuture()
               : Future.failedFuture(
-                  conflict(
+                  KintsugiException.conflict(
                       "These buckets exist here: "
                           + String.join(", ", existing)
                           + ". Import only the others, or choose to merge into them."));
@@ -170,7 +167,7 @@ final class ImportRequestHandler {
 
   private Future<ImportRow> create(StartImport request, List<ImportRow> rows) {
     if (rows.size() >= MAX_IMPORTS) {
-      throw conflict("There are " + MAX_IMPORTS + " imports. Remove one that has ended.");
+      throw KintsugiException.conflict("There are " + MAX_IMPORTS + " imports. Remove one that has ended.");
     }
     long highest =
         rows.stream()
@@ -210,7 +207,7 @@ final class ImportRequestHandler {
 
   private Future<ImportRow> change(ImportRow row, ChangeImport request) {
     if (row.state().isEnded()) {
-      throw conflict("Cannot change " + row.id() + ": it is " + row.state().label() + ".");
+      throw KintsugiException.conflict("Cannot change " + row.id() + ": it is " + row.state().label() + ".");
     }
     var pace =
         new ImportPace(
@@ -273,9 +270,5 @@ final class ImportRequestHandler {
             SequentialFutures.forEach(
                 found.claims().stream().filter(claim -> claim.importId().equals(id)).toList(),
                 claim -> BucketPreparation.abortUploads(term, claim.bucket()).otherwiseEmpty()));
-  }
-
-  private static KintsugiException conflict(String message) {
-    return KintsugiException.of(FailureCode.CONFLICT, message);
   }
 }

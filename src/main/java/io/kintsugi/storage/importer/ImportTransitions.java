@@ -34,9 +34,7 @@ final class ImportTransitions {
                   && !row.steps().contains(ImportStep.DRY_RUN);
         };
     if (!allowed) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT,
-          "Cannot %s %s: it is %s."
+      throw KintsugiException.conflict("Cannot %s %s: it is %s."
               .formatted(
                   action.label(),
                   row.id(),

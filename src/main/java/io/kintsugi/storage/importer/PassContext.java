@@ -152,7 +152,7 @@ final class PassContext {
       stopped = true;
       List.copyOf(stopActions).forEach(Runnable::run);
     }
-    return KintsugiException.of(FailureCode.CANCELLED, "The import was stopped");
+    return KintsugiException.cancelled("The import was stopped");
   }
 
   boolean isStopped() {

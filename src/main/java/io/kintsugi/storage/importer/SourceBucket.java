@@ -45,7 +45,7 @@ final class SourceBucket {
   /// A response whose body has not been read. The caller must read or close it.
   record Download(S3ClientResponse response, S3PulledBody body) {
     void close() {
-      body.abort(KintsugiException.of(FailureCode.CANCELLED, "The download was abandoned"));
+      body.abort(KintsugiException.cancelled("The download was abandoned"));
     }
   }
 

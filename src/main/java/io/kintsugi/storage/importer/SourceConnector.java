@@ -139,6 +139,6 @@ final class SourceConnector {
   }
 
   private static KintsugiException invalid(String problem) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, "Cannot use the source: " + problem);
+    return KintsugiException.invalid("Cannot use the source: " + problem);
   }
 }

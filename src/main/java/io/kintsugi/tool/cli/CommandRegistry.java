@@ -12,7 +12,7 @@ import io.kintsugi.tool.cli.command.bucket.TreesCommand;
 import io.kintsugi.tool.cli.command.maintenance.GcCommand;
 import io.kintsugi.tool.cli.command.maintenance.HealCommand;
 import io.kintsugi.tool.cli.command.maintenance.PolicyCommand;
-import io.kintsugi.tool.cli.command.maintenance.RetentionCommand;
+import io.kintsugi.tool.cli.command.maintenance.ExpiryCommand;
 import io.kintsugi.tool.cli.command.maintenance.ScanCommand;
 import io.kintsugi.tool.cli.command.maintenance.SystemCommand;
 import io.kintsugi.tool.cli.command.monitoring.AlertsCommand;
@@ -57,7 +57,7 @@ final class CommandRegistry {
         alerts      Shows what needs attention, and sets who is told.
 
       More commands, by task:
-        Data:       import, trees, mount, unmount, retention
+        Data:       import, trees, mount, unmount, expiry
         Health:     durability, heal, policy, metrics, system
         Growth:     pool, gc, cluster, nodes
         Access:     users, tokens
@@ -91,7 +91,7 @@ final class CommandRegistry {
           ScanCommand.class,
           HealCommand.class,
           PolicyCommand.class,
-          RetentionCommand.class,
+          ExpiryCommand.class,
           TasksCommand.class,
           GcCommand.class,
           UsersCommand.class,

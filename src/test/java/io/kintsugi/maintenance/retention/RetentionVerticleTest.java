@@ -101,7 +101,7 @@ class RetentionVerticleTest {
   }
 
   private TaskSummary job() {
-    return bus.request(JobContract.of(TaskKind.RETENTION, null), new GetJob()).await().job();
+    return bus.request(JobContract.of(TaskKind.EXPIRY, null), new GetJob()).await().job();
   }
 
   @Test

@@ -17,7 +17,7 @@ public enum TaskKind implements LabeledEnum {
 
   GC(Scope.CLUSTER, "gc"),
   COMPACTION(Scope.CLUSTER, "gc"),
-  RETENTION(Scope.CLUSTER, "retention"),
+  EXPIRY(Scope.CLUSTER, "retention"),
   IMPORT(Scope.CLUSTER, "import"),
   JOURNAL_MAINTENANCE(Scope.CLUSTER, "journal"),
   JOURNAL_WRITER_CHECK(Scope.CLUSTER, "journal"),

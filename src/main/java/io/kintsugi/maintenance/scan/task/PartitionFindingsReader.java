@@ -73,7 +73,7 @@ final class PartitionFindingsReader {
   }
 
   void cancel() {
-    source.cancel(KintsugiException.of(FailureCode.CANCELLED, "Scan task was cancelled"));
+    source.cancel(KintsugiException.cancelled("Scan task was cancelled"));
     finish();
   }
 

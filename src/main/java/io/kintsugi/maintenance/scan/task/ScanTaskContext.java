@@ -144,6 +144,6 @@ public record ScanTaskContext(
 
   static <T> Future<T> cancelledFuture() {
     return Future.failedFuture(
-        KintsugiException.of(FailureCode.CANCELLED, "Scan task was cancelled"));
+        KintsugiException.cancelled("Scan task was cancelled"));
   }
 }

@@ -58,10 +58,7 @@ public final class CatalogFence {
   public void requireUnfenced() {
     var current = state();
     if (!current.isUnfenced()) {
-      throw KintsugiException.of(
-              FailureCode.UNAVAILABLE,
-              "The catalog is fenced (" + current.code() + "): " + current.reason(),
-              FailureReason.CATALOG)
+      throw KintsugiException.unavailable("The catalog is fenced (" + current.code() + "): " + current.reason(), FailureReason.CATALOG)
           .withDetails(
               Map.of("code", current.code().label(), "hint", recoveryHint(current.code())));
     }

@@ -188,10 +188,7 @@ public final class Database {
   public <T> Future<T> reportDamage(String damage) {
     env.bus().publish(DatabaseContract.DAMAGED, new DatabaseDamaged(damage));
     return Future.failedFuture(
-        KintsugiException.of(
-            FailureCode.UNAVAILABLE,
-            "The database is damaged. Run 'kintsugi system catalog' for the remedy.",
-            FailureReason.CATALOG));
+        KintsugiException.unavailable("The database is damaged. Run 'kintsugi system catalog' for the remedy.", FailureReason.CATALOG));
   }
 
   private Future<Void> backOff(int attempt) {

@@ -122,11 +122,8 @@ final class AbandonedJournals {
       if (journals.stream()
           .noneMatch(journal ->
               journal.origin().id().equals(id) && clusterId.equals(journal.clusterId()))) {
-        throw KintsugiException.of(
-            FailureCode.NOT_FOUND,
-            "Cannot rebuild: %s is not a readable origin of this store, so its journal cannot be discarded. Check the id."
-                .formatted(id),
-            FailureReason.ORIGIN);
+        throw KintsugiException.notFound("Cannot rebuild: %s is not a readable origin of this store, so its journal cannot be discarded. Check the id."
+                .formatted(id), FailureReason.ORIGIN);
       }
     }
   }

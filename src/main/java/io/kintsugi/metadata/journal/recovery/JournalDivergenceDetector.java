@@ -197,9 +197,7 @@ public final class JournalDivergenceDetector {
           if (first.result().equals(second.result())) {
             return null;
           }
-          throw KintsugiException.of(
-              FailureCode.CONFLICT,
-              "Cannot rebuild: the journals have diverged. Change "
+          throw KintsugiException.conflict("Cannot rebuild: the journals have diverged. Change "
                   + seq
                   + " differs between "
                   + history
@@ -210,8 +208,7 @@ public final class JournalDivergenceDetector {
                   + ", created "
                   + formatTime(second.result())
                   + ". Use --discard-journal %s to drop the first, or --discard-journal %s to drop the second."
-                      .formatted(history.holdersOf(seq), other.holdersOf(seq)),
-              FailureReason.JOURNAL_DIVERGED);
+                      .formatted(history.holdersOf(seq), other.holdersOf(seq)), FailureReason.JOURNAL_DIVERGED);
         });
   }
 

@@ -44,8 +44,7 @@ final class RecoveryFooterReader {
         .compose(finding ->
             finding.status() == ShardStatus.UNREACHABLE
                 ? Future.failedFuture(
-                    KintsugiException.of(
-                        FailureCode.UNAVAILABLE, "cannot read " + stored.name().path()))
+                    KintsugiException.unavailable("cannot read " + stored.name().path()))
                 : Future.succeededFuture(finding))
         .compose(finding ->
             finding.status() == ShardStatus.HEALTHY && finding.sizeBytes() == stored.sizeBytes()

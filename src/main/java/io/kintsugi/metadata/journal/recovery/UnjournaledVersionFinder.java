@@ -123,7 +123,7 @@ final class UnjournaledVersionFinder {
   private static String requireIncarnation(OriginState origin) {
     var incarnation = origin.incarnation();
     if (!origin.owned() || incarnation == null) {
-      throw KintsugiException.of(FailureCode.UNAVAILABLE, "its marker cannot be verified");
+      throw KintsugiException.unavailable("its marker cannot be verified");
     }
     return incarnation;
   }

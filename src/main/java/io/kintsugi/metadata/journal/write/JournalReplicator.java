@@ -120,8 +120,7 @@ public final class JournalReplicator {
   }
 
   private static KintsugiException stopped() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Cannot sync the journal: replication is stopped");
+    return KintsugiException.unavailable("Cannot sync the journal: replication is stopped");
   }
 
   boolean isOpen() {
@@ -245,9 +244,7 @@ public final class JournalReplicator {
 
   private Future<Long> spread(long seq) {
     var tooFewNodes =
-        KintsugiException.of(
-            FailureCode.UNAVAILABLE,
-            "Cannot write the journal to two nodes. Start another node, or remove those that are"
+        KintsugiException.unavailable("Cannot write the journal to two nodes. Start another node, or remove those that are"
                 + " lost.");
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
@@ -528,9 +525,7 @@ public final class JournalReplicator {
     int succeeded = write.succeeded().size();
     if (succeeded == 0) {
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE,
-              "Cannot write the journal to any origin. Check origin health and free space."));
+          KintsugiException.unavailable("Cannot write the journal to any origin. Check origin health and free space."));
     }
     if (succeeded < targetCopies) {
       underReplicated = true;

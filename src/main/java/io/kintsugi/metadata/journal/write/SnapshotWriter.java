@@ -132,9 +132,7 @@ final class SnapshotWriter {
 
   private static <T> Future<T> writeFailure(OriginState origin, Throwable cause) {
     return Future.failedFuture(
-        KintsugiException.of(
-                FailureCode.UNAVAILABLE,
-                "Cannot write journal snapshot to origin "
+        KintsugiException.unavailable("Cannot write journal snapshot to origin "
                     + origin.id()
                     + ": "
                     + KintsugiException.from(cause).text())

@@ -85,7 +85,7 @@ public final class NotificationSender {
   public Future<Void> send(Channel channel, Notification notification) {
     if (!channel.isComplete()) {
       return Future.failedFuture(
-          unavailable(
+          KintsugiException.unavailable(
               "The channel's secrets were encrypted with another cluster key. Set them again."));
     }
     return Future.succeededFuture()
@@ -119,12 +119,8 @@ public final class NotificationSender {
         cause instanceof TimeoutException
             ? "The receiver did not respond in time"
             : requireNonNullElse(cause.getMessage(), cause.getClass().getSimpleName());
-    return unavailable(
+    return KintsugiException.unavailable(
         UntrustedText.truncate(UntrustedText.sanitize(text, secret), MAX_ERROR_LENGTH));
-  }
-
-  private static KintsugiException unavailable(String message) {
-    return KintsugiException.of(FailureCode.UNAVAILABLE, message);
   }
 
   Future<List<InetAddress>> resolve(String host) {
@@ -134,7 +130,7 @@ public final class NotificationSender {
               var addresses = List.of(resolver.resolve(host));
               for (var address : addresses) {
                 if (DestinationPolicy.isForbidden(address)) {
-                  throw unavailable(
+                  throw KintsugiException.unavailable(
                       "%s resolves to %s, but a receiver %s"
                           .formatted(host, address.getHostAddress(), DestinationPolicy.PROBLEM));
                 }
@@ -218,7 +214,7 @@ public final class NotificationSender {
   static Future<Integer> withoutResponseText(Throwable cause) {
     return Future.failedFuture(
         cause instanceof IllegalArgumentException
-            ? unavailable("The receiver's response is not HTTP")
+            ? KintsugiException.unavailable("The receiver's response is not HTTP")
             : cause);
   }
 

@@ -96,9 +96,7 @@ final class TargetEditor {
   TargetSecrets secretsOf(StoredTarget target) {
     var secrets = decrypt(target);
     if (secrets == null) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
-          "The target's URL and token were encrypted with another cluster key. Set them again.");
+      throw KintsugiException.unavailable("The target's URL and token were encrypted with another cluster key. Set them again.");
     }
     return secrets;
   }

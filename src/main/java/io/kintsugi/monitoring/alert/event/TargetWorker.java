@@ -211,7 +211,7 @@ final class TargetWorker {
   private Future<Void> send(WebhookClient webhook, QueuedEvent queued, PageProgress progress) {
     if (!term.isHeld()) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "The lease was lost"));
+          KintsugiException.unavailable("The lease was lost"));
     }
     var event = queued.event();
     // The time tells events apart if a rebuild has reused a sequence number.

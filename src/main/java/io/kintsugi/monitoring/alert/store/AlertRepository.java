@@ -83,7 +83,7 @@ public final class AlertRepository {
     return query("SELECT * FROM alert WHERE id = #{id}", Map.of("id", AlertRows.uuid(id)))
         .map(alerts -> {
           if (alerts.isEmpty()) {
-            throw KintsugiException.of(FailureCode.NOT_FOUND, "No alert has the id '" + id + "'");
+            throw KintsugiException.notFound("No alert has the id '" + id + "'");
           }
           return alerts.getFirst();
         });

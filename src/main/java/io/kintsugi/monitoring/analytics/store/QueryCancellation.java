@@ -30,7 +30,7 @@ public final class QueryCancellation {
   /// Throws CANCELLED if the query has been cancelled.
   public void check() {
     if (cancelled) {
-      throw KintsugiException.of(FailureCode.CANCELLED, "The caller no longer waits for the query");
+      throw KintsugiException.cancelled("The caller no longer waits for the query");
     }
   }
 

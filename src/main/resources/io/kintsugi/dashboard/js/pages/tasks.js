@@ -12,7 +12,7 @@ const PAGE_SIZE = 20;
 
 const NAMES = {
   gc: 'Garbage collection',
-  retention: 'Expiry sweep',
+  expiry: 'Expiry sweep',
   node: 'Jobs of a node',
 };
 
@@ -40,7 +40,7 @@ const CONTROLS = {
     run: ({ subject }) => request('DELETE', url`/api/v1/trees/${subject}/verify`),
     cancel: 'The remaining files stay unchecked. The next verification starts from the beginning, a full interval from now.',
   },
-  retention: {
+  expiry: {
     run: (_, action) => (action === 'start' ? request('POST', '/admin/policy/retention/sweep') : request('DELETE', '/admin/policy/retention/sweep')),
     start: 'Everything that has expired under the expiry rules is deleted now instead of within the hour.',
     cancel: 'What has been deleted stays deleted. The next sweep deletes the rest.',

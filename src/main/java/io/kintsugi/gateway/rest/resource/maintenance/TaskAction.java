@@ -33,7 +33,7 @@ enum TaskAction implements LabeledEnum {
       case RESTRIPE -> wholeKind ? List.of() : List.of(toggle);
       case HEAL -> wholeKind || isAutomaticHeal(task) ? List.of() : List.of(CANCEL);
       case TREE_VERIFICATION -> wholeKind ? List.of() : List.of(CANCEL);
-      case RETENTION -> List.of(busy ? CANCEL : START);
+      case EXPIRY -> List.of(busy ? CANCEL : START);
       case GC -> busy ? List.of() : List.of(START);
       default -> List.of();
     };

@@ -118,7 +118,7 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
 
   @Command(
       description =
-          "Cancels a scan, heal request, drain, import, rebalance, tree verification or retention sweep.")
+          "Cancels a scan, heal request, drain, import, rebalance, tree verification or expiry sweep.")
   int cancel(@Parameters(paramLabel = "ID") String id) {
     return control(id, "cancel");
   }
@@ -145,7 +145,7 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
     } else if (cancel && id.startsWith(VERIFICATION_PREFIX)) {
       var tree = AdminApiClient.escape(id.substring(VERIFICATION_PREFIX.length()));
       data = api().delete("/api/v1/trees/" + tree + "/verify").path("verification");
-    } else if (cancel && id.equals("retention")) {
+    } else if (cancel && id.equals("expiry")) {
       data = api().delete(SWEEP);
     } else if (!isListed(id)) {
       throw new CliException(
@@ -158,7 +158,7 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
               + " task "
               + id
               + ". Scans, drains, rebalances, imports and restripes can be paused. Scans, drains,"
-              + " rebalances, imports, heal requests, tree verifications and retention sweeps can"
+              + " rebalances, imports, heal requests, tree verifications and expiry sweeps can"
               + " be cancelled.");
     }
     return printMessage(

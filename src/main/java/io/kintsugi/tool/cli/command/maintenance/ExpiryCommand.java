@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "COMMAND",
     description = "Expires objects, versions, uploads and history.")
-public final class RetentionCommand extends Subcommand {
+public final class ExpiryCommand extends Subcommand {
   private static final String GLOBAL = "/admin/policy/retention";
   private static final String SWEEP = GLOBAL + "/sweep";
 
