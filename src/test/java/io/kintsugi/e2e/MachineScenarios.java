@@ -145,11 +145,16 @@ final class MachineScenarios {
       case REPLACE_UNDER_NEW_NAME -> {
         var standby = cluster.synchronousStandby();
         observe("A standby's machine is lost for good", standby::switchOff, standby);
-        observeReturn("Another takes its place", () -> underLightLoad(() -> replaceUnderNewName(standby)), standby);
+        observeReturn(
+            "Another takes its place",
+            () -> underLightLoad(() -> replaceUnderNewName(standby)),
+            standby);
       }
       case RETIRE_MACHINE ->
           observeReturn(
-              "A machine is added, and the primary's retired", () -> underLightLoad(() -> retire(primary)), primary);
+              "A machine is added, and the primary's retired",
+              () -> underLightLoad(() -> retire(primary)),
+              primary);
       case CUT_POWER -> cutPower(primary);
       case CUT_POWER_WHILE_REJOINING -> {
         observe("Primary's machine is cut off", () -> setConnected(primary, false), primary);

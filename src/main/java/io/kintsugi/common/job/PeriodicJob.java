@@ -3,7 +3,6 @@ package io.kintsugi.common.job;
 import io.kintsugi.contract.maintenance.JobContract.JobReport;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.model.task.TaskSummary;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;

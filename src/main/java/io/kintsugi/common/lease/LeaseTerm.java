@@ -125,7 +125,8 @@ public final class LeaseTerm implements RuntimeEnvironment {
   }
 
   private KintsugiException leaseLost() {
-    return KintsugiException.unavailable("Node " + env.node() + " no longer runs the " + name + " service");
+    return KintsugiException.unavailable(
+        "Node " + env.node() + " no longer runs the " + name + " service");
   }
 
   @Override

@@ -10,7 +10,6 @@ import io.kintsugi.contract.maintenance.GcContract.GcReport;
 import io.kintsugi.contract.maintenance.GcContract.RunGc;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.model.task.SubsystemStatus;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -48,10 +47,13 @@ final class GcRequestHandler {
   private void requireConfirmable(String originId) {
     if (collector.report().origins().stream()
         .noneMatch(origin -> origin.originId().equals(originId))) {
-      throw KintsugiException.notFound("Cannot confirm orphans: there is no origin " + originId, FailureReason.ORIGIN);
+      throw KintsugiException.notFound(
+          "Cannot confirm orphans: there is no origin " + originId, FailureReason.ORIGIN);
     }
     if (collector.isRunning()) {
-      throw KintsugiException.conflict("Cannot confirm orphans while a GC pass is running. Retry after it ends.", FailureReason.GC_PASS);
+      throw KintsugiException.conflict(
+          "Cannot confirm orphans while a GC pass is running. Retry after it ends.",
+          FailureReason.GC_PASS);
     }
   }
 

@@ -1,7 +1,6 @@
 package io.kintsugi.maintenance.gc;
 
 import io.kintsugi.common.lease.LeaseTerm;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;

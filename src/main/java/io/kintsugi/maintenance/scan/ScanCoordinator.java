@@ -496,8 +496,7 @@ final class ScanCoordinator {
         .acquire(request.bytes(), ended)
         .compose(_ ->
             ended.getAsBoolean()
-                ? Future.failedFuture(
-                    KintsugiException.cancelled("The scan task has ended"))
+                ? Future.failedFuture(KintsugiException.cancelled("The scan task has ended"))
                 : Future.succeededFuture(new EmptyResponse()));
   }
 

@@ -237,7 +237,8 @@ final class ScanRequestHandler {
   }
 
   private static KintsugiException alreadyEnded(String scanId, ScanState status) {
-    return KintsugiException.conflict("Cannot change scan " + scanId + ": it is already " + status, FailureReason.SCAN_ENDED);
+    return KintsugiException.conflict(
+        "Cannot change scan " + scanId + ": it is already " + status, FailureReason.SCAN_ENDED);
   }
 
   private static <T> Future<T> rejectField(String field, String message) {

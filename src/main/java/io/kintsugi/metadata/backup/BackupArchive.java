@@ -3,7 +3,6 @@ package io.kintsugi.metadata.backup;
 import static io.kintsugi.contract.metadata.BackupContract.MAX_BACKUP_BYTES;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.core.format.KeyRing;
@@ -79,7 +78,8 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
             .formatted(FormatMismatch.CURRENT, clusterId, createdAt);
     var file = header + "\n" + SecretCipher.wrap(keys, header, bytes.toByteArray()) + "\n";
     if (file.length() > MAX_BACKUP_BYTES) {
-      throw KintsugiException.conflict("Cannot create the backup: its %d bytes exceed the limit of %d. Use pg_dump instead."
+      throw KintsugiException.conflict(
+          "Cannot create the backup: its %d bytes exceed the limit of %d. Use pg_dump instead."
               .formatted(file.length(), MAX_BACKUP_BYTES));
     }
     return file;
@@ -89,7 +89,8 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
     var prefix = PREFIX.matcher(file);
     int format = prefix.lookingAt() ? Integer.parseInt(prefix.group(1)) : FormatMismatch.CURRENT;
     if (format != FormatMismatch.CURRENT) {
-      throw KintsugiException.conflict("Cannot restore: " + new FormatMismatch(format).describe("the backup"));
+      throw KintsugiException.conflict(
+          "Cannot restore: " + new FormatMismatch(format).describe("the backup"));
     }
     var parts = FILE.matcher(file);
     if (!prefix.lookingAt() || !parts.matches()) {
@@ -99,7 +100,8 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
     try {
       compressed = SecretCipher.unwrap(keys, parts.group(1), parts.group(4));
     } catch (IllegalArgumentException e) {
-      throw KintsugiException.invalid("Cannot restore: the backup of cluster %s is damaged or needs another cluster key (%s)"
+      throw KintsugiException.invalid(
+              "Cannot restore: the backup of cluster %s is damaged or needs another cluster key (%s)"
                   .formatted(parts.group(2), e.getMessage()))
           .withCause(e);
     }
@@ -126,7 +128,8 @@ record BackupArchive(String clusterId, Instant createdAt, List<SchemaDump> schem
   }
 
   static KintsugiException newerVersion(String evidence) {
-    return KintsugiException.conflict("Cannot restore: the backup is from a newer version of Kintsugi ("
+    return KintsugiException.conflict(
+        "Cannot restore: the backup is from a newer version of Kintsugi ("
             + evidence
             + "). Upgrade first.");
   }

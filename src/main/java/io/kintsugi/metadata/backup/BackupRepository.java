@@ -3,7 +3,6 @@ package io.kintsugi.metadata.backup;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.kintsugi.metadata.backup.PolicyBackup.ChangedPolicy;
@@ -70,7 +69,8 @@ final class BackupRepository {
       begin(connection, Connection.TRANSACTION_READ_COMMITTED);
       var cluster = cluster(connection);
       if (!cluster.provisional() && !cluster.id().equals(archive.clusterId())) {
-        throw KintsugiException.conflict("Cannot restore: the backup is from cluster %s, but this is cluster %s"
+        throw KintsugiException.conflict(
+            "Cannot restore: the backup is from cluster %s, but this is cluster %s"
                 .formatted(archive.clusterId(), cluster.id()));
       }
       var written = new ArrayList<TableRows>();
@@ -129,10 +129,12 @@ final class BackupRepository {
   private static KintsugiException translate(String action, SQLException failure) {
     var state = String.valueOf(failure.getSQLState());
     if (state.startsWith("22") || state.startsWith("23")) {
-      return KintsugiException.conflict("Cannot %s: a row does not fit the current schema (SQL state %s). Nothing was changed."
+      return KintsugiException.conflict(
+          "Cannot %s: a row does not fit the current schema (SQL state %s). Nothing was changed."
               .formatted(action, state));
     }
-    return KintsugiException.unavailable("Cannot %s: the database failed with SQL state %s. Try again.".formatted(action, state))
+    return KintsugiException.unavailable(
+            "Cannot %s: the database failed with SQL state %s. Try again.".formatted(action, state))
         .withCause(failure);
   }
 }

@@ -18,7 +18,6 @@ import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
 import io.kintsugi.contract.metadata.BackupContract.MetricsPart;
 import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VirtualThreads;

@@ -21,7 +21,6 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -155,7 +154,8 @@ final class KeyRotation {
     var origins = listOrigins();
     if (!origins.isEmpty()
         && origins.stream().allMatch(origin -> lagging.contains("origin " + origin.id()))) {
-      throw KintsugiException.conflict("No origin has the new key yet. Bring one back, and confirm again.");
+      throw KintsugiException.conflict(
+          "No origin has the new key yet. Bring one back, and confirm again.");
     }
     var ring = loadRing();
     if (newKeyId.equals(pendingKeyId())) {
@@ -173,10 +173,12 @@ final class KeyRotation {
 
   ClusterKeyState retire() {
     if (loadRing().pendingKeyId() != null) {
-      throw KintsugiException.conflict("A rotation is not finished. Run 'kintsugi cluster-key confirm COPY' first.");
+      throw KintsugiException.conflict(
+          "A rotation is not finished. Run 'kintsugi cluster-key confirm COPY' first.");
     }
     if (keys.generations().keys().size() == 1) {
-      throw KintsugiException.conflict("There is no old key generation. Run 'kintsugi cluster-key rotate' first.");
+      throw KintsugiException.conflict(
+          "There is no old key generation. Run 'kintsugi cluster-key rotate' first.");
     }
     activate();
     update(KeyGenerations::trustingOnlyActive);
@@ -206,7 +208,8 @@ final class KeyRotation {
     }
     var clusterKeys = keyIds.stream().map(keys::findClusterKey).filter(Objects::nonNull).toList();
     if (after == null || clusterKeys.size() < keyIds.size()) {
-      throw KintsugiException.conflict("This node lacks a cluster key. Run 'kintsugi cluster-key rotate' again.");
+      throw KintsugiException.conflict(
+          "This node lacks a cluster key. Run 'kintsugi cluster-key rotate' again.");
     }
     var next = ring.next(after, clusterKeys);
     var swap = new SwapKeyRing(ring.toString(), next.toString());

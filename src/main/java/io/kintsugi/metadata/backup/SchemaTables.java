@@ -3,7 +3,6 @@ package io.kintsugi.metadata.backup;
 import static java.util.stream.Collectors.joining;
 
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.backup.BackupArchive.SchemaDump;
 import io.kintsugi.metadata.backup.BackupArchive.TableDump;
@@ -201,7 +200,8 @@ final class SchemaTables {
   }
 
   private KintsugiException incompatible(String what) {
-    return KintsugiException.conflict("Cannot restore: schema %s has no %s. Restore with the version of Kintsugi that made the backup."
+    return KintsugiException.conflict(
+        "Cannot restore: schema %s has no %s. Restore with the version of Kintsugi that made the backup."
             .formatted(scope.feature(), what));
   }
 

@@ -28,7 +28,6 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.RestoreOrigins;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -588,7 +587,8 @@ final class JournalCoordinator {
     return waitAtMost(RECHECK_WAIT, recheck)
         .compose(_ -> {
           if (isRebuildRunning()) {
-            throw KintsugiException.conflict("A catalog rebuild is already running", FailureReason.REBUILD);
+            throw KintsugiException.conflict(
+                "A catalog rebuild is already running", FailureReason.REBUILD);
           }
           return fire(new Event.RebuildRequested(request, !recheck.isComplete(), remedy));
         })
@@ -605,8 +605,7 @@ final class JournalCoordinator {
     prepared
         .transform(_ -> started.run(() -> activateRebuiltCatalog(action.request())))
         // A refusal has changed nothing, so the catalog can return to service.
-        .recover(cause ->
-            {
+        .recover(cause -> {
           if (!action.inUse()) {
             return Future.<Void>failedFuture(cause);
           }

@@ -14,7 +14,6 @@ import io.kintsugi.contract.alert.AlertContract.SilenceId;
 import io.kintsugi.contract.alert.AlertContract.SilenceList;
 import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -96,7 +95,8 @@ final class AlertRequestHandler {
   /// Throws CONFLICT if no further item of this kind may be created.
   static void requireBelowLimit(long count, int limit, String items) {
     if (count >= limit) {
-      throw KintsugiException.conflict("The limit of %d %s is reached. Remove one first.".formatted(limit, items));
+      throw KintsugiException.conflict(
+          "The limit of %d %s is reached. Remove one first.".formatted(limit, items));
     }
   }
 
@@ -120,7 +120,8 @@ final class AlertRequestHandler {
                 .get(id)
                 .compose(alert -> {
                   if (alert.state() == AlertState.PENDING) {
-                    throw KintsugiException.conflict("Alert " + id + " has not fired yet. Create a silence to suppress it.");
+                    throw KintsugiException.conflict(
+                        "Alert " + id + " has not fired yet. Create a silence to suppress it.");
                   }
                   var changed = transition.apply(new AlertBuilder(alert)).build();
                   Future<Void> reported =

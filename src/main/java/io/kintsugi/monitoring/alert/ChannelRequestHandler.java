@@ -12,7 +12,6 @@ import io.kintsugi.contract.alert.AlertSeverity;
 import io.kintsugi.contract.alert.AlertSource;
 import io.kintsugi.contract.alert.ChannelType;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.monitoring.alert.delivery.Channel;
@@ -71,8 +70,7 @@ final class ChannelRequestHandler {
     return channels.stream()
         .filter(channel -> nameOf.apply(channel).equals(name))
         .findFirst()
-        .orElseThrow(() ->
-            KintsugiException.notFound("No channel is named '" + name + "'"));
+        .orElseThrow(() -> KintsugiException.notFound("No channel is named '" + name + "'"));
   }
 
   private static Future<ChannelInfo> describe(Repositories db, String name) {
@@ -90,7 +88,8 @@ final class ChannelRequestHandler {
             .list()
             .compose(all -> {
               if (all.stream().anyMatch(other -> other.name().equals(channel.name()))) {
-                throw KintsugiException.conflict("A channel named '" + channel.name() + "' already exists");
+                throw KintsugiException.conflict(
+                    "A channel named '" + channel.name() + "' already exists");
               }
               AlertRequestHandler.requireBelowLimit(all.size(), MAX_CHANNELS, "channels");
               return db.channels().save(channel);

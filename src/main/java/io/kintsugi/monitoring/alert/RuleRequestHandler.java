@@ -14,7 +14,6 @@ import io.kintsugi.contract.metrics.MetricsContract.ListMetricNames;
 import io.kintsugi.contract.metrics.MetricsContract.MetricNames;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesValue;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.monitoring.alert.rule.AlertTemplate;
@@ -95,7 +94,8 @@ final class RuleRequestHandler {
                     .load()
                     .compose(rules -> {
                       if (rules.containsKey(rule.name())) {
-                        throw KintsugiException.conflict("A rule named '" + rule.name() + "' already exists");
+                        throw KintsugiException.conflict(
+                            "A rule named '" + rule.name() + "' already exists");
                       }
                       AlertRequestHandler.requireBelowLimit(rules.size(), MAX_RULES, "rules");
                       RuleEditor.validate(rule, rules, metrics);
@@ -145,7 +145,8 @@ final class RuleRequestHandler {
   }
 
   private static KintsugiException notBuiltIn(AlertRule rule) {
-    return KintsugiException.conflict("Rule '" + rule.name() + "' is not built in, so it has no defaults");
+    return KintsugiException.conflict(
+        "Rule '" + rule.name() + "' is not built in, so it has no defaults");
   }
 
   private Future<EmptyResponse> delete(RuleName request) {
@@ -164,11 +165,13 @@ final class RuleRequestHandler {
 
   private static void requireDeletable(AlertRule rule, Map<String, AlertRule> rules) {
     if (rule.builtIn()) {
-      throw KintsugiException.conflict("Rule '" + rule.name() + "' is built in and cannot be deleted. Disable it instead.");
+      throw KintsugiException.conflict(
+          "Rule '" + rule.name() + "' is built in and cannot be deleted. Disable it instead.");
     }
     for (var other : rules.values()) {
       if (other.inhibitedBy().contains(rule.name())) {
-        throw KintsugiException.conflict("Rule '%s' cannot be deleted while rule '%s' lists it in inhibited_by"
+        throw KintsugiException.conflict(
+            "Rule '%s' cannot be deleted while rule '%s' lists it in inhibited_by"
                 .formatted(rule.name(), other.name()));
       }
     }

@@ -11,7 +11,6 @@ import io.kintsugi.contract.analytics.AnalyticsWorkerContract.Founder;
 import io.kintsugi.contract.catalog.CatalogLeaseContract;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
@@ -82,7 +81,8 @@ public final class AnalyticsControlVerticle
       throw KintsugiException.notFound("There is no worker with id " + id);
     }
     if (live.stream().allMatch(worker -> worker.id().equals(id) || worker.leaving())) {
-      throw KintsugiException.conflict("Cannot remove worker " + id + ": no other worker is running. Start one first.");
+      throw KintsugiException.conflict(
+          "Cannot remove worker " + id + ": no other worker is running. Start one first.");
     }
     return Future.all(
             live.stream()

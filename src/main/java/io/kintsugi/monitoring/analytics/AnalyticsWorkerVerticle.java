@@ -5,7 +5,6 @@ import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract;
 import io.kintsugi.contract.analytics.AnalyticsWorkerContract.RaftMessage;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;

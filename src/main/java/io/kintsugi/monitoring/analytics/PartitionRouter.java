@@ -164,9 +164,11 @@ final class PartitionRouter {
     var known = directory.lastKnown(partition);
     int required = known.map(replica -> replica.members().size() / 2 + 1).orElse(1);
     int available = directory.replicas(partition).size();
-    return KintsugiException.unavailable(("Partition %d needs %d workers and has %d. The batch may be"
+    return KintsugiException.unavailable(
+            ("Partition %d needs %d workers and has %d. The batch may be"
                     + " stored later; send it again with the same Idempotency-Key.")
-                .formatted(partition, required, available), FailureReason.RAFT)
+                .formatted(partition, required, available),
+            FailureReason.RAFT)
         .withDetails(
             Map.of(
                 "term", "" + known.map(ReplicaStatus::term).orElse(0L),

@@ -271,7 +271,8 @@ final class WorkerStorage {
     // Their logs must never be mixed.
     if (replicas().status(env.clock().instant()).stream()
         .anyMatch(one -> one.partition() == partition && one.members().equals(List.of(member)))) {
-      throw KintsugiException.conflict("Worker "
+      throw KintsugiException.conflict(
+          "Worker "
               + member
               + " has partitions from before it joined this cluster. Stop one of the two workers and delete its analytics directory.");
     }

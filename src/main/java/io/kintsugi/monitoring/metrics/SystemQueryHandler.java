@@ -108,9 +108,11 @@ final class SystemQueryHandler {
       return Future.succeededFuture();
     }
     if (latest.partial()) {
-      throw KintsugiException.unavailable("Cannot look up "
+      throw KintsugiException.unavailable(
+          "Cannot look up "
               + String.join(", ", missing)
-              + ": analytics is unavailable. Retry shortly.", FailureReason.RAFT);
+              + ": analytics is unavailable. Retry shortly.",
+          FailureReason.RAFT);
     }
     return userMetrics
         .refreshNames()

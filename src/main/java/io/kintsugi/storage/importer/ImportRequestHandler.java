@@ -24,7 +24,6 @@ import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.SourceBucketList;
 import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.StartImport;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.ValidationErrors;
@@ -120,8 +119,7 @@ final class ImportRequestHandler {
     return SequentialFutures.forEach(named, name -> probe(source, credentials, name))
         .compose(_ -> connector.listBuckets(term, source, credentials))
         .recover(cause ->
-            Future.failedFuture(
-                KintsugiException.invalid(KintsugiException.from(cause).text())));
+            Future.failedFuture(KintsugiException.invalid(KintsugiException.from(cause).text())));
   }
 
   private Future<?> probe(ImportSource source, SourceCredentials credentials, String name) {
@@ -131,7 +129,8 @@ final class ImportRequestHandler {
         .andThen(_ -> bucket.close())
         .recover(cause ->
             Future.failedFuture(
-                KintsugiException.invalid("Cannot list bucket " + name + ". " + KintsugiException.from(cause).text())));
+                KintsugiException.invalid(
+                    "Cannot list bucket " + name + ". " + KintsugiException.from(cause).text())));
   }
 
   private Future<Void> requireFree(ImportSource source, List<String> names) {
@@ -167,7 +166,8 @@ final class ImportRequestHandler {
 
   private Future<ImportRow> create(StartImport request, List<ImportRow> rows) {
     if (rows.size() >= MAX_IMPORTS) {
-      throw KintsugiException.conflict("There are " + MAX_IMPORTS + " imports. Remove one that has ended.");
+      throw KintsugiException.conflict(
+          "There are " + MAX_IMPORTS + " imports. Remove one that has ended.");
     }
     long highest =
         rows.stream()
@@ -207,7 +207,8 @@ final class ImportRequestHandler {
 
   private Future<ImportRow> change(ImportRow row, ChangeImport request) {
     if (row.state().isEnded()) {
-      throw KintsugiException.conflict("Cannot change " + row.id() + ": it is " + row.state().label() + ".");
+      throw KintsugiException.conflict(
+          "Cannot change " + row.id() + ": it is " + row.state().label() + ".");
     }
     var pace =
         new ImportPace(

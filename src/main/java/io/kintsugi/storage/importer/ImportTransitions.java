@@ -7,7 +7,6 @@ import io.kintsugi.contract.importer.ImportContract.ImportPace;
 import io.kintsugi.contract.importer.ImportContract.ImportState;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.util.List;
@@ -34,7 +33,8 @@ final class ImportTransitions {
                   && !row.steps().contains(ImportStep.DRY_RUN);
         };
     if (!allowed) {
-      throw KintsugiException.conflict("Cannot %s %s: it is %s."
+      throw KintsugiException.conflict(
+          "Cannot %s %s: it is %s."
               .formatted(
                   action.label(),
                   row.id(),

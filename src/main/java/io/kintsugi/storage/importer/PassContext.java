@@ -9,7 +9,6 @@ import io.kintsugi.contract.importer.CatalogImportContract.SaveImportProgress;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
 import io.kintsugi.core.ByteRateLimiter;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;

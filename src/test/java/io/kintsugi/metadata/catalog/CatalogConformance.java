@@ -452,7 +452,7 @@ abstract class CatalogConformance {
     assertThat(delete(new DeleteKey("k", older.versionId(), ifCurrent)).failedCode())
         .isEqualTo("PRECONDITION_FAILED");
     assertThat(delete(new DeleteKey("other", null, ifCurrent)))
-        .isEqualTo(new DeletedKey("other", false, "NOT_FOUND"));
+        .isEqualTo(new DeletedKey("other", false, "NOT_FOUND", null, null));
     assertThat(collect(first)).isEmpty();
     assertThat(delete(new DeleteKey("k", older.versionId(), ifOlder)).failedCode()).isNull();
     assertThat(collect(first)).hasSize(1);
@@ -1078,7 +1078,7 @@ abstract class CatalogConformance {
   }
 
   private static ShardTrim dropFor(ShardLocation dropped, ShardLocation kept) {
-    return new ShardTrim(dropped.index(), dropped.attemptId(), kept.attemptId());
+    return new ShardTrim(dropped.index(), dropped.attemptId(), kept.attemptId(), null);
   }
 
   private void recordOutage(String origin, boolean out) {
@@ -1157,7 +1157,7 @@ abstract class CatalogConformance {
   }
 
   private CommitPart part(String uploadId, int number) {
-    return new CommitPart(session, bucket, "k", uploadId, number, 100, MD5, segments());
+    return new CommitPart(session, bucket, "k", uploadId, number, 100, MD5, segments(), null);
   }
 
   /// Commits a part, and returns the attempt id of its shard 0.

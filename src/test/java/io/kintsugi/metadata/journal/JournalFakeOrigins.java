@@ -167,7 +167,12 @@ final class JournalFakeOrigins {
   }
 
   private void register(MessageBus bus, String id) {
-    bus.handle(OriginJournalContract.LIST_JOURNAL.at(id), _ -> listingHangs.test(id) ? Promise.<JournalFiles>promise().future() : respond(id, list(id)));
+    bus.handle(
+        OriginJournalContract.LIST_JOURNAL.at(id),
+        _ ->
+            listingHangs.test(id)
+                ? Promise.<JournalFiles>promise().future()
+                : respond(id, list(id)));
     bus.handle(
         OriginJournalContract.READ_JOURNAL.at(id),
         request ->

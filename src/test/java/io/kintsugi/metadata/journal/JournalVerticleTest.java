@@ -533,7 +533,10 @@ class JournalVerticleTest {
     // The first listing behind the fence is the rebuild's, and the next is the comparison's.
     var listings = new AtomicInteger();
     disks.listingHangs =
-        id -> id.equals("disk-8") && catalog.fenceStates.getLast() == FenceCode.REBUILDING && listings.incrementAndGet() > 1;
+        id ->
+            id.equals("disk-8")
+                && catalog.fenceStates.getLast() == FenceCode.REBUILDING
+                && listings.incrementAndGet() > 1;
     assertThat(rebuild(new StartRebuild(false, false, true)).error()).isNotNull();
 
     var refusal = catchThrowable(() -> rebuild(new StartRebuild(false, true, true)));

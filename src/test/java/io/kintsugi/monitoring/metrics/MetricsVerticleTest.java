@@ -9,7 +9,6 @@ import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.analytics.Aggregation;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;

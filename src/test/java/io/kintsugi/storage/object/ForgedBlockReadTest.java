@@ -163,7 +163,8 @@ class ForgedBlockReadTest extends ObjectTestBase {
   private Future<?> restripe(Segment segment) {
     fixture.catalog.objects.layout = new ErasureLayout(4, 2);
     fixture.catalog.grantClaim(7, segment);
-    var request = new RestripeSegment(ObjectFixture.BUCKET, "k", segment.writeId(), segment, 7, 1, null);
+    var request =
+        new RestripeSegment(ObjectFixture.BUCKET, "k", segment.writeId(), segment, 7, 1, null);
     return fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, request);
   }
 

@@ -269,10 +269,14 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
       fixture.putAsync("slow", ObjectFixture.randomBytes(1, 10), 10, WritePrecondition.NONE);
       return Future.succeededFuture();
     });
-    fixture.awaitUntil(() -> fixture.origins.stream().anyMatch(origin -> !origin.batchSizes.isEmpty()));
+    fixture.awaitUntil(
+        () -> fixture.origins.stream().anyMatch(origin -> !origin.batchSizes.isEmpty()));
     fixture.catalog.sessionRenewals.clear();
     // The end of a fence makes a session renew at once.
-    fixture.env().bus().publish(CatalogJournalContract.FENCE_CHANGED, new FenceState(FenceCode.READY, null));
+    fixture
+        .env()
+        .bus()
+        .publish(CatalogJournalContract.FENCE_CHANGED, new FenceState(FenceCode.READY, null));
     fixture.awaitUntil(() -> !fixture.catalog.sessionRenewals.isEmpty());
     // The first PUT used ids 1 to 4, and the pending one has reserved id 5.
     assertThat(fixture.catalog.sessionRenewals.getLast().lowWatermark()).isEqualTo(5);

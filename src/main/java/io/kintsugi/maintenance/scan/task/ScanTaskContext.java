@@ -17,7 +17,6 @@ import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -143,7 +142,6 @@ public record ScanTaskContext(
   }
 
   static <T> Future<T> cancelledFuture() {
-    return Future.failedFuture(
-        KintsugiException.cancelled("Scan task was cancelled"));
+    return Future.failedFuture(KintsugiException.cancelled("Scan task was cancelled"));
   }
 }

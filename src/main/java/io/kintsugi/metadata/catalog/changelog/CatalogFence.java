@@ -4,7 +4,6 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.FenceCode;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -58,7 +57,9 @@ public final class CatalogFence {
   public void requireUnfenced() {
     var current = state();
     if (!current.isUnfenced()) {
-      throw KintsugiException.unavailable("The catalog is fenced (" + current.code() + "): " + current.reason(), FailureReason.CATALOG)
+      throw KintsugiException.unavailable(
+              "The catalog is fenced (" + current.code() + "): " + current.reason(),
+              FailureReason.CATALOG)
           .withDetails(
               Map.of("code", current.code().label(), "hint", recoveryHint(current.code())));
     }

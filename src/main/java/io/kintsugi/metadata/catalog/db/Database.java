@@ -3,7 +3,6 @@ package io.kintsugi.metadata.catalog.db;
 import io.kintsugi.common.sql.DatabaseDamage;
 import io.kintsugi.contract.node.DatabaseContract;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseDamaged;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -188,7 +187,9 @@ public final class Database {
   public <T> Future<T> reportDamage(String damage) {
     env.bus().publish(DatabaseContract.DAMAGED, new DatabaseDamaged(damage));
     return Future.failedFuture(
-        KintsugiException.unavailable("The database is damaged. Run 'kintsugi system catalog' for the remedy.", FailureReason.CATALOG));
+        KintsugiException.unavailable(
+            "The database is damaged. Run 'kintsugi system catalog' for the remedy.",
+            FailureReason.CATALOG));
   }
 
   private Future<Void> backOff(int attempt) {

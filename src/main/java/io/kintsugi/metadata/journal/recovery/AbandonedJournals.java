@@ -2,7 +2,6 @@ package io.kintsugi.metadata.journal.recovery;
 
 import static io.kintsugi.metadata.journal.recovery.JournalInventory.instanceOf;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -122,8 +121,10 @@ final class AbandonedJournals {
       if (journals.stream()
           .noneMatch(journal ->
               journal.origin().id().equals(id) && clusterId.equals(journal.clusterId()))) {
-        throw KintsugiException.notFound("Cannot rebuild: %s is not a readable origin of this store, so its journal cannot be discarded. Check the id."
-                .formatted(id), FailureReason.ORIGIN);
+        throw KintsugiException.notFound(
+            "Cannot rebuild: %s is not a readable origin of this store, so its journal cannot be discarded. Check the id."
+                .formatted(id),
+            FailureReason.ORIGIN);
       }
     }
   }

@@ -19,7 +19,6 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.AttachOrigins;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
@@ -192,8 +191,10 @@ public final class CatalogRebuilder {
         .compare(catalog, inventory)
         .map(comparison -> {
           if (!comparison.diverging().isEmpty()) {
-            throw KintsugiException.conflict("Cannot rebuild: the catalog also differs from the journals of %s. Discard these too, or discard the catalog with --from-empty."
-                    .formatted(String.join(", ", comparison.diverging())), FailureReason.CATALOG_FORKED);
+            throw KintsugiException.conflict(
+                "Cannot rebuild: the catalog also differs from the journals of %s. Discard these too, or discard the catalog with --from-empty."
+                    .formatted(String.join(", ", comparison.diverging())),
+                FailureReason.CATALOG_FORKED);
           }
           return comparison;
         });
@@ -297,12 +298,14 @@ public final class CatalogRebuilder {
 
   private void requireAccepted(String risk) {
     if (!request.acceptGap()) {
-      throw KintsugiException.conflict("Cannot rebuild: the journal is incomplete, because "
+      throw KintsugiException.conflict(
+          "Cannot rebuild: the journal is incomplete, because "
               + risk
               + (env.bus().isClustered()
                   ? ". Start the nodes that have these origins."
                   : ". Mount the missing origins and add them to the command or the configuration file.")
-              + " If they are lost, use --accept-gap.", FailureReason.JOURNAL_GAP);
+              + " If they are lost, use --accept-gap.",
+          FailureReason.JOURNAL_GAP);
     }
     acceptedRisks.add(risk);
   }
@@ -314,13 +317,17 @@ public final class CatalogRebuilder {
     caveat = findCaveat();
     newestWitnesses().forEach(witness -> requireLatest(witness, plan.lastSeq()));
     if (plan.isEmpty() && seq == 0) {
-      throw KintsugiException.notFound("Cannot rebuild: no origin holds a journal. Check the origins and the cluster key.", FailureReason.JOURNAL);
+      throw KintsugiException.notFound(
+          "Cannot rebuild: no origin holds a journal. Check the origins and the cluster key.",
+          FailureReason.JOURNAL);
     }
     if (!plan.gaps().isEmpty() && !request.acceptGap() && !request.dryRun()) {
-      throw KintsugiException.conflict("Cannot rebuild: the journal is incomplete, because changes "
+      throw KintsugiException.conflict(
+          "Cannot rebuild: the journal is incomplete, because changes "
               + plan.gaps()
               + " are not on any reachable origin. Restore the missing origins or use"
-              + " --accept-gap.", FailureReason.JOURNAL_GAP);
+              + " --accept-gap.",
+          FailureReason.JOURNAL_GAP);
     }
     return new JournalDivergenceDetector(env, keys)
         .requireSingleHistory(inventory.records(clusterId))

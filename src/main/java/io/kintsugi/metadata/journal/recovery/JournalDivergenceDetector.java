@@ -4,7 +4,6 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
@@ -197,7 +196,8 @@ public final class JournalDivergenceDetector {
           if (first.result().equals(second.result())) {
             return null;
           }
-          throw KintsugiException.conflict("Cannot rebuild: the journals have diverged. Change "
+          throw KintsugiException.conflict(
+              "Cannot rebuild: the journals have diverged. Change "
                   + seq
                   + " differs between "
                   + history
@@ -208,7 +208,8 @@ public final class JournalDivergenceDetector {
                   + ", created "
                   + formatTime(second.result())
                   + ". Use --discard-journal %s to drop the first, or --discard-journal %s to drop the second."
-                      .formatted(history.holdersOf(seq), other.holdersOf(seq)), FailureReason.JOURNAL_DIVERGED);
+                      .formatted(history.holdersOf(seq), other.holdersOf(seq)),
+              FailureReason.JOURNAL_DIVERGED);
         });
   }
 

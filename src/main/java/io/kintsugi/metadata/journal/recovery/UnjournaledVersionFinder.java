@@ -5,7 +5,6 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknownWrites;
 import io.kintsugi.contract.metadata.JournalContract.RebuildProgress;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.SequentialFutures;

@@ -10,7 +10,6 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -244,7 +243,8 @@ public final class JournalReplicator {
 
   private Future<Long> spread(long seq) {
     var tooFewNodes =
-        KintsugiException.unavailable("Cannot write the journal to two nodes. Start another node, or remove those that are"
+        KintsugiException.unavailable(
+            "Cannot write the journal to two nodes. Start another node, or remove those that are"
                 + " lost.");
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
@@ -525,7 +525,8 @@ public final class JournalReplicator {
     int succeeded = write.succeeded().size();
     if (succeeded == 0) {
       return Future.failedFuture(
-          KintsugiException.unavailable("Cannot write the journal to any origin. Check origin health and free space."));
+          KintsugiException.unavailable(
+              "Cannot write the journal to any origin. Check origin health and free space."));
     }
     if (succeeded < targetCopies) {
       underReplicated = true;

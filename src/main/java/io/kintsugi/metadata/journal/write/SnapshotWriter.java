@@ -7,7 +7,6 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -132,7 +131,8 @@ final class SnapshotWriter {
 
   private static <T> Future<T> writeFailure(OriginState origin, Throwable cause) {
     return Future.failedFuture(
-        KintsugiException.unavailable("Cannot write journal snapshot to origin "
+        KintsugiException.unavailable(
+                "Cannot write journal snapshot to origin "
                     + origin.id()
                     + ": "
                     + KintsugiException.from(cause).text())

@@ -6,7 +6,6 @@ import static java.util.Objects.requireNonNullElse;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.notification.CatalogNotificationContract.StoredTarget;
 import io.kintsugi.contract.notification.NotificationContract.TargetChange;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.format.KeyRing;
@@ -96,7 +95,8 @@ final class TargetEditor {
   TargetSecrets secretsOf(StoredTarget target) {
     var secrets = decrypt(target);
     if (secrets == null) {
-      throw KintsugiException.unavailable("The target's URL and token were encrypted with another cluster key. Set them again.");
+      throw KintsugiException.unavailable(
+          "The target's URL and token were encrypted with another cluster key. Set them again.");
     }
     return secrets;
   }

@@ -210,8 +210,7 @@ final class TargetWorker {
 
   private Future<Void> send(WebhookClient webhook, QueuedEvent queued, PageProgress progress) {
     if (!term.isHeld()) {
-      return Future.failedFuture(
-          KintsugiException.unavailable("The lease was lost"));
+      return Future.failedFuture(KintsugiException.unavailable("The lease was lost"));
     }
     var event = queued.event();
     // The time tells events apart if a rebuild has reused a sequence number.

@@ -9,7 +9,6 @@ import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.retention.RetentionContract.ExpireHistory;
 import io.kintsugi.contract.retention.RetentionContract.ExpiredHistory;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;

@@ -1,6 +1,5 @@
 package io.kintsugi.monitoring.analytics.store;
 
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import java.sql.SQLException;
 import java.sql.Statement;

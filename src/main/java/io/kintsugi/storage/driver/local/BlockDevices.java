@@ -16,12 +16,15 @@ final class BlockDevices {
   /// Returns a name that is the same for all directories that are lost together with this one.
   static String nameOf(Path directory) throws IOException {
     var name = nameOf((Long) Files.getAttribute(directory, "unix:dev"), BY_NUMBER);
-    var holder = name.startsWith("0:") ? MountTable.findHolder(directory.toRealPath(), MountTable.entries()) : null;
+    var holder =
+        name.startsWith("0:")
+            ? MountTable.findHolder(directory.toRealPath(), MountTable.entries())
+            : null;
     return holder == null ? name : nameOfPool(holder.mount()).orElse(name);
   }
 
-  /// Each ZFS dataset and Btrfs subvolume has a device number of its own, so only the source of
-  /// the mount tells which of them share their disks.
+  /// Each ZFS dataset and Btrfs subvolume has a device number of its own, so only the source of the
+  /// mount tells which of them share their disks.
   static Optional<String> nameOfPool(MountTable.Mount mount) {
     return switch (mount.type()) {
       case "zfs" -> Optional.of("zfs:" + mount.source().split("/", 2)[0]);

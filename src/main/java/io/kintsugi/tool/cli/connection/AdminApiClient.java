@@ -30,7 +30,6 @@ public final class AdminApiClient {
   /// user learns the outcome of a change.
   private static final Duration CHANGE_TIMEOUT = Duration.ofMinutes(6);
 
-  
   private static final int SUCCESS_FROM = 200;
   private static final int SUCCESS_BELOW = 300;
   private static final int UNAUTHORIZED = 401;
@@ -101,12 +100,6 @@ public final class AdminApiClient {
 
   public JsonNode post(String path, @Nullable JsonNode body) {
     return data(send("POST", path, body, null));
-  }
-
-  /// For an operation that may take longer than usual.
-  public JsonNode post(String path, JsonNode body, Duration timeout) {
-    var request = HttpRequest.newBuilder(request("POST", path, body, null), (_, _) -> true);
-    return data(successfulBody("POST " + path, exchange(request.timeout(timeout).build())));
   }
 
   public JsonNode postBytes(String path, byte[] body) {

@@ -22,12 +22,14 @@ class BlockDevicesTest {
     assertThat(BlockDevices.nameOf(0x10002c, sys)).isEqualTo("0:300");
   }
 
-
   @Test
   void datasetsAndSubvolumesResolveToTheirPool() {
-    assertThat(BlockDevices.nameOfPool(new MountTable.Mount("zfs", "tank/a", "/", ""))).contains("zfs:tank");
-    assertThat(BlockDevices.nameOfPool(new MountTable.Mount("zfs", "tank", "/", ""))).contains("zfs:tank");
-    assertThat(BlockDevices.nameOfPool(new MountTable.Mount("btrfs", "/dev/mapper/absent", "/@a", "")))
+    assertThat(BlockDevices.nameOfPool(new MountTable.Mount("zfs", "tank/a", "/", "")))
+        .contains("zfs:tank");
+    assertThat(BlockDevices.nameOfPool(new MountTable.Mount("zfs", "tank", "/", "")))
+        .contains("zfs:tank");
+    assertThat(
+            BlockDevices.nameOfPool(new MountTable.Mount("btrfs", "/dev/mapper/absent", "/@a", "")))
         .contains("/dev/mapper/absent");
     assertThat(BlockDevices.nameOfPool(new MountTable.Mount("tmpfs", "tmpfs", "/", ""))).isEmpty();
   }

@@ -12,7 +12,6 @@ import io.kintsugi.tool.provision.ClusterPlan;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
@@ -30,9 +29,6 @@ public final class ClusterCommand extends Subcommand {
   private static final String NEW_CREDENTIALS =
       "create new ones with 'kintsugi tokens add --user admin' and 'kintsugi keys add --user admin"
           + " --grant \"*=owner\"'.";
-
-  /// Longer than a node keeps trying.
-  private static final Duration FOUNDING_TIMEOUT = Duration.ofMinutes(6);
 
   private static final Path MACHINE_PROGRAM = Path.of("/etc/kintsugi/bin/machine");
 
@@ -180,7 +176,7 @@ public final class ClusterCommand extends Subcommand {
             + NEW_CREDENTIALS;
     try {
       var body = AdminApiClient.object().put("force", force);
-      return api().post("/api/v1/cluster/found", body, FOUNDING_TIMEOUT);
+      return api().post("/api/v1/cluster/found", body);
     } catch (UncheckedIOException e) {
       throw new CliException("FAILED", e.getMessage() + remedy, e);
     } catch (CliException e) {
