@@ -139,7 +139,6 @@ class ArchitectureTest {
           "GaloisField.PRODUCTS",
           "Lookup.MISS",
           "MessageEnvelope.NO_JSON",
-          "MetricDefinition.SLOTS",
           "MetricsCollector.BY_SEVERITY",
           "OfflineCacheClient.NO_TEE",
           "PackBatchReader.EMPTY",

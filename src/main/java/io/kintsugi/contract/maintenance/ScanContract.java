@@ -132,12 +132,14 @@ public final class ScanContract {
 
   /// State and progress of a scan.
   ///
+  /// @param wholeStore whether the scan covers every bucket in full
   /// @param reason why the scan failed, or what it is waiting for
   /// @param unreachableOrigins origins that hold shards the scan could not verify
   /// @param devices the latest checks of the origins; null or empty until the first has finished
   public record ScanStatus(
       String scanId,
       ScanStrategy strategy,
+      boolean wholeStore,
       ScanMode mode,
       Priority priority,
       ScanState status,

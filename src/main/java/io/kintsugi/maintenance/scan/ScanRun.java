@@ -106,6 +106,7 @@ final class ScanRun {
     return new ScanStatus(
         row.scanId(),
         spec.strategy(),
+        spec.isFullScan(),
         spec.mode(),
         row.priority(),
         row.status(),
@@ -258,6 +259,7 @@ final class ScanRun {
     return new ScanStatus(
         scanId,
         spec.strategy(),
+        spec.isFullScan(),
         spec.mode(),
         priority,
         status,

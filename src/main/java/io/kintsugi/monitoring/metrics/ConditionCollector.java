@@ -234,7 +234,7 @@ final class ConditionCollector {
           for (var scan : list.scans()) {
             if (scan.status() == ScanState.FAILED) {
               recordFailure("scan", scan.ended());
-            } else if (scan.mode() == ScanMode.DEEP && scan.complete()) {
+            } else if (scan.mode() == ScanMode.DEEP && scan.wholeStore() && scan.complete()) {
               deepScan = later(deepScan, scan.created());
             }
           }
@@ -600,7 +600,7 @@ final class ConditionCollector {
   }
 
   /// A shard that was moved, compacted or found by a catalog rebuild looks as if it had never been
-  /// verified, so such data counts as no older than the last deep scan.
+  /// verified, so such data counts as no older than the last deep scan of the whole store.
   private void collectVerificationAge(DurabilityReport report, GaugeSink sink) {
     if (lastDeepScan == null) {
       return;

@@ -441,6 +441,7 @@ public final class RestBusStubs {
     return new ScanStatus(
         "scan-12345",
         ScanStrategy.FULL,
+        true,
         ScanMode.NORMAL,
         Priority.HIGH,
         ScanState.SCANNING,
@@ -457,6 +458,7 @@ public final class RestBusStubs {
     return new ScanStatus(
         "scan-9",
         ScanStrategy.FULL,
+        true,
         ScanMode.DEEP,
         Priority.NORMAL,
         ScanState.COMPLETED,

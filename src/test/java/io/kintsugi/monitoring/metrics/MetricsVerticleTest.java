@@ -115,6 +115,7 @@ class MetricsVerticleTest {
   private final MessageBus bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
   private volatile HealQueueStats queue = new HealQueueStats(1, 2, 3, 4, 49, 1);
   private volatile boolean catalogDown;
+  private volatile List<ScanStatus> scans = List.of(scan());
   private volatile List<OriginState> origins =
       List.of(origin("disk-1", MarkerState.OURS), origin("disk-2", MarkerState.BLANK));
   private volatile List<OriginGcReport> gcStats = List.of();
@@ -150,8 +151,7 @@ class MetricsVerticleTest {
         GcContract.GET_GC_REPORT,
         _ -> Future.succeededFuture(new GcReport(false, AT, 1, 0, gcStats)));
     bus.handle(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(origins)));
-    bus.handle(
-        ScanContract.LIST_SCANS, _ -> Future.succeededFuture(new ScanList(List.of(scan()), null)));
+    bus.handle(ScanContract.LIST_SCANS, _ -> Future.succeededFuture(new ScanList(scans, null)));
   }
 
   private <T> Future<T> catalog(Supplier<T> response) {
@@ -160,11 +160,29 @@ class MetricsVerticleTest {
         : Future.succeededFuture(response.get());
   }
 
+  private static ScanStatus deepScanOfOneBucket() {
+    var now = Instant.now();
+    return new ScanStatus(
+        "scan-2",
+        ScanStrategy.FULL,
+        false,
+        ScanMode.DEEP,
+        Priority.NORMAL,
+        ScanState.COMPLETED,
+        new Progress(1, 2, 3, 4, 0, 100, 117.5, 1_000, 10, null, 0),
+        now,
+        now,
+        null,
+        List.of(),
+        null);
+  }
+
   private static ScanStatus scan() {
     var progress = new Progress(1, 2, 3, 4, 0, 50, 117.5, 1_000, 10, null, 0);
     return new ScanStatus(
         "scan-1",
         ScanStrategy.FULL,
+        true,
         ScanMode.NORMAL,
         Priority.NORMAL,
         ScanState.SCANNING,
@@ -428,6 +446,8 @@ class MetricsVerticleTest {
 
   @Test
   void exportsConditionsOfBuiltInRules() {
+    // It says nothing about the age of the other data.
+    scans = List.of(scan(), deepScanOfOneBucket());
     registerFakeSources();
     var verticles =
         Stream.of("heal:deployed", "gc:deployed", "cache:failed")
