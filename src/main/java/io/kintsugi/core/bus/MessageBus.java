@@ -1,6 +1,5 @@
 package io.kintsugi.core.bus;
 
-import io.kintsugi.core.VirtualThreads;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.vertx.core.Future;
 import java.util.List;
@@ -38,7 +37,7 @@ public interface MessageBus {
       RpcMethod<Q, A> method, Q request, long timeoutMillis);
 
   /// Sends a request and waits for the response, or throws its failure. Only for code that runs in
-  /// [VirtualThreads#async].
+  /// `VirtualThreads.async`.
   default <Q extends Record, A extends Record> A call(RpcMethod<Q, A> method, Q request) {
     return request(method, request).await();
   }

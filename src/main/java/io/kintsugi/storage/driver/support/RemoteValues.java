@@ -4,7 +4,6 @@ import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.UntrustedText;
-import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver.Entry;
 import io.kintsugi.storage.driver.StorageDriver.Identity;
@@ -65,7 +64,7 @@ public final class RemoteValues {
         : new Entry(name, Kind.UNREADABLE, 0, time, null);
   }
 
-  /// Returns the size, or fails with [DriverError.Io] if no file can have it.
+  /// Returns the size, or fails with `DriverError.Io` if no file can have it.
   public static long requireSize(String name, long sizeBytes) throws DriverException {
     if (!isValidSize(sizeBytes)) {
       throw DriverException.io(name, "the server reported an invalid size: " + sizeBytes);
