@@ -66,7 +66,7 @@ public final class KintsugiException extends RuntimeException {
     return of(FailureCode.UNAVAILABLE, message);
   }
 
-  public static KintsugiException unavailable(String message, FailureReason reason) {
+  public static KintsugiException unavailable(String message, @Nullable FailureReason reason) {
     return of(FailureCode.UNAVAILABLE, message, reason);
   }
 

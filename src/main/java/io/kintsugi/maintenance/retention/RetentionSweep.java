@@ -286,7 +286,7 @@ final class RetentionSweep {
   private void finish() {
     end(error == null ? SweepState.COMPLETED : SweepState.FAILED);
     if (!dryRun && totals.values().stream().anyMatch(total -> total.count() > 0)) {
-      LOG.info("Retention sweep ended state={} deleted={}", state, totals.values());
+      LOG.info("Expiry sweep ended state={} deleted={}", state, totals.values());
     }
   }
 

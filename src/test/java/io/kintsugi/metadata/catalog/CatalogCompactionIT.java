@@ -19,6 +19,7 @@ import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
 import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
@@ -189,6 +190,28 @@ class CatalogCompactionIT {
     }
     assertThat(catalog.call(FIND_SPARSE_PACKS, request).packs())
         .containsExactly(new SparsePack(oldPack, 10 * 1024, 0, 0));
+  }
+
+  @Test
+  void moveKeepsVerificationOfFullyVerifiedSegmentsOnly() {
+    var verified = put("verified");
+    // Shard 0 is in the pack, and the others are files.
+    catalog.sql(
+        "INSERT INTO coverage (partition_id, origin_id, depth, at)"
+            + " SELECT partition_id, origin_id, 'deep', now() FROM segment JOIN location USING (write_id)"
+            + " WHERE write_id = '%s' AND container IS NULL".formatted(verified.writeId()));
+    var partly = put("partly");
+    catalog.sql("INSERT INTO pack_coverage VALUES ('o0', '%s', 'deep', now())".formatted(oldPack));
+
+    assertThat(catalog.call(MOVE_RECORDS, moveRequest(verified, partly)).moved()).isEqualTo(2);
+
+    catalog.call(CatalogContract.GET_DURABILITY, new CatalogContract.GetDurability());
+    assertThat(
+            catalog
+                .call(CatalogContract.SAMPLE_VERIFICATION, new CatalogContract.SampleVerification())
+                .byBucket()
+                .get(bucket))
+        .isEqualTo(new CatalogContract.VerificationSample(2, 1));
   }
 
   @Test

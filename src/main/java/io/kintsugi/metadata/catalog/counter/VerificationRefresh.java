@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.counter;
 
+import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.vertx.core.Future;
@@ -13,11 +14,11 @@ import org.jspecify.annotations.Nullable;
 /// A scan verifies thousands of versions by writing one row of `coverage`, so the stored times are
 /// only lower bounds. Reports need just the minimum of each bucket, which is exact as soon as the
 /// lowest stored time is. The others are left alone until they become the lowest.
-final class VerificationRefresh {
-  /// Yields a row for each shard of `o.owner_id`: when it was written, and when a deep scan or a
-  /// heal has last read it since, if ever. A partition scan covers shard files, but not packed
+public final class VerificationRefresh {
+  /// Yields a row for each shard of the given segments: when it was written, and when a deep scan
+  /// or a heal has last read it since, if ever. A partition scan covers shard files, but not packed
   /// shards.
-  static final String SHARD_TIMES =
+  private static final String SHARD_TIMES_OF =
       """
       SELECT s.created, greatest(s.verified, l.covered) AS verified
         FROM (%s) s LEFT JOIN LATERAL (
@@ -31,8 +32,23 @@ final class VerificationRefresh {
                       AND p.depth = 'deep' AND p.at >= s.created) END AS covered
             FROM location l WHERE l.write_id = s.write_id OFFSET 0) l ON true
        WHERE s.live
+      """;
+
+  /// The same for the segments of `o.owner_id`.
+  static final String SHARD_TIMES = SHARD_TIMES_OF.formatted(RecountStatement.OWNED_SEGMENTS);
+
+  /// Skips locked rows, so that it neither waits for nor deadlocks with a heal or delete.
+  private static final String COPY_TO_SEGMENTS =
       """
-          .formatted(RecountStatement.OWNED_SEGMENTS);
+      UPDATE segment u SET verified = greatest(u.verified, due.verified) FROM (
+        SELECT g.write_id, oldest.verified FROM segment g, LATERAL (
+            SELECT min(verified) AS verified FROM (%s) shard
+            HAVING count(verified) = count(*)) oldest
+         WHERE g.write_id = ANY($1::uuid[]) AND oldest.verified > coalesce(g.verified, '-infinity')
+           FOR NO KEY UPDATE OF g SKIP LOCKED) due
+       WHERE u.write_id = due.write_id AND u.write_id = ANY($1::uuid[])
+      """
+          .formatted(SHARD_TIMES_OF.formatted("SELECT g.*"));
 
   /// Updates the `$2` lowest times in each of the buckets `$1`, and returns the buckets in which
   /// all of them have overtaken the next one.
@@ -58,6 +74,18 @@ final class VerificationRefresh {
   private static final int VERSIONS_PER_STEP = 2_000;
 
   private VerificationRefresh() {}
+
+  /// Stores with each segment when all its shards were last verified. Scans record that by pack, so
+  /// a segment would lose it when compaction moves one of its shards.
+  ///
+  /// Calls take turns. Only the first for a segment then locks its row, and so none makes the
+  /// compaction of another origin skip that segment.
+  ///
+  /// @param writeIds an array of UUIDs
+  public static Future<?> copyToSegments(SqlConnection tx, Object writeIds) {
+    AdvisoryLocks.lockExclusive(tx, "segment-verification");
+    return Database.run(tx, COPY_TO_SEGMENTS, writeIds);
+  }
 
   /// Returns the buckets whose minimum may still be too low. The transaction must hold the lock on
   /// `counter_state`.

@@ -22,6 +22,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.cluster.LeaseRepository;
+import io.kintsugi.metadata.catalog.counter.VerificationRefresh;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -150,20 +151,22 @@ public final class PackCompactionRepository {
             .map(move -> SqlIds.uuid(move.writeId()))
             .distinct()
             .toArray(UUID[]::new);
-    return db.inTransaction(tx ->
-            LeaseRepository.requireEpoch(tx, GC_LEASE, request.epoch())
-                .compose(_ -> {
-                  var sessions = WriteSessionRepository.lock(tx, request.sessionId());
-                  var live = Database.run(tx, LOCK_LIVE, ids);
-                  return Future.all(
-                          sessions, live, PackDeletionFence.requireUnmarked(tx, locations))
-                      .compose(_ -> {
-                        WriteSessionRepository.requireCanCommit(
-                            request.sessionId(), sessions.result(), locations);
-                        return move(tx, request, Set.copyOf(SqlRows.uuids(live.result())));
-                      });
-                })
-                .onSuccess(_ -> CrashPoint.RECORDS_COMMITTING.hit()))
+    return db.inTransaction(tx -> VerificationRefresh.copyToSegments(tx, ids))
+        .compose(_ ->
+            db.inTransaction(tx ->
+                LeaseRepository.requireEpoch(tx, GC_LEASE, request.epoch())
+                    .compose(_ -> {
+                      var sessions = WriteSessionRepository.lock(tx, request.sessionId());
+                      var live = Database.run(tx, LOCK_LIVE, ids);
+                      return Future.all(
+                              sessions, live, PackDeletionFence.requireUnmarked(tx, locations))
+                          .compose(_ -> {
+                            WriteSessionRepository.requireCanCommit(
+                                request.sessionId(), sessions.result(), locations);
+                            return move(tx, request, Set.copyOf(SqlRows.uuids(live.result())));
+                          });
+                    })
+                    .onSuccess(_ -> CrashPoint.RECORDS_COMMITTING.hit())))
         .onSuccess(_ -> CrashPoint.RECORDS_COMMITTED.hit());
   }
 

@@ -66,7 +66,7 @@ public final class ExpiryCommand extends Subcommand {
               required = true,
               paramLabel = "FIELD=VALUE",
               description =
-                  "Sets expire_after, noncurrent_after, keep_noncurrent,"
+                  "Sets expire_after (such as 30d), expire_at, noncurrent_after, keep_noncurrent,"
                       + " remove_delete_markers, abort_uploads_after, enabled, filter.tags,"
                       + " filter.larger_than or filter.smaller_than. null clears a filter.")
           Map<String, String> fields) {

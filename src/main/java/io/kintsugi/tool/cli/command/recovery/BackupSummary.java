@@ -36,6 +36,7 @@ final class BackupSummary {
       case "alert.silence" -> "Silences";
       case "catalog.health_override" -> "Health overrides";
       case "catalog.origin_secret" -> "Origin credentials";
+      case "catalog.user_quota" -> "Quotas of users";
       case "policies.policy" -> "Policies";
       case SAMPLES -> "Samples of user metrics";
       case "access.bootstrap",
