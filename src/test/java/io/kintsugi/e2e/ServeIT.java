@@ -391,7 +391,7 @@ class ServeIT {
 
     var readOnly = release.run(Map.of(), "config", "check", "/usr/kintsugi");
     assertThat(readOnly.exitCode()).isEqualTo(1);
-    assertThat(readOnly.output()).contains("Cannot use origin usr-kintsugi");
+    assertThat(readOnly.output()).contains("Cannot use origin usr:");
   }
 
   @Test
