@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -131,6 +132,18 @@ class S3OriginsIT {
     return total;
   }
 
+  /// Includes the S3 origins that other tests have added.
+  private static Map<String, Long> backgroundRequestsByOrigin() throws Exception {
+    var requests = new TreeMap<String, Long>();
+    for (var origin : node.rest().get("/api/v1/origins").path("origins")) {
+      if (origin.hasNonNull("traffic")) {
+        requests.put(
+            origin.path("id").asText(), origin.at("/traffic/background_requests").asLong());
+      }
+    }
+    return requests;
+  }
+
   private static void assertNormalScanOnlyListsAndFindsAnOverwrite() throws Exception {
     // Parallel tasks can ask an origin out of order, and each time it then lists once more.
     node.rest().put("/admin/policy/scan", "{\"concurrent_scanners\": 1}");
@@ -141,12 +154,15 @@ class S3OriginsIT {
         .during(Duration.ofSeconds(2))
         .atMost(Duration.ofSeconds(60))
         .until(() -> backgroundTraffic("requests"), count -> last.getAndSet(count) == count);
-    long requests = last.get();
+    var requestsBefore = backgroundRequestsByOrigin();
     long bytes = backgroundTraffic("downloaded_bytes");
     assertThat(bytes).as("read by the deep scan").isPositive();
     assertThat(scan("Normal").path("complete").asBoolean()).isTrue();
-    // Up to three S3 origins each list shards and packs, and read their marker after each listing.
-    assertThat(backgroundTraffic("requests") - requests).isBetween(2L, 3 * 2 * 2L);
+    // An origin lists its shards and, if it has any, its packs. It reads its marker after each.
+    assertThat(backgroundRequestsByOrigin())
+        .containsKeys("cloud-1", "cloud-2")
+        .allSatisfy((id, requests) ->
+            assertThat(requests - requestsBefore.getOrDefault(id, 0L)).as(id).isIn(2L, 4L));
     assertThat(backgroundTraffic("downloaded_bytes")).isEqualTo(bytes);
 
     var shard = shardsOnS3().getFirst();
