@@ -13,7 +13,7 @@ FROM $BASE
 # owner from the mount points that are created here.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends curl openssl smartmontools tini \
+    && apt-get install -y --no-install-recommends curl openssl smartmontools tini tzdata \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --gid 10001 kintsugi \
     && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /var/lib/kintsugi \

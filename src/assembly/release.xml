@@ -26,6 +26,10 @@
       <!-- The Compose guide generates a cluster's secrets here. -->
       <excludes><exclude>deploy/cluster/generated/**</exclude><exclude>deploy/cluster/secrets/**</exclude></excludes>
     </fileSet>
+    <fileSet>
+      <directory>${project.basedir}/target/lib/postgresql</directory>
+      <outputDirectory>lib/postgresql</outputDirectory>
+    </fileSet>
   </fileSets>
   <dependencySets>
     <dependencySet>

@@ -7,19 +7,17 @@ def program($name; $version; $license; $description):
   | {type: "application", "bom-ref": $purl, name: $name, version: $version, description: $description,
      licenses: [{license: $license}], purl: $purl};
 
-# A shared library of the embedded PostgreSQL. Most do not reveal their version.
-def library($name; $version; $license):
-  program($name; $version; $license; "Part of the embedded database") | .type = "library"
-  | if $version == "" then del(.version) | (.purl, ."bom-ref") |= rtrimstr("@") else . end;
+# A line of packages.tsv: the name and version of a package, and those of its source package.
+def system_package:
+  split("\t") as [$name, $version, $source]
+  | "pkg:deb/\($distribution | sub("-.*"; ""))/\($name)@\($version | @uri)?arch=\($arch)&distro=\($distribution)&upstream=\($source)" as $purl
+  | {type: "library", "bom-ref": $purl, name: $name, version: $version, purl: $purl,
+     description: "Part of the embedded database", licenses: [{license: {name: "see lib/postgresql/legal/\($name)"}}]};
 
 .components |= map(select(jar | IN($shipped | splits("\n")))
   | if jar | IN($trimmed | splits(" ")) then del(.hashes) else . end)
-| (.components[] | select(.name | startswith("embedded-postgres")).version | sub("\\.[0-9]+$"; "")) as $postgres
 | .components += [
-    program("postgresql"; $postgres; {id: "PostgreSQL"}; "The embedded database"),
-    library("openssl"; $openssl; {id: "OpenSSL"}), library("icu"; $icu; {id: "ICU"}),
-    library("libxml2", "libxslt", "ossp-uuid"; ""; {id: "MIT"}),
-    library("xz"; ""; {name: "Public domain"}), library("zlib"; ""; {id: "Zlib"}),
+    ($packages | splits("\n") | system_package),
     program("openjdk"; $java; {name: "GPL-2.0-only WITH Classpath-exception-2.0"};
       "The Java runtime of the Debian package and the -jre archive")]
 | [.metadata.component, .components[] | ."bom-ref"] as $refs

@@ -178,8 +178,7 @@ public final class ConfigChecker {
 
   private static List<String> checkDatabase(NodeConfig config) {
     if (config.postgresUri() == null) {
-      PgBinaries.requireSupportedPlatform();
-      return List.of("database: embedded PostgreSQL " + PgBinaries.VERSION);
+      return List.of("database: embedded PostgreSQL " + PgBinaries.locate().version());
     }
     var database = PgConnectionConfig.parse(config.postgresUri());
     var lines = new ArrayList<>(List.of("database: " + database));

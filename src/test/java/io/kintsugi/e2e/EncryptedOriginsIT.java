@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
-import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.storage.driver.ExternalS3Server;
 import io.kintsugi.storage.driver.SambaServer;
@@ -82,7 +81,6 @@ class EncryptedOriginsIT {
       }
       assertExtractNeedsTheNewKey(roots, oldKey, newKey);
 
-      TestPostgres.unlinkBinaries(data);
       for (var lost : List.of(data, temp.resolve("a"), temp.resolve("b"))) {
         OwnerOnlyFiles.deleteRecursively(lost);
       }

@@ -3,7 +3,6 @@ package io.kintsugi.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
-import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.e2e.ExpectedObjects.Content;
 import io.kintsugi.tool.cli.CliResult;
 import java.nio.file.Files;
@@ -90,7 +89,6 @@ class KeyRotationCrashIT {
       node.killJvmAndPostgres();
       Files.move(away, disks.getLast());
     }
-    TestPostgres.unlinkBinaries(data);
     OwnerOnlyFiles.deleteRecursively(data);
 
     assertThat(recover(data, firstKey, disks).lines().toString())

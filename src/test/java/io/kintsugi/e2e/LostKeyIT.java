@@ -2,7 +2,6 @@ package io.kintsugi.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.common.sql.TestPostgres;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -20,7 +19,6 @@ class LostKeyIT {
       Files.move(key, data.resolve("kept.key"));
       // Simulates unmounted or remote origins.
       Files.move(data.resolve("origins"), data.resolve("away"));
-      TestPostgres.unlinkBinaries(data);
 
       var result =
           RunningNode.runExpectingFailure(data, "--data", data.toString(), "--origins", "1");

@@ -57,7 +57,11 @@ final class NodeClassPath {
 
   private static String packagedClassPath() throws IOException {
     try (var libraries = Files.list(TARGET.resolve("lib"))) {
-      return libraries.sorted().map(Path::toString).collect(Collectors.joining(":", JAR + ":", ""));
+      return libraries
+          .sorted()
+          .map(Path::toString)
+          .filter(name -> name.endsWith(".jar"))
+          .collect(Collectors.joining(":", JAR + ":", ""));
     }
   }
 

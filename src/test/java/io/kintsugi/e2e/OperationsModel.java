@@ -406,7 +406,6 @@ final class OperationsModel implements AutoCloseable {
   /// only the current disks.
   private void loseDatabase() throws Exception {
     stop();
-    TestPostgres.unlinkBinaries(node.data());
     discard(node.data().resolve("postgres"));
     TestPostgres.installTemplate(node.data());
     RunningNode.forgetDatabase(node.data());
@@ -422,7 +421,6 @@ final class OperationsModel implements AutoCloseable {
     stop();
     var key = Files.createTempFile(directory, "cluster", ".key");
     Files.writeString(key, Files.readString(node.data().resolve("cluster.key")));
-    TestPostgres.unlinkBinaries(node.data());
     discard(node.data());
     discardRemovedDisks();
     var arguments = new ArrayList<>(List.of("--key-file", key.toString()));

@@ -6,7 +6,6 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.common.config.TestCertificates;
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
-import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.storage.driver.ExternalS3Server;
 import io.kintsugi.storage.driver.SshServer;
 import java.net.URI;
@@ -66,7 +65,6 @@ class OriginRecoveryIT {
 
   @AfterEach
   void stopServer() throws Exception {
-    TestPostgres.unlinkBinaries(data);
     ssh.close();
   }
 
@@ -223,7 +221,6 @@ class OriginRecoveryIT {
   }
 
   private void loseSystemDisk() throws Exception {
-    TestPostgres.unlinkBinaries(data);
     OwnerOnlyFiles.deleteRecursively(system);
     Files.createDirectory(system);
   }

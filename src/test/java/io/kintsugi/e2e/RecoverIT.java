@@ -21,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
@@ -83,11 +82,6 @@ class RecoverIT {
     for (var id : DISKS) {
       TestPostgres.copy(original.resolve("pulled-" + id), root.resolve("mount-" + id));
     }
-  }
-
-  @AfterEach
-  void unlinkBinaries() throws IOException {
-    TestPostgres.unlinkBinaries(data);
   }
 
   @Test

@@ -101,7 +101,5 @@ final class ReplicatedPostgres implements AutoCloseable {
     frozen.forEach(ProcessHandle::destroyForcibly);
     standby.stop();
     primary.stop();
-    TestPostgres.unlinkBinaries(primaryData);
-    TestPostgres.unlinkBinaries(standbyData);
   }
 }

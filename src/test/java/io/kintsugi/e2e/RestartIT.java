@@ -323,8 +323,6 @@ class RestartIT {
       assertThat(result.exitCode()).isEqualTo(1);
       assertOneLine(result, port);
       assertThat(fresh.resolve("postgres/data/postmaster.pid")).doesNotExist();
-    } finally {
-      TestPostgres.unlinkBinaries(fresh);
     }
   }
 

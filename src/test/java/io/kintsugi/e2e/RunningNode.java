@@ -554,7 +554,6 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
       if (Files.exists(data.resolve("postgres/data/postmaster.pid"))) {
         postgres().destroy();
       }
-      TestPostgres.unlinkBinaries(data);
     } catch (IOException | AssertionError e) {
       log.add("(PostgreSQL had ended: " + e.getMessage() + ")");
     } catch (InterruptedException e) {

@@ -93,7 +93,6 @@ class PgTlsIT {
   static void stopServer() throws IOException {
     vertx.close().await();
     server.stop();
-    TestPostgres.unlinkBinaries(data);
     TestPostgres.remove(data);
   }
 

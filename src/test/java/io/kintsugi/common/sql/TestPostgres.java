@@ -1,24 +1,28 @@
 package io.kintsugi.common.sql;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
-import io.kintsugi.common.sql.embedded.EmbeddedPgConfig;
 import io.kintsugi.common.sql.embedded.EmbeddedPgServer;
-import io.kintsugi.common.sql.embedded.PgBinaries;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
 import java.sql.SQLException;
+import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import javax.crypto.Mac;
+import javax.crypto.SecretKeyFactory;
+import javax.crypto.spec.PBEKeySpec;
+import javax.crypto.spec.SecretKeySpec;
 
 /// Provides PostgreSQL for tests: fresh databases on one lazily started server per JVM, and an
 /// initialized data directory to copy for tests that need their own server.
 public final class TestPostgres {
-  /// Unpacked once per checkout and shared by all test JVMs.
-  public static final Path BINARIES = Path.of("target", "postgres").toAbsolutePath();
-
   /// Enough for the databases of all tests.
   private static final long MIN_FREE_MEMORY_BYTES = 7L << 30;
 
@@ -72,26 +76,15 @@ public final class TestPostgres {
     return server.withDatabase(name);
   }
 
-  /// Copies a migrated database into a data directory and links the binaries, to speed up the first
-  /// start.
+  /// Copies a migrated database into a data directory, to speed up the first start.
   public static void installTemplate(Path data) {
     try {
       var home = Files.createDirectories(data).resolve("postgres");
       copy(Template.DATA.resolve("postgres"), home);
       // Each server must choose its own port.
       Files.delete(home.resolve("port"));
-      Files.createSymbolicLink(
-          home.resolve(PgBinaries.VERSION), BINARIES.resolve(PgBinaries.VERSION));
     } catch (IOException failure) {
       throw new UncheckedIOException(failure);
-    }
-  }
-
-  /// Removes the link created by [#installTemplate]. The server must be stopped.
-  public static void unlinkBinaries(Path data) throws IOException {
-    var binaries = data.resolve("postgres").resolve(PgBinaries.VERSION);
-    if (Files.isSymbolicLink(binaries)) {
-      Files.delete(binaries);
     }
   }
 
@@ -114,13 +107,32 @@ public final class TestPostgres {
   /// By default every connection costs its client 4,096 rounds of PBKDF2, which add up to a second
   /// in the start of a node.
   private static EmbeddedPgServer startWithCheapLogin(Path data) {
-    var server = EmbeddedPgServer.start(EmbeddedPgConfig.of(data).withBinaries(BINARIES));
+    var server = EmbeddedPgServer.start(data);
     var address = server.address();
     execute(
         address,
-        "SET scram_iterations = 1",
-        "ALTER ROLE %s PASSWORD '%s'".formatted(address.user(), address.password()));
+        "ALTER ROLE %s PASSWORD '%s'".formatted(address.user(), cheapVerifier(address.password())));
     return server;
+  }
+
+  /// Returns a SCRAM-SHA-256 verifier (RFC 5802, section 3) with one iteration.
+  private static String cheapVerifier(String password) {
+    try {
+      var salt = "salt".getBytes(UTF_8);
+      var spec = new PBEKeySpec(password.toCharArray(), salt, 1, 256);
+      var salted = SecretKeyFactory.getInstance("PBKDF2WithHmacSHA256").generateSecret(spec);
+      var mac = Mac.getInstance("HmacSHA256");
+      mac.init(new SecretKeySpec(salted.getEncoded(), "HmacSHA256"));
+      var clientKey = mac.doFinal("Client Key".getBytes(UTF_8));
+      var base64 = Base64.getEncoder();
+      return "SCRAM-SHA-256$1:%s$%s:%s"
+          .formatted(
+              base64.encodeToString(salt),
+              base64.encodeToString(MessageDigest.getInstance("SHA-256").digest(clientKey)),
+              base64.encodeToString(mac.doFinal("Server Key".getBytes(UTF_8))));
+    } catch (GeneralSecurityException failure) {
+      throw new IllegalStateException(failure);
+    }
   }
 
   private static void execute(PgConnectionConfig address, String... statements) {

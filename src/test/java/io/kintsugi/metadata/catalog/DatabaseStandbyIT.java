@@ -128,8 +128,6 @@ class DatabaseStandbyIT {
     } finally {
       standby.stop();
       primary.stop();
-      TestPostgres.unlinkBinaries(first);
-      TestPostgres.unlinkBinaries(second);
     }
   }
 }

@@ -199,7 +199,6 @@ public final class EmbeddedPgServer {
       if (home.isDatabaseDirEmpty()) {
         throw PgCluster.damaged("its directory has vanished");
       }
-      // Unpacks the binaries again if they are the cause.
       cluster = PgCluster.open(config, home, USER);
       cluster.awaitStableState();
       cluster.start(address.port());
@@ -261,7 +260,7 @@ public final class EmbeddedPgServer {
       var address = new PgConnectionConfig("127.0.0.1", port, DATABASE, USER, password);
       List<String> violations;
       try {
-        violations = checkSettings(address, home.databaseDir());
+        violations = checkSettings(cluster, address, home.databaseDir());
       } catch (SQLException failure) {
         violations = List.of("cannot query settings: " + failure.getMessage());
       }
@@ -281,7 +280,7 @@ public final class EmbeddedPgServer {
       cluster.start(address.port());
     }
     requireSafeSettings(cluster, address, home);
-    LOG.info("PostgreSQL started address={} version={}", address, PgBinaries.VERSION);
+    LOG.info("PostgreSQL started address={} version={}", address, config.binaries().version());
     return new EmbeddedPgServer(config, lock, home, cluster, address, false);
   }
 
@@ -299,7 +298,7 @@ public final class EmbeddedPgServer {
     var log = new PgLogMonitor(home.logFile());
     List<String> violations;
     try {
-      violations = checkSettings(address, directory);
+      violations = checkSettings(cluster, address, directory);
     } catch (SQLException failure) {
       cluster.stop();
       var damage =
@@ -327,11 +326,12 @@ public final class EmbeddedPgServer {
   }
 
   /// Returns the reasons why the server must not be used.
-  private static List<String> checkSettings(PgConnectionConfig address, Path directory)
+  private static List<String> checkSettings(
+      PgCluster cluster, PgConnectionConfig address, Path directory)
       throws IOException, SQLException {
     createDatabase(address);
     try (var connection = address.connect()) {
-      return PgSettings.findViolations(connection, directory);
+      return PgSettings.findViolations(connection, directory, cluster.binaries());
     }
   }
 

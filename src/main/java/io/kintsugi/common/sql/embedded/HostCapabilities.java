@@ -18,7 +18,7 @@ final class HostCapabilities {
 
   /// Selects the account for a database owned by `owner`, or for a new database if that is null.
   static PgOsAccount selectAccount(
-      @Nullable Integer owner, boolean tryNamespaces, Path binaries, Path workDir)
+      @Nullable Integer owner, boolean tryNamespaces, PgBinaries binaries, Path workDir)
       throws IOException {
     var uids = new StringTokenizer(readProcStatus("Uid"));
     uids.nextToken();
@@ -30,7 +30,7 @@ final class HostCapabilities {
   }
 
   /// Runs the server binary as the probe, because its path must be accessible in the namespace too.
-  private static boolean supportsUserNamespaces(Path binaries, Path workDir) {
+  private static boolean supportsUserNamespaces(PgBinaries binaries, Path workDir) {
     try {
       return new PgTools(binaries, workDir, new PgOsAccount.UserNamespace()).version().succeeded();
     } catch (IOException _) {

@@ -45,21 +45,28 @@ final class PgCluster {
     this.tools = tools;
   }
 
-  /// Opens the cluster, unpacking the binaries and running `initdb` if necessary.
+  /// Opens the cluster, running `initdb` if necessary.
   static PgCluster open(EmbeddedPgConfig config, PgHome home, String user) throws IOException {
-    OwnerOnlyFiles.createDirectory(config.binariesRoot());
-    var binaries = PgBinaries.ensureUnpacked(config.binariesRoot().toRealPath());
+    var binaries = config.binaries();
+    requireRunnable(
+        new PgTools(binaries, home.root(), new PgOsAccount.CurrentUser()),
+        "Install glibc 2.34, libstdc++ 12 and OpenSSL 3 or later versions");
     OwnerOnlyFiles.deleteByPrefix(home.root(), PgHome.TEMP_PREFIX);
     var owner = home.isDatabaseDirEmpty() ? null : OwnerOnlyFiles.ownerUid(home.databaseDir());
     var account =
         HostCapabilities.selectAccount(owner, config.useNamespaces(), binaries, home.root());
     var cluster = new PgCluster(home, new PgTools(binaries, home.root(), account));
-    cluster.requireRunnableBinaries();
+    requireRunnable(
+        cluster.tools, "Give " + account + " execute permission on all parent directories");
     if (owner == null) {
       cluster.init(user);
     }
     cluster.requireMatchingVersion();
     return cluster;
+  }
+
+  PgBinaries binaries() {
+    return tools.binaries();
   }
 
   /// Waits until the server is either ready or known not to be running. Invalidates a stale
@@ -228,14 +235,13 @@ final class PgCluster {
     }
   }
 
-  private void requireRunnableBinaries() throws IOException {
+  private static void requireRunnable(PgTools tools, String remedy) throws IOException {
     var version = tools.version();
-    if (!version.output().equals("postgres (PostgreSQL) " + PgBinaries.VERSION)) {
+    if (!version.succeeded()) {
       throw new DatabaseSetupException(
           Code.UNSUPPORTED_PLATFORM,
-          "Cannot run the embedded PostgreSQL as " + tools.account() + ": " + version.output(),
-          "Give that account execute permission on all parent directories, or use --postgres to"
-              + " connect to an external server.");
+          "Cannot run the embedded PostgreSQL: " + version.output(),
+          remedy + ", or use --postgres to connect to an external server.");
     }
   }
 
@@ -253,14 +259,14 @@ final class PgCluster {
     if (!major.matches("[0-9]{2}")) {
       throw damaged("PG_VERSION is unreadable");
     }
-    int order = major.compareTo(PgBinaries.VERSION.substring(0, PgBinaries.VERSION.indexOf('.')));
+    int order = major.compareTo(tools.binaries().majorVersion());
     if (order != 0) {
       throw new DatabaseSetupException(
           order < 0 ? Code.OLD_VERSION : Code.WRONG_VERSION,
           "The database was created by PostgreSQL "
               + major
               + ", but the embedded version is "
-              + PgBinaries.VERSION,
+              + tools.binaries().version(),
           order < 0 ? "" : "Use the Kintsugi version that created it, or a newer one.");
     }
   }

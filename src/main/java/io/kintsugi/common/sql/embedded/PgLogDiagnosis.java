@@ -54,6 +54,10 @@ final class PgLogDiagnosis {
               "The disk or the shared memory is full. Free some space.",
               false),
           new HostCondition(
+              Pattern.compile("(?i)invalid value for parameter \"(?:log_)?timezone\": \"UTC\""),
+              "The host has no time zone database. Install tzdata.",
+              false),
+          new HostCondition(
               Pattern.compile("Read-only file system"),
               "The file system is read-only. Check it and mount it writable.",
               false),

@@ -55,7 +55,7 @@ final class PgSettings {
   }
 
   /// Describes every setting that differs from its required value.
-  static List<String> findViolations(Connection connection, Path directory)
+  static List<String> findViolations(Connection connection, Path directory, PgBinaries binaries)
       throws SQLException, IOException {
     var violations = new ArrayList<String>();
     for (var settings : List.of(STARTUP_SETTINGS, INITDB_SETTINGS)) {
@@ -65,7 +65,7 @@ final class PgSettings {
       }
     }
     var version = show(connection, "server_version").split(" ", 2)[0];
-    compare("server_version", PgBinaries.VERSION, version, violations);
+    compare("server_version", binaries.version(), version, violations);
     var reportedDir = Path.of(show(connection, "data_directory"));
     var realDir = Files.exists(reportedDir) ? reportedDir.toRealPath() : reportedDir;
     compare("data_directory", directory.toRealPath().toString(), realDir.toString(), violations);

@@ -8,9 +8,8 @@ import java.util.List;
 /// Runs `postgres`, `initdb` and `pg_ctl` as the given account. Secrets are never passed as
 /// arguments.
 ///
-/// @param binaries the directory containing `bin`
 /// @param workDir an existing working directory for the commands
-record PgTools(Path binaries, Path workDir, PgOsAccount account) {
+record PgTools(PgBinaries binaries, Path workDir, PgOsAccount account) {
   private static final int INIT_TIMEOUT_SECONDS = 120;
   private static final int VERSION_TIMEOUT_SECONDS = 10;
   private static final int START_WAIT_SECONDS = 50;
@@ -94,17 +93,18 @@ record PgTools(Path binaries, Path workDir, PgOsAccount account) {
             "-c",
             "log_min_duration_statement=-1",
             "postgres");
-    return ProcessRunner.run(command, workDir, script, INIT_TIMEOUT_SECONDS);
+    return ProcessRunner.run(command, binaries, workDir, script, INIT_TIMEOUT_SECONDS);
   }
 
-  private ProcessRunner.Result run(int timeoutSeconds, String program, String... arguments)
+  ProcessRunner.Result run(int timeoutSeconds, String program, String... arguments)
       throws IOException {
-    return ProcessRunner.run(command(program, arguments), workDir, timeoutSeconds);
+    return ProcessRunner.run(
+        command(program, arguments), binaries, workDir, Path.of("/dev/null"), timeoutSeconds);
   }
 
   private List<String> command(String program, String... arguments) {
     var command = new ArrayList<>(account.commandPrefix());
-    command.add(binaries.resolve("bin").resolve(program).toString());
+    command.add(binaries.program(program).toString());
     command.addAll(List.of(arguments));
     return command;
   }

@@ -22,11 +22,8 @@ final class ProcessRunner {
 
   /// Captures output in a file, because a pipe would stay open as long as any child that inherits
   /// it.
-  static Result run(List<String> command, Path workDir, int timeoutSeconds) throws IOException {
-    return run(command, workDir, Path.of("/dev/null"), timeoutSeconds);
-  }
-
-  static Result run(List<String> command, Path workDir, Path input, int timeoutSeconds)
+  static Result run(
+      List<String> command, PgBinaries binaries, Path workDir, Path input, int timeoutSeconds)
       throws IOException {
     var output = Files.createTempFile(workDir, "command-", ".out");
     try {
@@ -42,6 +39,7 @@ final class ProcessRunner {
           .environment()
           .keySet()
           .removeIf(name -> name.startsWith("PG") || name.startsWith("KINTSUGI_"));
+      builder.environment().put("LD_LIBRARY_PATH", binaries.libraries().toString());
       builder.environment().put("LC_ALL", "C");
       builder.environment().put("TZ", "UTC");
       var exitCode = awaitExit(builder.start(), timeoutSeconds);

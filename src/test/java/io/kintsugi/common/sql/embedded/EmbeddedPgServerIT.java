@@ -44,7 +44,7 @@ class EmbeddedPgServerIT {
   @BeforeEach
   void setUp() {
     // The space exercises shell quoting in pg_ctl.
-    config = EmbeddedPgConfig.of(temp.resolve("my data")).withBinaries(TestPostgres.BINARIES);
+    config = EmbeddedPgConfig.of(temp.resolve("my data"));
   }
 
   @AfterEach
@@ -178,15 +178,13 @@ class EmbeddedPgServerIT {
     write(first, "kept");
     first.stop();
     var port = Files.readString(home().resolve("port")).strip();
-    var command =
-        new ArrayList<>(
-            HostCapabilities.selectAccount(owner(), true, binaries(), home()).commandPrefix());
-    command.addAll(
-        List.of(binaries().resolve("bin/pg_ctl").toString(), "-D", directory().toString()));
-    command.addAll(List.of("-w", "-l", home().resolve("server.log").toString()));
-    command.addAll(List.of("-o", "-c fsync=off -c unix_socket_directories='' -c port=" + port));
-    command.add("start");
-    assertThat(ProcessRunner.run(command, home(), 30).succeeded()).isTrue();
+    var account = HostCapabilities.selectAccount(owner(), true, config.binaries(), home());
+    var tools = new PgTools(config.binaries(), home(), account);
+    var log = "--log=" + home().resolve("server.log");
+    var options = "--options=-c fsync=off -c unix_socket_directories='' -c port=" + port;
+    assertThat(
+            tools.run(30, "pg_ctl", "--pgdata=" + directory(), log, options, "start").succeeded())
+        .isTrue();
     var pid = pid();
 
     var second = start();
@@ -226,23 +224,43 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void recoversFromInterruptedUnpackAndInitdb() throws Exception {
-    var binaries = Files.createDirectories(temp.resolve("binaries"));
-    var partial = Files.createDirectories(binaries.resolve(PgBinaries.VERSION).resolve("bin"));
-    Files.writeString(partial.resolve("postgres"), "half");
-    Files.createDirectories(binaries.resolve("unpacking-123/lib"));
+  void recoversFromInterruptedInitdb() throws Exception {
     Files.createDirectories(home().resolve("initializing-456/base"));
     Files.writeString(home().resolve("initializing-456/PG_VERSION"), "17\n");
     Files.writeString(home().resolve("initializing-7.secret"), "old");
 
-    var server = start(config.withBinaries(binaries));
-    assertThat(query(server, "SELECT 1")).containsExactly("1");
-    try (var entries = Files.list(binaries)) {
-      assertThat(entries.map(entry -> entry.getFileName().toString()))
-          .containsExactlyInAnyOrder(PgBinaries.VERSION, "unpack.lock");
-    }
+    assertThat(query(start(), "SELECT 1")).containsExactly("1");
     assertThat(home().resolve("initializing-456")).doesNotExist();
     assertThat(home().resolve("initializing-7.secret")).doesNotExist();
+  }
+
+  @Test
+  void loadsItsOwnLibrariesButOpenSslOfTheSystem() throws Exception {
+    start();
+    var own = config.binaries().libraries().toRealPath().toString();
+    var mapped = Files.readAllLines(Path.of("/proc/" + pid() + "/maps"));
+    assertThat(mapped)
+        .filteredOn(line -> line.contains("/libicuuc"))
+        .isNotEmpty()
+        .allMatch(line -> line.contains(own));
+    assertThat(mapped)
+        .filteredOn(line -> line.contains("/libssl"))
+        .isNotEmpty()
+        .noneMatch(line -> line.contains(own));
+  }
+
+  @Test
+  void explainsWhyProgramsCannotRun() throws Exception {
+    assertThatThrownBy(() -> PgBinaries.read(temp))
+        .hasMessageContainingAll(temp.toString(), "--postgres");
+
+    start().stop();
+    var broken = new PgBinaries(temp, config.binaries().version());
+    Files.createDirectories(broken.program("postgres").getParent());
+    Files.copy(config.binaries().program("postgres"), broken.program("postgres"));
+    Files.writeString(broken.libraries().resolve("libssl.so.3"), "");
+    config = new EmbeddedPgConfig(config.dataDir(), broken, true);
+    assertFails(Code.UNSUPPORTED_PLATFORM).hasMessageContainingAll("libssl.so.3", "OpenSSL 3");
   }
 
   @Test
@@ -317,8 +335,8 @@ class EmbeddedPgServerIT {
   @Test
   void tellsOtherMajorVersionsFromDamage() throws Exception {
     TestPostgres.copy(TestPostgres.template(), config.dataDir());
-    Files.writeString(directory().resolve("PG_VERSION"), "16\n");
-    assertFails(Code.OLD_VERSION).hasMessageContaining("16");
+    Files.writeString(directory().resolve("PG_VERSION"), "13\n");
+    assertFails(Code.OLD_VERSION).hasMessageContaining("PostgreSQL 13");
     Files.writeString(directory().resolve("PG_VERSION"), "99\n");
     assertFails(Code.WRONG_VERSION).hasMessageContaining("99");
     Files.delete(directory().resolve("PG_VERSION"));
@@ -428,10 +446,6 @@ class EmbeddedPgServerIT {
 
   private Path directory() {
     return home().resolve("data");
-  }
-
-  private static Path binaries() {
-    return TestPostgres.BINARIES.resolve(PgBinaries.VERSION);
   }
 
   private int owner() throws IOException {
