@@ -199,10 +199,10 @@ class DatabaseRepairIT {
     try (var node = RunningNode.start(data)) {
       store(node);
       node.terminate();
-      Files.writeString(data.resolve("postgres/data/PG_VERSION"), "15\n");
+      Files.writeString(data.resolve("postgres/data/PG_VERSION"), "13\n");
       node.restart();
       awaitRepair(node, "incompatible", 1);
-      assertThat(setAside().getFirst().resolve("PG_VERSION")).hasContent("15");
+      assertThat(setAside().getFirst().resolve("PG_VERSION")).hasContent("13");
     }
   }
 
