@@ -16,12 +16,14 @@ CREATE TABLE cluster (
 
 -- Tells this database from others. Unlike the cluster id, it never changes in a rebuild.
 CREATE TABLE database_identity (
-  one         boolean PRIMARY KEY DEFAULT true CHECK (one),
-  database_id uuid NOT NULL,
+  one          boolean PRIMARY KEY DEFAULT true CHECK (one),
+  database_id  uuid NOT NULL,
   -- The compatibility level of the newest build that has migrated the schema.
-  level       integer NOT NULL
+  level        integer NOT NULL,
+  -- The databases of development builds lack this column.
+  store_format integer NOT NULL
 );
-INSERT INTO database_identity (database_id, level) VALUES (gen_random_uuid(), 1);
+INSERT INTO database_identity (database_id, level, store_format) VALUES (gen_random_uuid(), 1, 3);
 
 -- The nodes that use this database. Each registers at startup, so the table is not journaled.
 CREATE TABLE node (

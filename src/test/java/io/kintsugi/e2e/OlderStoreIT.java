@@ -1,7 +1,9 @@
 package io.kintsugi.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.sql.SchemaMigrator;
 import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.testing.OlderStore;
 import java.nio.file.Files;
@@ -23,12 +25,14 @@ class OlderStoreIT {
     var fresh = directory.resolve("new").toString();
     var unmarked = OlderStore.writeOrigin(directory.resolve("unmarked"));
     Files.delete(unmarked.resolve("kintsugi-origin.json"));
+    var format2 = OlderStore.writeUnmarkedFormat2Origin(directory.resolve("format-2"));
     var before = OlderStore.fingerprint(directory);
 
     assertRefused(run("--data", data.toString()));
     assertRefused(run("serve", "--data", fresh, directory.resolve("blank").toString(), disk));
     assertRefused(run("recover", "--data", fresh, disk));
     assertRefused(run("recover", "--data", fresh, unmarked.toString()));
+    assertRefused(run("serve", "--data", fresh, format2.toString()));
     assertRefused(RunningNode.checkConfig(directory, List.of("--data", fresh, disk)));
 
     assertThat(OlderStore.fingerprint(directory)).isEqualTo(before);
@@ -50,6 +54,17 @@ class OlderStoreIT {
       assertThat(tables.next()).isTrue();
       assertThat(tables.getString(1)).isEqualTo("flyway_schema_history 0");
     }
+  }
+
+  @Test
+  void databaseOfFormat2IsRefused() throws Exception {
+    var database = TestPostgres.freshCatalog();
+    try (var connection = database.connect();
+        var statement = connection.createStatement()) {
+      statement.execute("ALTER TABLE database_identity DROP store_format");
+    }
+    assertThatThrownBy(() -> SchemaMigrator.migrate(database))
+        .hasMessageContainingAll("OLDER_FORMAT", "older store format 2");
   }
 
   private RunningNode.ExitResult run(String... flags) throws Exception {

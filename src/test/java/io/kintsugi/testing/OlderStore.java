@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.zip.CRC32C;
 
 /// Writes small imitations of what development builds stored, and shows that they stay unchanged.
 public final class OlderStore {
@@ -39,14 +40,32 @@ public final class OlderStore {
   public static Path writeOrigin(Path root) throws IOException {
     write(root, OriginMarker.FILE_NAME, MARKER);
     write(root, "kintsugi-write-test", "");
-    var body = JournalBodyFormat.encode("cluster-1", List.of());
-    var membership =
-        new JournalRecord(JournalRecord.Kind.MEMBERSHIP, 1, 0, 0, 0, body)
-            .encode(ClusterKey.parse("07".repeat(32)));
+    var membership = encodeMembership();
     ByteBuffer.wrap(membership).putShort(8, (short) 1);
     Files.write(write(root, JournalFileName.MEMBERSHIP_PATH, ""), membership);
     Files.write(write(root, "objects/abc/shard", ""), HexFormat.of().parseHex(SHARD_HEADER));
     return root;
+  }
+
+  /// Writes an origin of format 2 that has nothing left but its pool membership.
+  public static Path writeUnmarkedFormat2Origin(Path root) throws IOException {
+    Files.write(write(root, JournalFileName.MEMBERSHIP_PATH, ""), inFormat2(encodeMembership()));
+    return root;
+  }
+
+  private static byte[] encodeMembership() {
+    var body = JournalBodyFormat.encode("cluster-1", List.of());
+    return new JournalRecord(JournalRecord.Kind.MEMBERSHIP, 1, 0, 0, 0, body)
+        .encode(ClusterKey.parse("07".repeat(32)));
+  }
+
+  /// Returns a copy of a journal record with format 2 and a correct checksum.
+  public static byte[] inFormat2(byte[] record) {
+    var copy = ByteBuffer.wrap(record.clone()).put(8, (byte) 2);
+    int checksumOffset = record.length - JournalRecord.TRAILER_BYTES;
+    var checksum = new CRC32C();
+    checksum.update(copy.array(), 0, checksumOffset);
+    return copy.putInt(checksumOffset, (int) checksum.getValue()).array();
   }
 
   /// Writes a data directory whose database a node would otherwise replace as damaged.

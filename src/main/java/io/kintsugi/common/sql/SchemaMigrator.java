@@ -30,8 +30,16 @@ public final class SchemaMigrator {
 
   private static final String FIND_READABLE_HISTORY =
       "SELECT WHERE has_table_privilege(to_regclass('flyway_schema_history'), 'SELECT')";
-  private static final String FIND_OLDER_MIGRATION =
-      "SELECT FROM flyway_schema_history WHERE version = '1' AND description = 'catalog'";
+
+  /// Format 1 shows in the name of the first migration, and format 2 in a missing column.
+  private static final String FIND_OLDER_FORMAT =
+      """
+      SELECT 1 FROM flyway_schema_history WHERE version = '1' AND description = 'catalog'
+      UNION ALL
+      SELECT 2 FROM pg_attribute WHERE attrelid = to_regclass('database_identity')
+      HAVING NOT bool_or(attname = 'store_format')
+      ORDER BY 1
+      """;
 
   private SchemaMigrator() {}
 
@@ -54,14 +62,16 @@ public final class SchemaMigrator {
     return migrate(address, flyway(address, location));
   }
 
-  /// Fails with OLDER_FORMAT if a development build has created the schema, which shows in the name
-  /// of its first migration. Only reads.
+  /// Fails with OLDER_FORMAT if a development build has created the schema. Only reads.
   static void requireCurrentFormat(PgConnectionConfig address, Connection connection)
       throws SQLException {
     try (var statement = connection.createStatement()) {
-      if (statement.executeQuery(FIND_READABLE_HISTORY).next()
-          && statement.executeQuery(FIND_OLDER_MIGRATION).next()) {
-        throw DatabaseSetupException.of("The database " + address, FormatMismatch.OLDER);
+      if (statement.executeQuery(FIND_READABLE_HISTORY).next()) {
+        var older = statement.executeQuery(FIND_OLDER_FORMAT);
+        if (older.next()) {
+          throw DatabaseSetupException.of(
+              "The database " + address, new FormatMismatch(older.getInt(1)));
+        }
       }
     }
   }

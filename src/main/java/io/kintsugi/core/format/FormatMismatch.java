@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.Optional;
 
 /// Explains why stored data in another format than [#CURRENT] is refused.
 ///
@@ -12,26 +13,28 @@ import java.nio.file.Path;
 ///
 /// @param found the format of the refused data
 public record FormatMismatch(int found) {
-  public static final int CURRENT = 2;
+  public static final int CURRENT = 3;
 
-  /// The format of the development builds.
+  /// The format of the builds up to 1.0.0-rc.1, which did not state it everywhere.
   public static final FormatMismatch OLDER = new FormatMismatch(1);
+
+  private static final int MAX_MEMBERSHIP_BYTES = 256 * 1024;
 
   public FormatMismatch {
     FormatStrings.require(found != CURRENT, "The current format is not a mismatch");
   }
 
   /// Recognizes a local origin of a development build even if it has lost its marker. Blocks.
-  public static boolean hasOlderJournal(Path root) {
+  public static Optional<FormatMismatch> findOlderJournal(Path root) {
     var file = root.resolve(JournalFileName.MEMBERSHIP_PATH);
     // Opening a named pipe would block for good.
     if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
-      return false;
+      return Optional.empty();
     }
     try (var in = Files.newInputStream(file)) {
-      return JournalRecord.hasOlderFormat(in.readNBytes(JournalRecord.HEADER_BYTES));
+      return JournalRecord.findOlderFormat(in.readNBytes(MAX_MEMBERSHIP_BYTES));
     } catch (IOException _) {
-      return false;
+      return Optional.empty();
     }
   }
 

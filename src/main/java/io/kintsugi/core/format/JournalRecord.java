@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Arrays;
+import java.util.Optional;
 import java.util.zip.CRC32C;
 import java.util.zip.DataFormatException;
 import java.util.zip.Deflater;
@@ -178,13 +179,21 @@ public record JournalRecord(
     return authenticate(source, offset, bytes, header, keys);
   }
 
-  /// Returns whether a file begins with a record of a development build. Those have a zero in place
-  /// of the format and a number after it, so that one damaged byte is not mistaken for one.
-  public static boolean hasOlderFormat(byte[] file) {
-    return file.length >= HEADER_BYTES
-        && ByteBuffer.wrap(file).getLong() == MAGIC
-        && file[FORMAT_OFFSET] == 0
-        && file[FORMAT_OFFSET + 1] != 0;
+  /// Returns the format of a file that begins with a record of a development build. One damaged
+  /// byte is not mistaken for that: format 1 has a zero in place of the format and a number after
+  /// it, and a later format needs a correct checksum.
+  public static Optional<FormatMismatch> findOlderFormat(byte[] file) {
+    if (file.length < HEADER_BYTES || ByteBuffer.wrap(file).getLong() != MAGIC) {
+      return Optional.empty();
+    }
+    int format = Byte.toUnsignedInt(file[FORMAT_OFFSET]);
+    if (format == 0 && file[FORMAT_OFFSET + 1] != 0) {
+      return Optional.of(FormatMismatch.OLDER);
+    }
+    return format < FormatMismatch.CURRENT
+            && decodeUnauthenticated(file, 0, file.length) instanceof Decoded.Unknown
+        ? Optional.of(new FormatMismatch(format))
+        : Optional.empty();
   }
 
   /// Returns the id of the key that signed the record at the start of the buffer.

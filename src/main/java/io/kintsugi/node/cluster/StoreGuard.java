@@ -148,8 +148,9 @@ public final class StoreGuard {
   }
 
   private static Optional<Decoded> readMarker(Path disk) {
-    if (FormatMismatch.hasOlderJournal(disk)) {
-      return Optional.of(new Decoded.OtherFormat(FormatMismatch.OLDER));
+    var older = FormatMismatch.findOlderJournal(disk);
+    if (older.isPresent()) {
+      return older.map(Decoded.OtherFormat::new);
     }
     try (var in = Files.newInputStream(disk.resolve(OriginMarker.FILE_NAME))) {
       return Optional.of(

@@ -167,8 +167,9 @@ final class OriginSet {
   }
 
   private @Nullable OriginMarker readMarker(Path root) {
-    if (FormatMismatch.hasOlderJournal(root)) {
-      throw refuse(root, FormatMismatch.OLDER);
+    var older = FormatMismatch.findOlderJournal(root);
+    if (older.isPresent()) {
+      throw refuse(root, older.get());
     }
     var problem = "it is damaged";
     try {

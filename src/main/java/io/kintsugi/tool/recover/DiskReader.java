@@ -30,8 +30,9 @@ final class DiskReader {
   private DiskReader() {}
 
   static Content read(Path root, KeyRing keys) {
-    if (FormatMismatch.hasOlderJournal(root)) {
-      return unusable(FormatMismatch.OLDER);
+    var older = FormatMismatch.findOlderJournal(root);
+    if (older.isPresent()) {
+      return unusable(older.get());
     }
     try {
       var bytes = readSmall(root, OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1);

@@ -55,7 +55,7 @@ final class OtherStoreDetector {
         IoTask.unlessMissing(
             () -> driver.readSmall(path, isJournal ? SAMPLE_BYTES : ShardHeader.BYTES),
             new byte[0]);
-    if (JournalRecord.hasOlderFormat(bytes)) {
+    if (JournalRecord.findOlderFormat(bytes).isPresent()) {
       return true;
     }
     return isJournal
