@@ -42,8 +42,8 @@ import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.CreateMultipartUploadRequest;
 import software.amazon.awssdk.services.s3.model.Tag;
 
-/// Fills a store with an earlier build, stops all of its nodes and opens it with this build. The
-/// property `kintsugi.previous` names a built checkout of the earlier one.
+/// Fills a store with an earlier build, stops all of its nodes and opens it with this build plus a
+/// trial migration. `bin/torture full-stop` runs this class.
 ///
 /// The earlier build is killed with heals pending. Clients must see the same objects and settings
 /// after the upgrade, and again after the catalog has been rebuilt from the origins.
@@ -92,6 +92,7 @@ class FullStopUpgradeScenario {
 
   @TempDir Path root;
   private final NodeBuild previous = NodeBuild.findPrevious();
+  private final NodeBuild current = NodeBuild.withTrialMigration();
   private final List<AutoCloseable> servers = new ArrayList<>();
   private final List<String> webhookSignatures = new CopyOnWriteArrayList<>();
   private final Map<String, JsonObject> credentials = new HashMap<>();
@@ -135,13 +136,15 @@ class FullStopUpgradeScenario {
     var flags = flags().toArray(String[]::new);
     try (var node = RunningNode.start(data, List.of(), previous.jvmOptions(), flags)) {
       var before = fill(node);
+      var database = new NodeDatabase(data);
+      NodeBuild.assertTrialMigration(false, database::query);
       node.killJvmAndPostgres();
       var nodes = List.of(node);
       upgrade(nodes, before);
-
+      NodeBuild.assertTrialMigration(true, database::query);
       node.terminate();
       Files.move(data.resolve("postgres"), root.resolve("lost-database"));
-      node.restart();
+      restart(nodes);
       rebuild(nodes, before);
     }
   }
@@ -159,7 +162,7 @@ class FullStopUpgradeScenario {
       cluster.node("n3").terminate();
       var nodes = cluster.nodesExcept();
       upgrade(nodes, before);
-
+      NodeBuild.assertTrialMigration(true, cluster::query);
       for (var node : nodes) {
         node.terminate();
       }
@@ -175,11 +178,10 @@ class FullStopUpgradeScenario {
   /// The earlier build may be recent enough to run beside this one, so its level is lowered.
   private void assertRefusedBesideOutdatedNode(RunningCluster cluster) throws Exception {
     cluster.query("UPDATE node SET level = level - 2 WHERE name = 'n3' RETURNING name");
-    var migrations = "SELECT script FROM flyway_schema_history";
-    var applied = cluster.query(migrations);
-    assertThatThrownBy(cluster.node("n2")::restart)
+
+    assertThatThrownBy(() -> restart(List.of(cluster.node("n2"))))
         .hasMessageContaining("stop all nodes to skip releases");
-    assertThat(cluster.query(migrations)).isEqualTo(applied);
+    NodeBuild.assertTrialMigration(false, cluster::query);
   }
 
   private List<String> flags() throws IOException {
@@ -467,7 +469,7 @@ class FullStopUpgradeScenario {
   }
 
   private void upgrade(List<RunningNode> nodes, StoreInventory before) throws Exception {
-    NodeBuild.CURRENT.installVerticles(root);
+    current.installVerticles(root);
     restart(nodes);
     var node = nodes.getFirst();
     assertUnchanged("upgrade", nodes, before);
@@ -518,8 +520,8 @@ class FullStopUpgradeScenario {
     System.out.printf("%s: %d values unchanged%n", step, before.values().size());
   }
 
-  private static void restart(List<RunningNode> nodes) {
-    nodes.forEach(RunningNode::beginRestart);
+  private void restart(List<RunningNode> nodes) {
+    nodes.forEach(node -> node.beginRestartWithJvmOptions(current.jvmOptions()));
     nodes.forEach(RunningNode::awaitReady);
   }
 

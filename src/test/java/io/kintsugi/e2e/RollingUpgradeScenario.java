@@ -21,8 +21,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Upgrades a cluster of the previous build node by node, under concurrent clients (F3).
-/// `bin/torture upgrade` provides that build and runs this class.
+/// Upgrades a cluster of the previous build node by node to this build plus a trial migration, and
+/// rolls it back, under concurrent clients (F3). `bin/torture upgrade` runs this class.
 @ExtendWith(NodeLogs.class)
 class RollingUpgradeScenario {
   private static final List<String> NAMES = List.of("n1", "n2", "n3");
@@ -37,7 +37,7 @@ class RollingUpgradeScenario {
 
   @TempDir Path root;
   private final NodeBuild previous = NodeBuild.findPrevious();
-  private final NodeBuild current = NodeBuild.CURRENT;
+  private final NodeBuild current = NodeBuild.withTrialMigration();
   private final ExpectedCredentials credentials = new ExpectedCredentials();
   private final Random random = new Random(1);
   private final List<String> keys = new ArrayList<>();
@@ -57,9 +57,9 @@ class RollingUpgradeScenario {
         var last = awaitJournalHolder(cluster);
         var others = NAMES.stream().filter(name -> !name.equals(last)).toList();
 
-        int migrations = countMigrations(cluster);
+        NodeBuild.assertTrialMigration(false, cluster::query);
         replace(cluster, others.getFirst(), current);
-        System.out.println("Applied " + (countMigrations(cluster) - migrations) + " migrations");
+        NodeBuild.assertTrialMigration(true, cluster::query);
         moveJournalTo(cluster, List.of(last, others.getLast()));
         exercise("journal on an old node", cluster, clients);
         assertUnfinishedUpgradeIsShown(cluster, others.getFirst());
@@ -76,6 +76,12 @@ class RollingUpgradeScenario {
         replace(cluster, last, current);
         exercise("current build", cluster, clients);
         assertThat(cluster.node(last).rest().get("/api/v1/nodes").required("outdated")).isEmpty();
+
+        for (var name : NAMES) {
+          replace(cluster, name, previous);
+        }
+        exercise("all rolled back", cluster, clients);
+        NodeBuild.assertTrialMigration(true, cluster::query);
         clients.stopAndVerify("upgrade", cluster.nodesExcept());
         cluster.node(last).rest().awaitFullRedundancy(TIMEOUT);
         assertThat(cluster.node(last).rest().deepScanIssues()).isEmpty();
@@ -125,10 +131,6 @@ class RollingUpgradeScenario {
 
   private static String awaitJournalHolder(RunningCluster cluster) {
     return await().atMost(TIMEOUT).until(() -> cluster.leaseHolder("journal"), NAMES::contains);
-  }
-
-  private static int countMigrations(RunningCluster cluster) throws Exception {
-    return cluster.query("SELECT script FROM flyway_schema_history").size();
   }
 
   /// Writes through every node, and reads what any build has written so far through every node.
@@ -228,8 +230,10 @@ class RollingUpgradeScenario {
         .isEmpty();
   }
 
-  private static void rebuild(RunningCluster cluster) throws Exception {
-    cluster.nodesExcept().forEach(RunningNode::beginRestart);
+  /// Only the newest build knows all columns that the journal has.
+  private void rebuild(RunningCluster cluster) throws Exception {
+    current.installVerticles(root);
+    cluster.nodesExcept().forEach(node -> node.beginRestartWithJvmOptions(current.jvmOptions()));
     cluster.nodesExcept().forEach(RunningNode::awaitReady);
     var rest = cluster.node("n1").rest();
     retry(() -> assertThat(rest.get("/admin/catalog").path("state").asText()).isEqualTo("lost"));

@@ -445,7 +445,11 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
 
   /// Restarts without waiting for readiness.
   void beginRestart() {
-    process = launch();
+    beginRestartWithJvmOptions(List.of());
+  }
+
+  void beginRestartWithJvmOptions(List<String> options) {
+    process = launch(options.toArray(String[]::new));
   }
 
   /// Restarts with a crash point armed. Returns false if the node crashed during startup.
