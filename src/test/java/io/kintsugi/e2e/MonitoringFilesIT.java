@@ -8,6 +8,7 @@ import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import io.kintsugi.monitoring.metrics.collector.HostMetric;
 import io.kintsugi.monitoring.metrics.collector.HostTree;
 import io.kintsugi.tool.cli.CliResult;
+import io.kintsugi.upgrade.MetricsCompatibility;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,7 +52,14 @@ class MonitoringFilesIT {
       store.put("photos", "one", new byte[1000]);
       store.get("photos", "one");
     }
-    node.rest().put("/api/v1/buckets/photos", "{\"quota\": {\"max_bytes\": \"1GB\"}}");
+    node.rest()
+        .put(
+            "/api/v1/buckets/photos",
+            "{\"quota\": {\"max_bytes\": \"1GB\", \"max_objects\": 1000}}");
+    // These have gauges of their own.
+    var endpoint = " --endpoint http://127.0.0.1:1/ --enabled=false --json";
+    cli(("alerts channels add ops --type webhook" + endpoint).split(" ", -1));
+    cli(("buckets notifications add events" + endpoint).split(" ", -1));
     node.rest().get("/api/v1/monitoring/metrics");
     await()
         .atMost(TIMEOUT)
@@ -123,6 +131,12 @@ class MonitoringFilesIT {
     assertThat(node.outputLines()).noneMatch(line -> line.contains("already registered"));
     // The history of a name that changes with every start would grow without limit.
     assertThat(matches("pool_name=\"([^\"]*)", text)).allMatch(name -> name.matches("[a-z.-]+"));
+  }
+
+  @Test
+  @Tag("smoke")
+  void metricsOfThePreviousReleaseAreKept() throws Exception {
+    MetricsCompatibility.assertKept(MonitoringFilesIT::scrape);
   }
 
   @Test
@@ -198,11 +212,9 @@ class MonitoringFilesIT {
     // An embedded database has no replication; DatabaseReplicationIT covers these.
     expressions.removeIf(
         expression -> expression.matches("kintsugi_database_(commits|standbys).*"));
-    // This node has no forecast, rebuild, certificate, channel, notification target or cluster.
+    // This node has no forecast, rebuild, certificate or cluster.
     expressions.removeIf(
-        Pattern.compile(
-                "full_in_seconds|rebuild_age|certificate_|channel_|notification_|machine_loss")
-            .asPredicate());
+        Pattern.compile("full_in_seconds|rebuild_age|certificate_|machine_loss").asPredicate());
     await()
         .atMost(TIMEOUT)
         .untilAsserted(() -> {

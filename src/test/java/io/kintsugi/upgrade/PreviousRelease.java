@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.sql.CompatibilityLevel;
+import io.kintsugi.core.BuildVersion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,7 +17,10 @@ import java.util.stream.Stream;
 
 /// Compares a description of this build with the one that was recorded from the previous release. A
 /// description is a file of `key = value` lines in `src/test/resources/upgrade`.
-final class PreviousRelease {
+public final class PreviousRelease {
+  /// Makes the tests overwrite their recordings. Only `bin/record-release` sets it.
+  public static final String RECORD_PROPERTY = "kintsugi.recordRelease";
+
   private static final Path DIRECTORY = Path.of("src/test/resources/upgrade");
   private static final Path ACCEPTED = DIRECTORY.resolve("accepted-changes.txt");
   private static final String LEVEL = "level";
@@ -33,22 +37,31 @@ final class PreviousRelease {
     Collection<Incompatibility> compare(Map<String, String> previous, Map<String, String> current);
   }
 
-  /// Until the first release is recorded, a recording of this build takes its place.
+  /// For what two releases that run side by side must agree on.
   static void assertCompatible(String name, Map<String, String> description, Comparison comparison)
       throws IOException {
-    var file = DIRECTORY.resolve(name);
     var current = new TreeMap<>(description);
     current.put(LEVEL, Integer.toString(CompatibilityLevel.CURRENT));
-    if (Boolean.getBoolean("kintsugi.recordRelease")) {
+    assertCompatible(name, readRecording(name, current), current, read(ACCEPTED), comparison);
+  }
+
+  /// For an interface that users depend on.
+  static void assertKept(String name, InterfaceDescription description) throws IOException {
+    var current = description.entries();
+    assertAccepted(
+        "This build breaks what users of the previous release rely on, as recorded in %s (see \"Keep the interfaces\" in CONTRIBUTING.md)"
+            .formatted(DIRECTORY.resolve(name)),
+        InterfaceDescription.compare(readRecording(name, current), current),
+        read(ACCEPTED));
+  }
+
+  private static Map<String, String> readRecording(String name, Map<String, String> current)
+      throws IOException {
+    var file = DIRECTORY.resolve(name);
+    if (Boolean.getBoolean(RECORD_PROPERTY)) {
       Files.write(file, format(current));
     }
-    if (CompatibilityLevel.CURRENT == 1 && Files.notExists(file)) {
-      var recorded = parse(format(current));
-      assertThat(recorded).isEqualTo(current);
-      assertCompatible(name, recorded, current, Map.of(), comparison);
-    } else {
-      assertCompatible(name, read(file), current, read(ACCEPTED), comparison);
-    }
+    return read(file);
   }
 
   static void assertCompatible(
@@ -67,8 +80,16 @@ final class PreviousRelease {
             name, nextLevel, nextLevel)
         .isTrue();
 
+    assertAccepted(
+        "The previous release could not run beside this build (see \"Keep upgrades rolling\" in CONTRIBUTING.md)",
+        comparison.compare(previous, current),
+        accepted);
+  }
+
+  private static void assertAccepted(
+      String summary, Collection<Incompatibility> changes, Map<String, String> accepted) {
     var problems = new TreeSet<String>();
-    for (var found : comparison.compare(previous, current)) {
+    for (var found : changes) {
       if (accepted.getOrDefault(found.change(), "").isEmpty()) {
         problems.add(found.change() + "\n    " + found.advice());
       }
@@ -76,18 +97,20 @@ final class PreviousRelease {
     assertThat(problems)
         .withFailMessage(
             """
-            The previous release could not run beside this build (see "Keep upgrades rolling" in CONTRIBUTING.md):
+            %s:
 
             %s
 
             If a change is safe, add its line to %s, followed by " = " and the reason.
             """,
-            String.join("\n", problems), ACCEPTED)
+            summary, String.join("\n", problems), ACCEPTED)
         .isEmpty();
   }
 
   private static List<String> format(Map<String, String> description) {
-    var header = "# Recorded from the previous release. Do not edit; see CONTRIBUTING.md.";
+    var header =
+        "# Written by bin/record-release for %s. Do not edit."
+            .formatted(BuildVersion.TEXT.replace("-SNAPSHOT", ""));
     var lines =
         description.entrySet().stream().map(e -> (e.getKey() + " = " + e.getValue()).strip());
     return Stream.concat(Stream.of(header), lines).toList();

@@ -1,4 +1,4 @@
-/// Checks that the previous release can run beside this build.
+/// Checks that the previous release can run beside this build, and that its interfaces remain.
 @NullMarked
 package io.kintsugi.upgrade;
 

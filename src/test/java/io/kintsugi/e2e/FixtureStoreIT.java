@@ -1,0 +1,138 @@
+package io.kintsugi.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.e2e.FixtureStore.Contents;
+import io.kintsugi.e2e.FixtureStore.StoredVersion;
+import io.kintsugi.tool.extract.ExtractRun;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
+import software.amazon.awssdk.services.s3.model.S3Exception;
+
+/// Reads the stores that releases have written. If this fails, the stored format has changed: make
+/// the build read them again, and do not replace an archive.
+@ExtendWith(NodeLogs.class)
+class FixtureStoreIT {
+  @TempDir Path temp;
+
+  static List<Path> archives() throws IOException {
+    try (var files = Files.list(FixtureStore.ARCHIVES)) {
+      return files.sorted().toList();
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("archives")
+  @Tag("smoke")
+  void extractsEveryVersion(Path archive) throws Exception {
+    var store = FixtureStore.unpack(archive, temp.resolve("store"));
+    var versions = store.readContents().versions();
+    assertExtracted(store, store.origins(), versions, "all");
+
+    // That leaves exactly k shards of each striped object.
+    var encrypted =
+        store.origins().stream()
+            .filter(origin -> origin.getFileName().toString().startsWith("encrypted"))
+            .toList();
+    var spread = versions.stream().filter(version -> version.bucket().equals("spread")).toList();
+    assertExtracted(store, encrypted, spread, "encrypted", "--bucket", "spread");
+  }
+
+  private void assertExtracted(
+      FixtureStore store,
+      List<Path> origins,
+      List<StoredVersion> expected,
+      String target,
+      String... selection)
+      throws IOException {
+    var customerKey = Files.write(temp.resolve("customer.key"), FixtureStore.CUSTOMER_KEY);
+    var options = new ArrayList<>(List.of(selection));
+    options.addAll(
+        List.of(
+            "--versions",
+            "--key-file=" + store.clusterKey(),
+            "--customer-key-file=" + customerKey));
+    var run =
+        ExtractRun.of(origins, temp.resolve(target), Map.of(), options.toArray(String[]::new))
+            .expectExit(0);
+    var found = new ArrayList<StoredVersion>();
+    for (var entry : run.manifest()) {
+      if (!entry.deleteMarker()) {
+        var version =
+            new StoredVersion(entry.bucket(), entry.key(), entry.version(), (int) entry.size());
+        assertContent(version, Files.readAllBytes(run.file(entry)));
+        assertThat(entry.uncertain()).as("%s is missing from the journal", version).isFalse();
+        found.add(version);
+      }
+    }
+    assertThat(found).isNotEmpty().containsExactlyInAnyOrderElementsOf(expected);
+  }
+
+  @ParameterizedTest
+  @MethodSource("archives")
+  void recoversEveryVersionUserAndSetting(Path archive) throws Exception {
+    var store = FixtureStore.unpack(archive, temp.resolve("store"));
+    var contents = store.readContents();
+    var toml = new StringBuilder();
+    for (var origin : store.origins()) {
+      toml.append("[[origins]]\nid = '%s'\npath = '%s'\n".formatted(origin.getFileName(), origin));
+    }
+    var config = Files.writeString(temp.resolve("kintsugi.toml"), toml).toString();
+    var data = temp.resolve("data");
+    var recovery =
+        RunningNode.recover(data, List.of("--key-file=" + store.clusterKey(), "--config", config));
+    assertThat(recovery.exitCode()).as("%s", recovery.lines()).isZero();
+
+    try (var node = RunningNode.start(data, "--config", config);
+        var client = new NodeS3Client(node.s3Url())) {
+      for (var version : contents.versions()) {
+        assertContent(version, read(client, version));
+      }
+      assertThat(FixtureStore.takeInventory(node)).containsAllEntriesOf(contents.inventory());
+      assertPolicyDecides(node, contents);
+      assertThat(node.rest().deepScanIssues()).isEmpty();
+      FixtureStore.cli(node, "backup restore " + store.backup());
+    }
+  }
+
+  private static void assertPolicyDecides(RunningNode node, Contents contents) {
+    var key = AwsBasicCredentials.create(contents.accessKey(), contents.secretKey());
+    try (var user = new NodeS3Client(node.s3Url(), StaticCredentialsProvider.create(key))) {
+      assertThat(user.get("large", "segments")).isNotEmpty();
+      assertThatThrownBy(() -> user.get("versions", "document"))
+          .isInstanceOfSatisfying(
+              S3Exception.class,
+              e -> assertThat(e.awsErrorDetails().errorCode()).isEqualTo("AccessDenied"));
+    }
+  }
+
+  private static byte[] read(NodeS3Client client, StoredVersion version) {
+    return client
+        .client()
+        .getObjectAsBytes(b ->
+            b.bucket(version.bucket())
+                .key(version.key())
+                .versionId(version.id())
+                .overrideConfiguration(FixtureStore.headersFor(version.key())))
+        .asByteArray();
+  }
+
+  private static void assertContent(StoredVersion version, byte[] actual) {
+    assertThat(Arrays.mismatch(actual, version.content()))
+        .as("first wrong byte of %s", version)
+        .isEqualTo(-1);
+  }
+}
