@@ -31,9 +31,9 @@ class RollingUpgradeScenario {
   private static final String BUCKET = ExpectedVersions.BUCKET;
   private static final List<Integer> SIZES = List.of(1_000, 900_000);
 
-  /// Each of these collects its answer from several nodes, or from the holder of a lease.
+  /// These collect their answer from several nodes, the holder of a lease or a migrated table.
   private static final List<String> REPORTS =
-      List.of("status", "nodes", "origins", "tasks", "alerts", "metrics workers", "durability");
+      List.of("status", "nodes", "origins", "tasks", "alerts", "metrics workers", "durability", "users policies list");
 
   @TempDir Path root;
   private final NodeBuild previous = NodeBuild.findPrevious();

@@ -67,7 +67,7 @@ final class IdentityRepository {
                AS users,
              ARRAY(SELECT g.name FROM identity_group g WHERE p.name = ANY (policies) ORDER BY 1)
                AS groups
-        FROM (SELECT * FROM identity_policy UNION ALL SELECT unnest($2::text[]), NULL) p
+        FROM (SELECT name, document FROM identity_policy UNION ALL SELECT unnest($2::text[]), NULL) p
        WHERE $1::text IS NULL OR name = $1 ORDER BY name
       """;
 

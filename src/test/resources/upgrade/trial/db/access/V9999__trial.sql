@@ -1,2 +1,3 @@
--- The trial migration's change to a journaled table.
+-- The trial migration's changes to journaled tables.
 ALTER TABLE credential ADD trial_count integer NOT NULL DEFAULT 7;
+ALTER TABLE identity_policy ADD trial_note text;
