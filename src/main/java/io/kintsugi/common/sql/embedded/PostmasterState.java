@@ -39,7 +39,7 @@ sealed interface PostmasterState {
 
   /// Process attributes from `/proc`; unreadable attributes are null.
   record ProcessInfo(
-      boolean exists, char state, @Nullable String executable, @Nullable Path workDir) {}
+      boolean exists, char state, @Nullable String name, @Nullable Path workDir) {}
 
   /// Whether a process is the server of a given directory.
   enum Ownership {
@@ -100,20 +100,20 @@ sealed interface PostmasterState {
     }
   }
 
-  /// Returns NOT_OURS only on evidence: the process has exited, or has another executable or
-  /// working directory.
+  /// Returns NOT_OURS only on evidence: the process has exited, or has another name or working
+  /// directory. Its executable says nothing, because under QEMU or Rosetta that is the emulator.
   static Ownership classify(ProcessInfo processInfo, Path directory) {
     if (!processInfo.exists() || processInfo.state() == 'Z' || processInfo.state() == 'X') {
       return Ownership.NOT_OURS;
     }
-    var executable = processInfo.executable();
+    var name = processInfo.name();
     var workDir = processInfo.workDir();
-    var otherExecutable = executable != null && !executable.endsWith("/bin/postgres");
+    var otherName = name != null && !name.equals("postgres");
     var otherDirectory = workDir != null && !workDir.equals(directory);
-    if (otherExecutable || otherDirectory) {
+    if (otherName || otherDirectory) {
       return Ownership.NOT_OURS;
     }
-    return executable == null || workDir == null ? Ownership.UNKNOWN : Ownership.OURS;
+    return name == null || workDir == null ? Ownership.UNKNOWN : Ownership.OURS;
   }
 
   /// Replaces the stale pid with an unused one. The file is kept because PostgreSQL uses line 7 to
@@ -132,11 +132,12 @@ sealed interface PostmasterState {
 
   private static ProcessInfo readProcessInfo(long pid) throws IOException {
     var process = Path.of("/proc", Long.toString(pid));
-    char state;
     try {
       var stat = Files.readString(process.resolve("stat"), ISO_8859_1);
       // The command name in parentheses may contain spaces and parentheses.
-      state = stat.charAt(stat.lastIndexOf(')') + 2);
+      var nameEnd = stat.lastIndexOf(')');
+      var name = stat.substring(stat.indexOf('(') + 1, nameEnd);
+      return new ProcessInfo(true, stat.charAt(nameEnd + 2), name, readSymlink(process.resolve("cwd")));
     } catch (IOException failure) {
       if (Files.exists(process)) {
         return new ProcessInfo(true, '?', null, null);
@@ -146,12 +147,6 @@ sealed interface PostmasterState {
       }
       return new ProcessInfo(false, 'X', null, null);
     }
-    var executable = readSymlink(process.resolve("exe"));
-    return new ProcessInfo(
-        true,
-        state,
-        executable == null ? null : executable.toString(),
-        readSymlink(process.resolve("cwd")));
   }
 
   /// Reads a symlink in `/proc`, without the suffix that marks a deleted target.

@@ -26,10 +26,10 @@ class PostmasterStateTest {
 
   @Test
   void matchesOnlyPostgresInSameDirectory() {
-    assertThat(classify('S', "/srv/postgres/17/bin/postgres", OWN_DIR)).isEqualTo(Ownership.OURS);
-    assertThat(classify('S', "/srv/postgres/17/bin/postgres", OTHER_DIR))
+    assertThat(classify('S', "postgres", OWN_DIR)).isEqualTo(Ownership.OURS);
+    assertThat(classify('S', "postgres", OTHER_DIR))
         .isEqualTo(Ownership.NOT_OURS);
-    assertThat(classify('S', "/usr/bin/sleep", OWN_DIR)).isEqualTo(Ownership.NOT_OURS);
+    assertThat(classify('S', "sleep", OWN_DIR)).isEqualTo(Ownership.NOT_OURS);
   }
 
   @Test
@@ -51,13 +51,13 @@ class PostmasterStateTest {
   @Test
   void oneMismatchingAttributeRulesOutProcess() {
     assertThat(classify('S', null, OTHER_DIR)).isEqualTo(Ownership.NOT_OURS);
-    assertThat(classify('S', "/usr/bin/sleep", null)).isEqualTo(Ownership.NOT_OURS);
+    assertThat(classify('S', "sleep", null)).isEqualTo(Ownership.NOT_OURS);
   }
 
   @Test
   void unreadableAttributesYieldUnknown() {
     assertThat(classify('S', null, null)).isEqualTo(Ownership.UNKNOWN);
-    assertThat(classify('S', "/srv/postgres/17/bin/postgres", null)).isEqualTo(Ownership.UNKNOWN);
+    assertThat(classify('S', "postgres", null)).isEqualTo(Ownership.UNKNOWN);
     assertThat(classify('S', null, OWN_DIR)).isEqualTo(Ownership.UNKNOWN);
   }
 
@@ -82,6 +82,26 @@ class PostmasterStateTest {
       assertThat(PostmasterState.inspect(directory)).isInstanceOf(PostmasterState.Stale.class);
     } finally {
       parent.destroyForcibly();
+    }
+  }
+
+  /// As under an emulator, the process has the name of the link but the executable of its target.
+  @Test
+  void recognizesServerWhoseExecutableIsAnotherProgram() throws IOException {
+    var emulated = Files.createSymbolicLink(directory.resolve("postgres"), Path.of("/bin/sh"));
+    assertThat(inspectRunning(emulated, directory)).isInstanceOf(PostmasterState.Live.class);
+    assertThat(inspectRunning(emulated, Path.of("/"))).isInstanceOf(PostmasterState.Stale.class);
+    assertThat(inspectRunning(Path.of("/bin/sh"), directory)).isInstanceOf(PostmasterState.Stale.class);
+  }
+
+  private PostmasterState inspectRunning(Path shell, Path workDir) throws IOException {
+    var process = new ProcessBuilder(shell.toString()).directory(workDir.toFile()).start();
+    try {
+      awaitStat(process.pid(), "(" + shell.getFileName() + ") ");
+      write(process.pid() + "\n/x\n1\n5432\n\n127.0.0.1\n 12 34\nready   \n");
+      return PostmasterState.inspect(directory);
+    } finally {
+      process.destroyForcibly();
     }
   }
 
@@ -115,7 +135,7 @@ class PostmasterStateTest {
     Files.writeString(directory.resolve(PostmasterState.PID_FILE), text);
   }
 
-  private static Ownership classify(char state, @Nullable String program, @Nullable Path workDir) {
-    return PostmasterState.classify(new ProcessInfo(true, state, program, workDir), OWN_DIR);
+  private static Ownership classify(char state, @Nullable String name, @Nullable Path workDir) {
+    return PostmasterState.classify(new ProcessInfo(true, state, name, workDir), OWN_DIR);
   }
 }
