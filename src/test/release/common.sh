@@ -22,7 +22,7 @@ step() {
 
 # Usage: await WHAT COMMAND...
 await() {
-  local deadline=$((SECONDS + 300))
+  local deadline=$((SECONDS + ${await_seconds:-300}))
   until "${@:2}" >"$scratch/await.log" 2>&1; do
     [ $SECONDS -lt $deadline ] || fail "timed out waiting for $1: $(tail -n 5 "$scratch/await.log")"
     sleep 1

@@ -38,8 +38,7 @@ sealed interface PostmasterState {
   }
 
   /// Process attributes from `/proc`; unreadable attributes are null.
-  record ProcessInfo(
-      boolean exists, char state, @Nullable String name, @Nullable Path workDir) {}
+  record ProcessInfo(boolean exists, char state, @Nullable String name, @Nullable Path workDir) {}
 
   /// Whether a process is the server of a given directory.
   enum Ownership {
@@ -137,7 +136,8 @@ sealed interface PostmasterState {
       // The command name in parentheses may contain spaces and parentheses.
       var nameEnd = stat.lastIndexOf(')');
       var name = stat.substring(stat.indexOf('(') + 1, nameEnd);
-      return new ProcessInfo(true, stat.charAt(nameEnd + 2), name, readSymlink(process.resolve("cwd")));
+      return new ProcessInfo(
+          true, stat.charAt(nameEnd + 2), name, readSymlink(process.resolve("cwd")));
     } catch (IOException failure) {
       if (Files.exists(process)) {
         return new ProcessInfo(true, '?', null, null);

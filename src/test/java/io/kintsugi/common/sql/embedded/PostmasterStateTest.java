@@ -27,8 +27,7 @@ class PostmasterStateTest {
   @Test
   void matchesOnlyPostgresInSameDirectory() {
     assertThat(classify('S', "postgres", OWN_DIR)).isEqualTo(Ownership.OURS);
-    assertThat(classify('S', "postgres", OTHER_DIR))
-        .isEqualTo(Ownership.NOT_OURS);
+    assertThat(classify('S', "postgres", OTHER_DIR)).isEqualTo(Ownership.NOT_OURS);
     assertThat(classify('S', "sleep", OWN_DIR)).isEqualTo(Ownership.NOT_OURS);
   }
 
@@ -91,7 +90,8 @@ class PostmasterStateTest {
     var emulated = Files.createSymbolicLink(directory.resolve("postgres"), Path.of("/bin/sh"));
     assertThat(inspectRunning(emulated, directory)).isInstanceOf(PostmasterState.Live.class);
     assertThat(inspectRunning(emulated, Path.of("/"))).isInstanceOf(PostmasterState.Stale.class);
-    assertThat(inspectRunning(Path.of("/bin/sh"), directory)).isInstanceOf(PostmasterState.Stale.class);
+    assertThat(inspectRunning(Path.of("/bin/sh"), directory))
+        .isInstanceOf(PostmasterState.Stale.class);
   }
 
   private PostmasterState inspectRunning(Path shell, Path workDir) throws IOException {
