@@ -73,13 +73,10 @@ spec:
             - {name: KINTSUGI_S3_SECRET_KEY_FILE, value: /etc/kintsugi/settings/s3.secret}
             - {name: KINTSUGI_TLS_CERT, value: /etc/kintsugi/tls/tls.crt}
             - {name: KINTSUGI_TLS_KEY, value: /etc/kintsugi/tls/tls.key}
-            - {name: KINTSUGI_HEAP, value: {{ .Values.heap | quote }}}
-            {{- with .Values.trustedProxies }}
-            - {name: KINTSUGI_TRUSTED_PROXIES, value: {{ join "," . | quote }}}
-            {{- end }}
-            # Gives the Service time to remove the pod before its ports close.
-            - {name: KINTSUGI_SHUTDOWN_DELAY, value: 10s}
-            {{- range $name, $value := .Values.env }}
+            {{- /* The delay gives the Service time to remove the pod before its ports close. */}}
+            {{- $defaults := dict "KINTSUGI_SHUTDOWN_DELAY" "10s" "KINTSUGI_HEAP" .Values.heap
+                  "KINTSUGI_TRUSTED_PROXIES" (join "," .Values.trustedProxies) }}
+            {{- range $name, $value := mergeOverwrite $defaults .Values.env }}
             - {name: {{ $name }}, value: {{ $value | quote }}}
             {{- end }}
           ports:
