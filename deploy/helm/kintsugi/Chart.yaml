@@ -4,4 +4,4 @@ description: Self-healing S3-compatible object storage
 type: application
 version: 1.0.0-rc.2-SNAPSHOT
 appVersion: 1.0.0-rc.2-SNAPSHOT
-kubeVersion: ">=1.25.0-0"
+kubeVersion: ">=1.27.0-0"

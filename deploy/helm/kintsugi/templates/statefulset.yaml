@@ -48,6 +48,8 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args:
             - serve
+            # Loads a renewed certificate.
+            - --watch
             {{- range $disks }}
             - disk-{{ . }}=/mnt/disk-{{ . }}
             {{- end }}
