@@ -26,6 +26,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+          fetch-depth: 0 # The upgrade tests build an earlier revision.
       - uses: ./.github/actions/setup
       - run: bin/verify --install
       - run: ${{ matrix.command }} --part ${{ matrix.part }}/6

@@ -1,4 +1,4 @@
-# Builds and tests the release files. For a tag, it also attaches them to a draft release.
+# Builds and tests the release files. For a tag, it then publishes them; see CONTRIBUTING.md.
 name: Release
 
 on:
@@ -10,11 +10,27 @@ permissions:
   contents: read
 
 jobs:
+  # Refuses a tag before hours are spent on it. bin/publish repeats these checks.
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - if: github.ref_type == 'tag'
+        run: bin/publish --check "$GITHUB_REF_NAME"
+
   verify:
+    needs: check
     uses: ./.github/workflows/ci.yml
 
   build:
-    runs-on: ubuntu-24.04
+    needs: check
+    strategy:
+      matrix:
+        arch: [amd64, arm64]
+    runs-on: ${{ matrix.arch == 'arm64' && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
     timeout-minutes: 90
     container:
       image: buildpack-deps:bookworm-scm
@@ -26,47 +42,69 @@ jobs:
       - uses: ./.github/actions/setup
       - run: apt-get -q install -y --no-install-recommends dpkg-dev jq unzip xz-utils zip
       - run: bin/release
-      - name: Compare the version with the tag
-        if: github.ref_type == 'tag'
-        run: ls "target/release/kintsugi_${GITHUB_REF_NAME#v}_amd64.deb"
-      - run: bin/verify --install
-      - run: src/test/release/runtime
+      # Both runtimes have the same modules.
+      - if: matrix.arch == 'amd64'
+        run: bin/verify --install && src/test/release/runtime
       - uses: actions/upload-artifact@v7
         with:
-          name: release
+          name: built-${{ matrix.arch }}
           path: target/release
           compression-level: 0
+          overwrite: true
 
   install:
     needs: build
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    strategy:
+      matrix:
+        arch: [amd64, arm64]
+    runs-on: ${{ matrix.arch == 'arm64' && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - uses: actions/download-artifact@v8
         with:
-          name: release
+          name: built-${{ matrix.arch }}
           path: target/release
       - run: |
           sudo apt-get -q update
           sudo apt-get -q install -y buildah debian-archive-keyring debootstrap systemd-container
+      - run: sudo bin/release-image
       - run: sudo src/test/release/package
-      - run: sudo src/test/release/image
+      - run: sudo src/test/release/image target/release/kintsugi-*-image.tar
       - run: sudo src/test/release/cluster
+      - uses: actions/upload-artifact@v7
+        with:
+          name: ${{ matrix.arch }}
+          path: target/release
+          compression-level: 1
+          overwrite: true
 
   publish:
     if: github.ref_type == 'tag'
     needs: [verify, install]
     runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    # Two releases must not decide at the same time which of them is the latest.
+    concurrency: publish
     permissions:
       contents: write
+      packages: write
     steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
       - uses: actions/download-artifact@v8
         with:
-          name: release
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." ./*
+          pattern: "{amd64,arm64}"
+          path: target/publish
+      - uses: azure/setup-helm@v4
+      - run: |
+          sudo apt-get -q update
+          sudo apt-get -q install -y buildah skopeo
+      - run: bin/publish "$GITHUB_REF_NAME" target/publish
         env:
-          GH_REPO: ${{ github.repository }}
           GH_TOKEN: ${{ github.token }}
+          REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}

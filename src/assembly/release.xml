@@ -19,6 +19,7 @@
         <include>bin/*.options</include>
         <include>verticles.json</include>
         <include>LICENSE</include>
+        <include>publisher.conf</include>
         <include>*.md</include>
         <include>docs/**</include>
         <include>deploy/**</include>
