@@ -40,7 +40,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: apt-get -q install -y --no-install-recommends dpkg-dev jq unzip xz-utils zip
+      - run: apt-get -q install -y --no-install-recommends dpkg-dev jq unzip zip
       - run: bin/release
       # Both runtimes have the same modules.
       - if: matrix.arch == 'amd64'
