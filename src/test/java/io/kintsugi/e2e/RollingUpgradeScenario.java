@@ -33,7 +33,15 @@ class RollingUpgradeScenario {
 
   /// These collect their answer from several nodes, the holder of a lease or a migrated table.
   private static final List<String> REPORTS =
-      List.of("status", "nodes", "origins", "tasks", "alerts", "metrics workers", "durability", "users policies list");
+      List.of(
+          "status",
+          "nodes",
+          "origins",
+          "tasks",
+          "alerts",
+          "metrics workers",
+          "durability",
+          "users policies list");
 
   @TempDir Path root;
   private final NodeBuild previous = NodeBuild.findPrevious();
