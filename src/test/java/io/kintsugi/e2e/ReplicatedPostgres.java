@@ -18,14 +18,12 @@ import java.util.stream.Stream;
 /// A PostgreSQL primary with a synchronous standby.
 final class ReplicatedPostgres implements AutoCloseable {
   private final Path primaryData;
-  private final Path standbyData;
   private final EmbeddedPgServer primary;
   private final EmbeddedPgServer standby;
   private List<ProcessHandle> frozen = List.of();
 
   ReplicatedPostgres(Path primaryData, Path standbyData) throws Exception {
     this.primaryData = primaryData;
-    this.standbyData = standbyData;
     TestPostgres.installTemplate(primaryData);
     TestPostgres.installTemplate(standbyData);
     primary = EmbeddedPgServer.start(primaryData);

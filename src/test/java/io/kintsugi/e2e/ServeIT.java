@@ -58,7 +58,8 @@ class ServeIT {
     directory = temporary;
     release = new ReleaseInstallation(directory);
     writeConfig("");
-    server = serve(Map.of());
+    // PostgreSQL refuses a connection from a time zone that only the JVM knows.
+    server = serve(Map.of("TZ", "PST"));
     trustedCertificate = directory.resolve("data/tls/cert.pem");
     token = server.printed("KINTSUGI_TOKEN");
     adminKey =

@@ -28,6 +28,14 @@ class PgLogDiagnosisTest {
   }
 
   @Test
+  void missingTimeZoneDatabaseNamesItsPackage() {
+    var log = PREFIX + "22023 FATAL:  invalid value for parameter \"log_timezone\": \"UTC\"";
+    assertThat(PgLogDiagnosis.findHostCondition(log))
+        .isNotNull()
+        .satisfies(condition -> assertThat(condition.remedy()).contains("tzdata"));
+  }
+
+  @Test
   void objectKeyCannotForgeDamage() {
     var damage = PREFIX + "XX001 ERROR:  invalid page in block 0";
     assertThat(PgLogDiagnosis.findDamage(damage)).isEqualTo("invalid page in block 0");
