@@ -18,8 +18,7 @@ import java.util.regex.Pattern;
 /// Unpacks the release archive and runs its `bin/kintsugi` as an unprivileged user.
 final class ReleaseInstallation {
   private static final Duration TIMEOUT = Duration.ofMinutes(3);
-  private static final List<String> AS_NOBODY =
-      List.of("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups");
+  private static final int NOBODY = 65_534;
 
   /// A `kintsugi serve` process, with its standard output and its log in separate files.
   record Server(Process process, Path outputFile, Path logFile) {
@@ -54,9 +53,15 @@ final class ReleaseInstallation {
 
   private final Path directory;
   private final Path launcher;
+  private final int uid;
+
+  ReleaseInstallation(Path directory) throws Exception {
+    this(directory, NOBODY);
+  }
 
   /// The installation path contains a space, and is not writable by the user that runs the node.
-  ReleaseInstallation(Path directory) throws Exception {
+  ReleaseInstallation(Path directory, int uid) throws Exception {
+    this.uid = uid;
     this.directory = directory;
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxrwxrwx"));
     var home = Files.createDirectory(directory.resolve("program files"));
@@ -75,11 +80,13 @@ final class ReleaseInstallation {
     }
   }
 
-  private static List<String> command(String program, String... args) {
+  private List<String> command(String program, String... args) {
     // A node cannot handle SIGHUP if it inherits it as ignored, as when the tests run under nohup.
     var command = new ArrayList<>(List.of("env", "--default-signal=HUP"));
     if ("root".equals(System.getProperty("user.name"))) {
-      command.addAll(AS_NOBODY);
+      command.addAll(List.of("setpriv", "--reuid=" + uid, "--regid=" + uid, "--clear-groups"));
+    } else if (uid != NOBODY) {
+      command.addAll(List.of("unshare", "--map-user=" + uid, "--map-group=" + uid));
     }
     command.add(program);
     command.addAll(List.of(args));

@@ -1,6 +1,8 @@
 package io.kintsugi.common.sql.embedded;
 
+import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,6 +17,9 @@ record PgTools(PgBinaries binaries, Path workDir, PgOsAccount account) {
   private static final int START_WAIT_SECONDS = 50;
   private static final int SLACK_SECONDS = 20;
 
+  /// What the JVM reports for a user id that has no name.
+  private static final String UNKNOWN_USER_NAME = "?";
+
   enum ShutdownMode {
     /// Aborts sessions and writes a checkpoint.
     FAST,
@@ -28,8 +33,8 @@ record PgTools(PgBinaries binaries, Path workDir, PgOsAccount account) {
   }
 
   ProcessRunner.Result init(Path directory, Path passwordFile, String user) throws IOException {
-    return run(
-        INIT_TIMEOUT_SECONDS,
+    return runWithUserName(
+        Path.of("/dev/null"),
         "initdb",
         "-D",
         directory.toString(),
@@ -78,22 +83,42 @@ record PgTools(PgBinaries binaries, Path workDir, PgOsAccount account) {
   /// Runs the statements in `script` in single-user mode, which needs no password. They are not
   /// logged.
   ProcessRunner.Result runStandalone(Path directory, Path script) throws IOException {
-    var command =
-        command(
-            "postgres",
-            "--single",
-            "-D",
-            directory.toString(),
-            "-c",
-            "exit_on_error=on",
-            "-c",
-            "log_min_error_statement=panic",
-            "-c",
-            "log_statement=none",
-            "-c",
-            "log_min_duration_statement=-1",
-            "postgres");
-    return ProcessRunner.run(command, binaries, workDir, script, INIT_TIMEOUT_SECONDS);
+    return runWithUserName(
+        script,
+        "postgres",
+        "--single",
+        "-D",
+        directory.toString(),
+        "-c",
+        "exit_on_error=on",
+        "-c",
+        "log_min_error_statement=panic",
+        "-c",
+        "log_statement=none",
+        "-c",
+        "log_min_duration_statement=-1",
+        "postgres");
+  }
+
+  /// Runs a program that refuses a user id without a name, such as that of `docker run --user`. For
+  /// such an id, nss_wrapper supplies a name.
+  private ProcessRunner.Result runWithUserName(Path input, String program, String... arguments)
+      throws IOException {
+    var command = new ArrayList<String>();
+    var users = Files.createTempFile(workDir, PgHome.TEMP_PREFIX, ".passwd");
+    try {
+      if (UNKNOWN_USER_NAME.equals(System.getProperty("user.name"))) {
+        Files.writeString(
+            users, "kintsugi:x:" + OwnerOnlyFiles.ownerUid(users) + ":0::/:/bin/sh\n");
+        command.addAll(List.of("env", "LD_PRELOAD=libnss_wrapper.so"));
+        command.add("NSS_WRAPPER_PASSWD=" + users.toAbsolutePath());
+        command.add("NSS_WRAPPER_GROUP=/dev/null");
+      }
+      command.addAll(command(program, arguments));
+      return ProcessRunner.run(command, binaries, workDir, input, INIT_TIMEOUT_SECONDS);
+    } finally {
+      Files.deleteIfExists(users);
+    }
   }
 
   ProcessRunner.Result run(int timeoutSeconds, String program, String... arguments)
