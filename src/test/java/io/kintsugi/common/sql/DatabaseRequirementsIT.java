@@ -92,10 +92,11 @@ class DatabaseRequirementsIT {
 
   @Test
   void wrongEncodingAndForeignTablesAreRefused() throws Exception {
-    execute(admin, "CREATE DATABASE " + name + " TEMPLATE template0 ENCODING 'LATIN1' LOCALE 'C'");
+    execute(
+        admin, "CREATE DATABASE " + name + " TEMPLATE template0 ENCODING 'SQL_ASCII' LOCALE 'C'");
     execute(admin.withDatabase(name), "CREATE TABLE invoice ()");
     assertThatThrownBy(() -> DatabaseRequirements.enforce(admin.withDatabase(name)))
-        .hasMessageContainingAll("UNSUITABLE", "encoding LATIN1", "such as invoice");
+        .hasMessageContainingAll("UNSUITABLE", "encoding SQL_ASCII", "such as invoice");
   }
 
   @Test
