@@ -29,6 +29,7 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -56,9 +57,13 @@ class FixtureStoreRecorder {
   private FixtureStore store;
   private final List<StoredVersion> versions = new ArrayList<>();
 
+  @BeforeEach
+  void createStore() {
+    store = new FixtureStore(temp.resolve("store"));
+  }
+
   @Test
   void record() throws Exception {
-    store = new FixtureStore(temp.resolve("store"));
     try (var node = start(List.of(), JsonObject.of());
         var client = new NodeS3Client(node.s3Url())) {
       cli(node, "buckets add large --layout 1+1");
@@ -242,7 +247,7 @@ class FixtureStoreRecorder {
   private List<Path> listJournalFiles() throws IOException {
     try (var files = Files.walk(store.root())) {
       return files
-          .filter(file -> file.getParent().endsWith(JournalFileName.DIRECTORY))
+          .filter(file -> file.endsWith(JournalFileName.DIRECTORY + "/" + file.getFileName()))
           .filter(file -> JournalFileName.parse(file.getFileName().toString()).isPresent())
           .toList();
     }
