@@ -686,6 +686,13 @@ class KintsugiCliTest {
   }
 
   @Test
+  void gcSuggestsReleasingOrphansOnlyIfThereAreSome() throws Exception {
+    var view = "{\"origins\":[{\"id\":\"disk1\",\"unreferenced\":%d}]}";
+    assertThat(runWithData(view.formatted(0), "gc").out()).doesNotContain("--release-orphans");
+    assertThat(runWithData(view.formatted(3), "gc").out()).contains("--release-orphans");
+  }
+
+  @Test
   void tasksTellsAnUnknownTaskFromOneThatCannotBeCancelled() throws Exception {
     var tasks = "{\"tasks\":[{\"id\":\"gc\"}]}";
     var unknown = runWithData(tasks, "tasks", "cancel", "nope");

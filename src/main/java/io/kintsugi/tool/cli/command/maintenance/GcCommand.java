@@ -58,10 +58,16 @@ public final class GcCommand extends Subcommand implements Callable<Integer> {
                   UnitFormat.count(data.path("dead_segments").asLong(), "deleted segment"),
                   DurationFormat.format(data.path("grace_ms").asLong()));
           table(data.path("origins")).print(out(), "");
-          println(
-              "Orphans are left by crashes. `kintsugi scan start --mode Quick` finds them, and"
-                  + " `kintsugi gc run --release-orphans` frees them.");
+          println("Orphans are left by crashes. `kintsugi scan start --mode Quick` finds them.");
+          if (data.path("origins").valueStream().anyMatch(GcCommand::hasOrphans)) {
+            println(
+                "They are deleted after two days, or now with `kintsugi gc run --release-orphans`.");
+          }
         });
+  }
+
+  private static boolean hasOrphans(JsonNode origin) {
+    return origin.path("unreferenced").asLong() > 0;
   }
 
   private static TextTable table(Iterable<JsonNode> origins) {
