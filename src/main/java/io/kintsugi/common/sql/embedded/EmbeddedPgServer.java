@@ -7,6 +7,7 @@ import io.kintsugi.common.sql.DatabaseSetupException.Code;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.util.List;
@@ -132,12 +133,17 @@ public final class EmbeddedPgServer {
           DatabaseIntegrityCheck.findDamage(address, DatabaseIntegrityCheck.Depth.PAGES, false));
     } catch (SQLException failure) {
       // The check uses nothing but the system catalogs.
-      if (String.valueOf(failure.getSQLState()).matches(DAMAGE_AT_LOGIN)) {
+      if (isDamageAtLogin(failure)) {
         recordDamage(failure.getMessage());
       } else {
         LOG.warn("Cannot check the database for damage error={}", failure.toString());
       }
     }
+  }
+
+  private static boolean isDamageAtLogin(SQLException failure) {
+    return String.valueOf(failure.getSQLState()).matches(DAMAGE_AT_LOGIN)
+        && PgLogDiagnosis.findHostCondition(failure.toString()) == null;
   }
 
   /// Returns the first damage that was found in the database, or null.
@@ -235,7 +241,12 @@ public final class EmbeddedPgServer {
   }
 
   private synchronized void stopCluster() throws IOException {
-    cluster.stop();
+    if (Files.exists(config.binaries().program("pg_ctl"))) {
+      cluster.stop();
+    } else {
+      // The installation was moved or removed while the node ran.
+      new PgDirectoryArchiver(config.dataDir()).stopServer();
+    }
     cluster.seal();
     LOG.info("PostgreSQL stopped address={}", address);
   }
@@ -301,16 +312,13 @@ public final class EmbeddedPgServer {
       violations = checkSettings(cluster, address, directory);
     } catch (SQLException failure) {
       cluster.stop();
-      var damage =
-          String.valueOf(failure.getSQLState()).matches(DAMAGE_AT_LOGIN)
-              ? failure.getMessage()
-              : log.poll(System.nanoTime());
+      var damage = isDamageAtLogin(failure) ? failure.getMessage() : log.poll(System.nanoTime());
       throw damage != null
           ? PgCluster.damaged(damage)
           : new DatabaseSetupException(
               Code.START_FAILED,
               "Cannot query PostgreSQL: " + failure.getMessage(),
-              home.readLogTail(0),
+              PgLogDiagnosis.appendRemedy(home.readLogTail(0), failure.toString()),
               failure);
     } catch (IOException | RuntimeException failure) {
       cluster.stop();
@@ -331,6 +339,7 @@ public final class EmbeddedPgServer {
       throws IOException, SQLException {
     createDatabase(address);
     try (var connection = address.connect()) {
+      PgSettings.loadModules(connection);
       return PgSettings.findViolations(connection, directory, cluster.binaries());
     }
   }

@@ -18,6 +18,13 @@ public record PgBinaries(Path directory, String version) {
   }
 
   static PgBinaries read(Path directory) {
+    // The path passes through a shell, in double quotes, and is part of LD_LIBRARY_PATH.
+    if (directory.toString().matches("(?s).*[\"$`\\\\:;\\n\\r].*")) {
+      throw new DatabaseSetupException(
+          DatabaseSetupException.Code.UNSUPPORTED_PLATFORM,
+          "The embedded PostgreSQL cannot run from " + directory,
+          "Move Kintsugi to a path without double quotes, '$', '`', ':', ';' and backslashes.");
+    }
     try {
       return new PgBinaries(directory, Files.readString(directory.resolve("VERSION")).strip());
     } catch (IOException failure) {

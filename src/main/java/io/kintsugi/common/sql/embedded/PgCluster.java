@@ -267,7 +267,9 @@ final class PgCluster {
               + major
               + ", but the embedded version is "
               + tools.binaries().version(),
-          order < 0 ? "" : "Use the Kintsugi version that created it, or a newer one.");
+          order < 0
+              ? ""
+              : "Use a build with that PostgreSQL, or run `kintsugi recover` with a new data directory.");
     }
   }
 
@@ -306,13 +308,10 @@ final class PgCluster {
     if (damage != null) {
       return damaged(damage);
     }
-    var condition = PgLogDiagnosis.findHostCondition(logTail);
     return new DatabaseSetupException(
         Code.START_FAILED,
         "PostgreSQL did not start in " + home.databaseDir(),
-        condition == null
-            ? logTail
-            : logTail + "\n" + condition.remedy() + " The database was left as it is.");
+        PgLogDiagnosis.appendRemedy(logTail, logTail));
   }
 
   static DatabaseSetupException damaged(String damage) {

@@ -58,6 +58,11 @@ final class PgLogDiagnosis {
               "The host has no time zone database. Install tzdata.",
               false),
           new HostCondition(
+              Pattern.compile(
+                  "incomplete PostgreSQL installation|could not access file \"\\$libdir|could not load library"),
+              "Files of the embedded PostgreSQL are missing or damaged. Install Kintsugi again.",
+              false),
+          new HostCondition(
               Pattern.compile("Read-only file system"),
               "The file system is read-only. Check it and mount it writable.",
               false),
@@ -79,6 +84,14 @@ final class PgLogDiagnosis {
         .filter(condition -> condition.pattern().matcher(log).find())
         .findFirst()
         .orElse(null);
+  }
+
+  /// Returns `logTail`, followed by what to do if `error` names a condition of the host.
+  static String appendRemedy(String logTail, String error) {
+    var condition = findHostCondition(error);
+    return condition == null
+        ? logTail
+        : logTail + "\n" + condition.remedy() + " The database was left as it is.";
   }
 
   /// Returns the first message about a damaged or missing file.

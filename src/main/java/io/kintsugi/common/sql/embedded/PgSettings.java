@@ -67,8 +67,14 @@ final class PgSettings {
     var version = show(connection, "server_version").split(" ", 2)[0];
     compare("server_version", binaries.version(), version, violations);
     var reportedDir = Path.of(show(connection, "data_directory"));
-    var realDir = Files.exists(reportedDir) ? reportedDir.toRealPath() : reportedDir;
-    compare("data_directory", directory.toRealPath().toString(), realDir.toString(), violations);
+    compare("data_directory", resolve(directory), resolve(reportedDir), violations);
+    // A server loads modules from the installation that started it, which may be removed later.
+    var programs = queryString(connection, "SELECT setting FROM pg_config WHERE name = 'BINDIR'");
+    compare(
+        "program",
+        resolve(binaries.program("postgres")),
+        resolve(Path.of(programs, "postgres")),
+        violations);
     var collationQuery = "SELECT datcollate FROM pg_database WHERE datname = current_database()";
     compare("collation", "C", queryString(connection, collationQuery), violations);
     // Trust or cleartext authentication would expose the database to any local process.
@@ -80,6 +86,19 @@ final class PgSettings {
         queryString(connection, weakAuthQuery),
         violations);
     return violations;
+  }
+
+  /// Fails unless the server can load the modules that the schema and the integrity check use.
+  static void loadModules(Connection connection) throws SQLException {
+    try (var statement = connection.createStatement()) {
+      for (var module : List.of("plpgsql", "amcheck", "pageinspect")) {
+        statement.execute("LOAD '$libdir/" + module + "'");
+      }
+    }
+  }
+
+  private static String resolve(Path path) throws IOException {
+    return (Files.exists(path) ? path.toRealPath() : path).toString();
   }
 
   private static void compare(

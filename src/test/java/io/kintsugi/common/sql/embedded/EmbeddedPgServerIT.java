@@ -264,6 +264,69 @@ class EmbeddedPgServerIT {
   }
 
   @Test
+  void refusesInstallationPathThatShellWouldChange() {
+    for (var name : List.of("a$b", "a\"b", "a;b", "a:b", "a\\b", "a`b")) {
+      assertThatThrownBy(() -> PgBinaries.read(temp.resolve(name)))
+          .hasMessageContaining("Move Kintsugi");
+    }
+  }
+
+  @Test
+  void restartsServerOfAnotherInstallation() throws Exception {
+    var first = start(withCopiedInstallation());
+    write(first, "kept");
+    first.abandon();
+
+    var second = start();
+    assertThat(second.adopted()).isFalse();
+    assertThat(read(second)).containsExactly("kept");
+  }
+
+  @Test
+  void stopsServerWhoseInstallationWasMoved() throws Exception {
+    var first = start(withCopiedInstallation());
+    write(first, "kept");
+    Files.move(temp.resolve("installation"), temp.resolve("moved"));
+    first.checkIntegrity();
+    assertThat(first.damage()).isNull();
+    first.stop();
+
+    assertThat(PostmasterState.inspect(directory())).isInstanceOf(PostmasterState.Absent.class);
+    assertThat(read(start())).containsExactly("kept");
+  }
+
+  @Test
+  void tellsIncompleteInstallationFromDamage() throws Exception {
+    config = withCopiedInstallation();
+    var first = start();
+    write(first, "kept");
+    first.stop();
+    var modules = config.binaries().program("postgres").getParent().resolveSibling("lib");
+    var shared = temp.resolve("installation/share/postgresql/" + config.binaries().majorVersion());
+    var aside = temp.resolve("aside");
+
+    for (var file :
+        List.of(modules.resolve("amcheck.so"), modules.resolve("plpgsql.so"), modules, shared)) {
+      Files.move(file, aside);
+      assertFails(Code.START_FAILED).hasMessageContaining("Install Kintsugi again");
+      if (Files.isRegularFile(aside)) {
+        Files.createFile(file);
+        assertFails(Code.START_FAILED).hasMessageContaining("Install Kintsugi again");
+        Files.delete(file);
+      }
+      Files.move(aside, file);
+    }
+    assertThat(read(start())).containsExactly("kept");
+  }
+
+  private EmbeddedPgConfig withCopiedInstallation() throws Exception {
+    var copy = temp.resolve("installation");
+    var source = config.binaries().directory().toString();
+    assertThat(new ProcessBuilder("cp", "-a", source, copy.toString()).start().waitFor()).isZero();
+    return new EmbeddedPgConfig(config.dataDir(), PgBinaries.read(copy), true);
+  }
+
+  @Test
   void rejectsSecondStartInSameDirectory() throws Exception {
     var server = start();
     assertFails(Code.DATA_IN_USE).hasMessageContaining(config.dataDir().toString());
