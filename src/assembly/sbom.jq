@@ -14,7 +14,15 @@ def system_package:
   | {type: "library", "bom-ref": $purl, name: $name, version: $version, purl: $purl,
      description: "Part of the embedded database", licenses: [{license: {name: "see lib/postgresql/legal/\($name)"}}]};
 
+# The other libraries whose classes a jar contains. A line of $embedded has a jar, a group, a name and a version.
+def embedded_libraries:
+  . as $parent
+  | [$embedded | splits("\n") | split("\t") | select(.[0] == ($parent | jar) and .[2] != $parent.name)
+     | {type: "library", group: .[1], name: .[2], version: .[3], purl: "pkg:maven/\(.[1])/\(.[2])@\(.[3])"}]
+  | unique;
+
 .components |= map(select(jar | IN($shipped | splits("\n")))
+  | embedded_libraries as $libraries | if $libraries == [] then . else .components = $libraries end
   | if jar | IN($trimmed | splits(" ")) then del(.hashes) else . end)
 | .components += [
     ($packages | splits("\n") | system_package),
