@@ -118,6 +118,8 @@ class PublishScriptTest {
     "MAINTAINER_EMAIL, ann@example.com, is still a placeholder",
     "REPOSITORY_URL, https://github.com/OWNER/NAME, is still a placeholder",
     "REPOSITORY_URL, https://github.com/acme, in publisher.conf must be",
+    "REPOSITORY_URL, https://github.com/acme/kintsugi.git, in publisher.conf must end",
+    "REPOSITORY_URL, https://github.com/acme/NAME, in publisher.conf must end",
     "REGISTRY, kintsugi.invalid/acme, is still a placeholder",
     "REGISTRY, ghcr.io/Acme, in publisher.conf must be",
     "REGISTRY, acme/images, in publisher.conf must be"
