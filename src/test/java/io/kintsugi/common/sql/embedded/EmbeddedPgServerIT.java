@@ -301,8 +301,9 @@ class EmbeddedPgServerIT {
     var first = start();
     write(first, "kept");
     first.stop();
-    var modules = config.binaries().program("postgres").getParent().resolveSibling("lib");
-    var shared = temp.resolve("installation/share/postgresql/" + config.binaries().majorVersion());
+    var major = config.binaries().majorVersion();
+    var modules = config.binaries().libraries().resolve("postgresql", major, "lib");
+    var shared = temp.resolve("installation/share/postgresql/" + major);
     var aside = temp.resolve("aside");
 
     for (var file :
