@@ -88,6 +88,7 @@ class FullStopUpgradeScenario {
           "latency_p50_ms",
           "latency_p99_ms",
           "avg_latency_ms",
+          "traffic",
           "used");
 
   @TempDir Path root;
@@ -199,7 +200,10 @@ class FullStopUpgradeScenario {
             content_cache_gb = 0
             [log.levels]
             scan = "info"
-            """);
+            [origin_access]
+            credential_dirs = ["%s", "%s"]
+            """
+                .formatted(directory("ssh"), directory("credentials")));
     return List.of(
         "--origins", "3", "--config", config, "--verticles", "" + previous.installVerticles(root));
   }
@@ -290,8 +294,8 @@ class FullStopUpgradeScenario {
                 .formatted(
                     cloud.endpoint(),
                     ExternalS3Server.BUCKET,
-                    file("s3.access", ExternalS3Server.ACCESS_KEY),
-                    file("s3.secret", ExternalS3Server.SECRET_KEY)))) {
+                    file("credentials/s3.access", ExternalS3Server.ACCESS_KEY),
+                    file("credentials/s3.secret", ExternalS3Server.SECRET_KEY)))) {
       previousCli(node, "origins add " + definition);
     }
   }
