@@ -218,7 +218,6 @@ class FullStopUpgradeScenario {
             "expiry add old --bucket plain --prefix tmp/ --set expire_after=30d",
             "expiry set audit=500d",
             "policy scan --set bandwidth_limit_mbps=77",
-            "policy heal --set auto_heal_enabled=false",
             "users add ann --permission monitoring:read",
             "users add bob",
             "alerts rules add Busy --metric objects_total --above 1e15 --for 10m",
@@ -247,6 +246,9 @@ class FullStopUpgradeScenario {
               .isEqualTo(200));
       assertThat(rest.call("POST", "/api/v1/blocks", "{}").status()).isBetween(200, 201);
     }
+    // Shards reach the remote origins after the write, and only while automatic heals run.
+    retry(() -> assertThat(countQueuedHeals(node)).isZero());
+    previousCli(node, "policy heal --set auto_heal_enabled=false");
     previousCli(node, "trees verify album --watch");
     previousCli(node, "backup create " + root.resolve("old.backup"));
     var inventory = inventory(node);
