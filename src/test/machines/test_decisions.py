@@ -141,4 +141,35 @@ class SpaceTest(unittest.TestCase):
         self.assertEqual(machines_without_room(cluster), ["n1", "n3"])
 
 
+class EtcdLinkTest(unittest.TestCase):
+    def setUp(self):
+        self.port_open, self.connections = True, 0
+        self.links = EtcdLinkWatcher(self.connect)
+
+    def connect(self, url):
+        self.connections += 1
+        return self.port_open
+
+    def is_reached(self, active, losses):
+        metrics = (
+            'etcd_network_active_peers{Local="1",Remote="aff"} 1\n'  # A member that was removed.
+            f'etcd_network_active_peers{{Local="1",Remote="ff"}} {active}\n'
+            f'etcd_network_disconnected_peers_total{{Local="1",Remote="ff"}} {losses}\n'
+        )
+        return self.links.is_reached({"ID": "255", "peerURLs": ["https://n2:2480"]}, metrics)
+
+    def test_inactive_link_is_down_although_the_port_is_open(self):
+        self.assertEqual([self.is_reached(1, 0), self.is_reached(0, 1)], [True, False])
+
+    def test_link_that_is_counted_twice_is_up_and_tried_once(self):
+        self.assertEqual([self.is_reached(2, 0), self.is_reached(2, 0), self.connections], [True, True, 1])
+
+    def test_link_that_is_counted_twice_is_down_until_the_port_opens(self):
+        self.is_reached(2, 0)
+        self.port_open = False
+        self.assertEqual([self.is_reached(1, 1), self.is_reached(1, 1)], [False, False])
+        self.port_open = True
+        self.assertTrue(self.is_reached(2, 1))
+
+
 unittest.main()

@@ -189,15 +189,7 @@ final class MachineScenarios {
       case FILL_PRIMARY -> fillPrimary(primary);
       case FILL_ALL -> observeReturn("All database disks are full", this::fillAll, primary);
       case STOP_PROXY -> observeReturn("A proxy cannot start", () -> breakProxy(primary), primary);
-      case SEPARATE_STANDBYS -> {
-        var standbys = cluster.machinesExcept(primary);
-        standbys.getFirst().setReaches(standbys.getLast(), false);
-        cluster.awaitVerdict(primary, "no", "cannot connect to the database");
-        observeReturn(
-            "The standbys reach each other again",
-            () -> standbys.getFirst().setReaches(standbys.getLast(), true),
-            primary);
-      }
+      case SEPARATE_STANDBYS -> separateStandbys(primary);
       case MAINTENANCE -> maintain(primary);
       case LOSE_ALL_COPIES ->
           observeReturn("All copies of the database are lost", this::loseAllCopies, primary);
@@ -372,6 +364,32 @@ final class MachineScenarios {
         .hasMessageContaining("kintsugi-haproxy");
     machine.run("rm", "-r", override);
     cluster.runInstall(machine, "");
+  }
+
+  private void separateStandbys(TestMachine primary) throws Exception {
+    var standbys = cluster.machinesExcept(primary);
+    standbys.getFirst().setReaches(standbys.getLast(), false);
+    cluster.awaitVerdict(primary, "no", "cannot connect to the database");
+    for (var standby : standbys) {
+      cluster.awaitVerdict(primary, "no", "etcd member of " + standby.name() + " does not reach");
+    }
+    // A monitor that has just started must not take its links for granted.
+    for (var standby : standbys) {
+      standby.run("systemctl", "restart", "kintsugi-monitor");
+    }
+    var rest = cluster.rest(primary);
+    await()
+        .during(Duration.ofSeconds(15))
+        .atMost(Duration.ofMinutes(1))
+        .until(() -> {
+          var verdict = rest.get("/status/health").path("machine_loss");
+          assertThat(verdict.path("survives").asText()).as("%s", verdict).isNotEqualTo("yes");
+          return true;
+        });
+    observeReturn(
+        "The standbys reach each other again",
+        () -> standbys.getFirst().setReaches(standbys.getLast(), true),
+        primary);
   }
 
   private void maintain(TestMachine primary) throws Exception {

@@ -1,5 +1,5 @@
 """The monitor's decisions, without I/O. docs/design/cluster.md explains them."""
-import collections
+import collections, re
 
 MIB, GIB = 1 << 20, 1 << 30
 PRIMARY, STREAMING, COPYING, BEHIND = "primary", "streaming", "copying", "behind"
@@ -63,6 +63,29 @@ class ProgressTracker:
         elif not any(process.busy and process.pid in self.pids for process in processes):
             self.idle_checks += 1
         self.pids = {process.pid for process in processes}
+
+
+class EtcdLinkWatcher:
+    """Finds the members that the local member of etcd does not reach.
+
+    etcd's gauge of a link stays one too high if it has met the other member while replaying its log.
+    So whenever a link's metrics change, the port is tried too. Not more often, because etcd logs that.
+    """
+
+    def __init__(self, accepts_connection):
+        self.accepts_connection, self.confirmed = accepts_connection, {}
+
+    def is_reached(self, member, metrics):
+        """Takes an entry of etcd's member list, and the text of the local member's /metrics."""
+        def read(name):
+            found = re.search(r'^etcd_network_%s\{.*Remote="%x"} (.+)$' % (name, int(member["ID"])), metrics, re.MULTILINE)
+            return float(found[1]) if found else 0
+
+        active, losses = read("active_peers"), read("disconnected_peers_total")
+        unchanged = self.confirmed.pop(member["ID"], None) == (active, losses)
+        if active > 0 and (unchanged or self.accepts_connection(member["peerURLs"][0])):
+            self.confirmed[member["ID"]] = (active, losses)
+        return member["ID"] in self.confirmed
 
 
 class ReplayWatcher:

@@ -2,7 +2,7 @@
 
 It publishes a report in etcd, and writes the findings for all machines to a file that the node reads.
 """
-import contextlib, json, os, re, signal, ssl, subprocess, threading, time, urllib.parse
+import contextlib, json, os, signal, ssl, subprocess, threading, time, urllib.parse
 
 from decisions import *
 from services import *
@@ -211,12 +211,14 @@ class PeerProber:
     """Checks the links that only a failover would use, such as that between two standbys."""
 
     def __init__(self):
-        self.findings, self.cluster = [], None
-        self.etcd = Endpoint(ADDRESS, ETCD_PORT, "patroni")
+        self.findings = [finding("unknown", f"The links of {NAME} have not been checked yet.", "Wait a moment.")]
+        self.cluster = None
+        self.etcd, self.links = Etcd(), EtcdLinkWatcher(accepts_connection)
 
     def run(self):
         while True:
-            self.findings = self.probe(self.cluster) if self.cluster else []
+            if self.cluster:
+                self.findings = self.probe(self.cluster)
             time.sleep(INTERVAL_SECONDS if self.findings else 5 * INTERVAL_SECONDS)
 
     def probe(self, cluster):
@@ -227,9 +229,12 @@ class PeerProber:
             if report["copy"] in (PRIMARY, STREAMING) and not query_member(cluster, name, "rewind", "SELECT 1")
         ]
         with contextlib.suppress(OSError):
-            active = re.findall(r"^etcd_network_active_peers\{.*} 1$", self.etcd.request("/metrics")[1], re.MULTILINE)
-            if len(active) < len(peers):
-                findings.append(finding("no", f"The etcd member of {NAME} does not reach all others.", "Check the network, and the firewall for port 2480."))
+            metrics = self.etcd.server.request("/metrics")[1]
+            findings += [
+                finding("no", f"The etcd member of {NAME} does not reach that of {member['name']}.", "Check the network, and the firewall for port 2480.")
+                for member in self.etcd.call("cluster/member/list")["members"]
+                if member.get("name") in peers and not self.links.is_reached(member, metrics)
+            ]
         return findings
 
 

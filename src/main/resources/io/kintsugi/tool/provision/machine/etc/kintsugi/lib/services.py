@@ -1,5 +1,5 @@
 """Clients of the services of {{name}}: etcd, Patroni, PostgreSQL and HAProxy."""
-import base64, dataclasses, glob, http.client, json, os, shutil, ssl, subprocess
+import base64, dataclasses, glob, http.client, json, os, shutil, socket, ssl, subprocess, urllib.parse
 
 NAME, ADDRESS = "{{name}}", "{{address}}"
 CONFIG = "/etc/kintsugi"
@@ -53,6 +53,15 @@ class Endpoint:
             return None
         except OSError:
             return False
+
+
+def accepts_connection(url):
+    address = urllib.parse.urlsplit(url)
+    try:
+        socket.create_connection((address.hostname, address.port), timeout=5).close()
+        return True
+    except OSError:
+        return False
 
 
 def patroni(timeout=5):
