@@ -61,6 +61,8 @@ class ClusterPortsTest {
     first = config(port, port, "own/a");
     MEMBERS.add(NodeMembership.joinWithoutDatabase(first, "a", "test"));
     MEMBERS.add(NodeMembership.joinWithoutDatabase(joining("next/b"), "b", "test"));
+    // A member that cannot join within two seconds starts alone, and merges with the others later.
+    await().atMost(TIMEOUT).ignoreExceptions().untilAsserted(() -> assertClusterIsIntact());
   }
 
   @AfterAll
