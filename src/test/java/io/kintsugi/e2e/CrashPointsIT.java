@@ -233,6 +233,22 @@ class CrashPointsIT {
         });
   }
 
+  /// With the short grace period, the files of an earlier crash become orphans as soon as their
+  /// session is closed, which may be after the last GC pass. A later pass must then delete them.
+  /// Returns at once if a scan finds anything else.
+  private List<String> scanAfterOrphansAreGone(RunningNode node) {
+    return await("orphans deleted")
+        .atMost(TIMEOUT.multipliedBy(3))
+        .pollDelay(Duration.ZERO)
+        .until(
+            () -> {
+              awaitGcComplete(node);
+              return node.rest().deepScanIssues();
+            },
+            issues ->
+                issues.isEmpty() || !issues.stream().allMatch(i -> i.contains("OrphanShards")));
+  }
+
   private List<Path> quarantined() throws IOException {
     try (var paths = Files.walk(data.resolve("origins"))) {
       return paths
@@ -248,7 +264,11 @@ class CrashPointsIT {
     try (var store = new NodeS3Client(node.s3Url())) {
       assertThat(expected.findMismatches(store)).as("objects after %s", crashCase).isEmpty();
     }
-    assertThat(node.rest().deepScanIssues()).as("deep scan issues after %s", crashCase).isEmpty();
+    var issues =
+        crashCase.workload().usesGc()
+            ? scanAfterOrphansAreGone(node)
+            : node.rest().deepScanIssues();
+    assertThat(issues).as("deep scan issues after %s", crashCase).isEmpty();
     assertThat(new NodeDatabase(data).query(BucketUsageAudit.MISMATCHES))
         .as("usage counters after %s", crashCase)
         .isEmpty();
