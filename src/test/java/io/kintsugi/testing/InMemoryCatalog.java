@@ -94,6 +94,7 @@ public final class InMemoryCatalog {
   public volatile long sessionLeaseMillis = 3_000;
 
   public final AtomicInteger failingScanLookups = new AtomicInteger();
+  public final AtomicInteger failingPartitionLists = new AtomicInteger();
   public final Map<String, SegmentRow> rows = new ConcurrentSkipListMap<>();
   public final Map<String, ScanRow> scans = new ConcurrentHashMap<>();
   public final List<Issue> issues = new CopyOnWriteArrayList<>();
@@ -420,7 +421,13 @@ public final class InMemoryCatalog {
   }
 
   private void registerScans(MessageBus bus) {
-    bus.handle(CatalogScanContract.LIST_PARTITIONS, _ -> Future.succeededFuture(scanUnits()));
+    bus.handle(
+        CatalogScanContract.LIST_PARTITIONS,
+        _ ->
+            failingPartitionLists.getAndDecrement() > 0
+                ? Future.failedFuture(
+                    KintsugiException.of(FailureCode.UNAVAILABLE, "injected failure"))
+                : Future.succeededFuture(scanUnits()));
     bus.handle(
         CatalogScanContract.GET_HORIZON,
         _ -> Future.succeededFuture(new CatalogScanContract.Horizon(Instant.now())));

@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.Schedules;
@@ -34,6 +35,7 @@ final class AutoScanScheduler {
   private final Map<String, String> incarnations = new HashMap<>();
   private final Set<String> failingDevices = new HashSet<>();
   private @Nullable Instant lastFullScanEnded;
+  private @Nullable FailureCode lastFailure;
   private boolean starting;
   private boolean replacementScanDue;
   private boolean verificationDue;
@@ -148,16 +150,21 @@ final class AutoScanScheduler {
                 ? coordinator.createScan(due.spec(), due.priority(), units.objects(), units.bytes())
                 : coordinator.createScan(due.spec(), due.priority(), 0, 0))
         .onSuccess(_ -> {
+          lastFailure = null;
           replacementScanDue &= cause != ScanSpec.Trigger.ORIGIN_REPLACED;
           deviceScanDue &= cause != ScanSpec.Trigger.DEVICE_FAILING;
         })
-        .onFailure(failure ->
-            LOG.atWarn()
-                .addKeyValue("code", KintsugiException.from(failure).code())
-                .log(
-                    "Failed to start automatic scan cause={} error={}",
-                    cause,
-                    KintsugiException.from(failure).text()))
+        .onFailure(failure -> logUnlessRepeated(cause, KintsugiException.from(failure)))
         .onComplete(_ -> starting = false);
+  }
+
+  /// A due scan is retried every second, also throughout an outage of the catalog.
+  private void logUnlessRepeated(ScanSpec.Trigger cause, KintsugiException failure) {
+    if (failure.code() != lastFailure) {
+      LOG.atWarn()
+          .addKeyValue("code", failure.code())
+          .log("Failed to start automatic scan; retrying cause={} error={}", cause, failure.text());
+    }
+    lastFailure = failure.code();
   }
 }

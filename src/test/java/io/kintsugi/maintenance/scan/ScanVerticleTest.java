@@ -35,6 +35,7 @@ import io.kintsugi.contract.origin.OriginContract.FilesChanged;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.LogCapture;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.InMemoryOrigins;
@@ -483,6 +484,21 @@ class ScanVerticleTest {
     deploy();
     assertThat(next(ended).status()).isEqualTo(ScanState.COMPLETED);
     assertThat(damages()).hasSize(1);
+  }
+
+  @Test
+  void retriesAutomaticScanAndLogsRepeatedFailureOnce() throws Exception {
+    store("photos", 1);
+    var deployment = deploy();
+    scan(ScanMode.QUICK);
+    await(vertx.undeploy(deployment));
+    services.origins.disk("disk-d").incarnation = "2".repeat(16);
+    services.catalog.failingPartitionLists.set(2);
+    try (var log = LogCapture.of(AutoScanScheduler.class)) {
+      deploy();
+      assertThat(next(ended).status()).isEqualTo(ScanState.COMPLETED);
+      assertThat(log.only("Failed to start").getString("message")).contains("injected failure");
+    }
   }
 
   @Test
