@@ -130,6 +130,11 @@ class S3FormUploadTest {
   }
 
   @Test
+  void rejectsEtagInIfNoneMatch() throws IOException {
+    assertRejected(post(form("rejected", "If-None-Match", ETAG), HELLO), "InvalidRequest");
+  }
+
+  @Test
   void respondsAsTheFormRequests() throws IOException {
     assertThat(post(form("k", "success_action_status", "200"), HELLO).status()).isEqualTo(200);
     assertThat(post(form("k", "success_action_status", "404"), HELLO).status()).isEqualTo(204);

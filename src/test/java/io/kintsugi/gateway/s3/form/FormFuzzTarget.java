@@ -3,6 +3,8 @@ package io.kintsugi.gateway.s3.form;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.gateway.s3.SignedForm;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3OperationParser;
@@ -62,6 +64,12 @@ public final class FormFuzzTarget implements FuzzTarget {
       return true;
     } catch (S3GatewayException _) {
       return false;
+    } catch (KintsugiException e) {
+      // The parsers shared with the REST API throw this, and the gateway responds with 400.
+      if (e.is(FailureCode.INVALID_REQUEST)) {
+        return false;
+      }
+      throw e;
     }
   }
 
