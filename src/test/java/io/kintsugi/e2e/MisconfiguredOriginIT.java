@@ -55,9 +55,9 @@ class MisconfiguredOriginIT {
     return node.rest().get("/api/v1/origins/" + id);
   }
 
-  private boolean isMisconfigured(String id) throws Exception {
+  private boolean hasFlag(String id, String name) throws Exception {
     for (var flag : origin(id).path("flags")) {
-      if (flag.asText().equals("misconfigured")) {
+      if (flag.asText().equals(name)) {
         return true;
       }
     }
@@ -68,14 +68,14 @@ class MisconfiguredOriginIT {
     node.rest().post("/api/v1/origins/" + id + "/check", "");
   }
 
-  private void awaitMisconfigured(String id) {
-    await(id + " is flagged as misconfigured")
+  private void awaitFlag(String id, String name) {
+    await(id + " is flagged as " + name)
         .atMost(TIMEOUT)
         .until(() -> {
           if (!LONG) {
             check(id);
           }
-          return isMisconfigured(id);
+          return hasFlag(id, name);
         });
   }
 
@@ -86,7 +86,7 @@ class MisconfiguredOriginIT {
           check(id);
           // The origin becomes healthy only after it has been stable for a while.
           boolean healthy = !LONG || origin(id).path("health").asText().equals("healthy");
-          return healthy && !isMisconfigured(id);
+          return healthy && !hasFlag(id, "misconfigured") && !hasFlag(id, "credential-refused");
         });
   }
 
@@ -127,7 +127,7 @@ class MisconfiguredOriginIT {
   private void changeHostKey() throws Exception {
     ssh.kill();
     ssh.restartWithHostKey("other");
-    awaitMisconfigured("box");
+    awaitFlag("box", "misconfigured");
     assertThat(origin("box").path("writable").asBoolean()).isFalse();
     traffic.await(READS, WRITES);
     traffic.endPhase("another host key");
@@ -147,7 +147,7 @@ class MisconfiguredOriginIT {
         foreignDir.resolve(OriginMarker.FILE_NAME));
     Files.move(originDir, originalDir);
     Files.move(foreignDir, originDir);
-    awaitMisconfigured("disk-2");
+    awaitFlag("disk-2", "misconfigured");
     assertThat(origin("disk-2").path("marker").asText()).isEqualTo("foreign");
     traffic.await(READS, WRITES);
     traffic.endPhase("another disk");
@@ -182,7 +182,7 @@ class MisconfiguredOriginIT {
       traffic.await(READS, WRITES);
       traffic.endPhase("S3 origin added");
       try (var rekeyedServer = server.restartWithSecret("another")) {
-        awaitMisconfigured("cloud");
+        awaitFlag("cloud", "credential-refused");
         traffic.await(READS, WRITES);
         traffic.endPhase("another secret");
         assertThat(node.logTail()).doesNotContain(ExternalS3Server.SECRET_KEY + "/");
