@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.s3.http;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.core.Pure;
 import io.kintsugi.gateway.s3.auth.ChunkSigner;
@@ -15,6 +17,8 @@ import org.jspecify.annotations.Nullable;
 /// Incrementally decodes an `aws-chunked` body and verifies its chunk and trailer signatures. Data
 /// is emitted before its signature is checked, so callers must not commit it before [#finish]
 /// succeeds.
+///
+/// An unsigned chunk allocates nothing, because a hostile client can send one every six bytes.
 @Pure
 final class AwsChunkedDecoder {
   private static final int MAX_LINE_LENGTH = 1024;
@@ -39,13 +43,14 @@ final class AwsChunkedDecoder {
   private final boolean hasTrailer;
   private final long lengthBytes;
   private final MessageDigest chunkSha256 = Digests.newDigest("SHA-256");
-  private final StringBuilder line = new StringBuilder();
+  private final byte[] line = new byte[MAX_LINE_LENGTH];
   private final Map<String, String> trailer = new LinkedHashMap<>();
   private State state = State.CHUNK_HEADER;
   private long chunkRemainingBytes;
   private long declaredBytes;
   private long decodedBytes;
   private long framingBytes;
+  private int lineLength;
   private int trailerLength;
   private String previousSignature;
   private String chunkSignature = "";
@@ -102,12 +107,12 @@ final class AwsChunkedDecoder {
   }
 
   private void endChunk(char c) {
-    line.append(c);
-    if (line.length() == 2) {
-      if (!line.toString().equals("\r\n")) {
+    line[lineLength++] = (byte) c;
+    if (lineLength == 2) {
+      if (line[0] != '\r' || line[1] != '\n') {
         throw incomplete("A chunk is not followed by a line break.");
       }
-      line.setLength(0);
+      lineLength = 0;
       checkChunk();
       state = State.CHUNK_HEADER;
     }
@@ -115,31 +120,31 @@ final class AwsChunkedDecoder {
 
   private void parseLine(char c) {
     if (c != '\n') {
-      line.append(c);
-      if (line.length() > MAX_LINE_LENGTH) {
+      if (lineLength == MAX_LINE_LENGTH) {
         throw incomplete("A line of the chunked body is too long.");
       }
+      line[lineLength++] = (byte) c;
       return;
     }
-    int end = line.length();
-    if (end > 0 && line.charAt(end - 1) == '\r') {
-      end--;
-    }
-    var text = line.substring(0, end);
-    line.setLength(0);
+    int end = lineLength > 0 && line[lineLength - 1] == '\r' ? lineLength - 1 : lineLength;
+    lineLength = 0;
     if (state == State.CHUNK_HEADER) {
-      beginChunk(text);
+      beginChunk(end);
     } else {
-      parseTrailer(text);
+      parseTrailer(new String(line, 0, end, ISO_8859_1));
     }
   }
 
-  private void beginChunk(String header) {
-    int semicolon = header.indexOf(';');
-    var digits = (semicolon < 0 ? header : header.substring(0, semicolon)).strip();
-    long size = parseSize(digits);
-    var extension = semicolon < 0 ? "" : header.substring(semicolon + 1).strip();
+  /// Parses the chunk header in the first `end` bytes of the line.
+  private void beginChunk(int end) {
+    int sizeEnd = 0;
+    while (sizeEnd < end && line[sizeEnd] != ';') {
+      sizeEnd++;
+    }
+    long size = parseSize(sizeEnd);
     if (signer != null) {
+      int start = Math.min(sizeEnd + 1, end);
+      var extension = new String(line, start, end - start, ISO_8859_1).strip();
       if (!extension.startsWith(CHUNK_SIGNATURE)) {
         throw S3GatewayException.of(
             S3ErrorCode.SIGNATURE_DOES_NOT_MATCH, "A chunk signature is missing.");
@@ -165,13 +170,25 @@ final class AwsChunkedDecoder {
     }
   }
 
-  private static long parseSize(String digits) {
-    if (digits.isEmpty()
-        || digits.length() > MAX_SIZE_DIGITS
-        || !digits.chars().allMatch(HexFormat::isHexDigit)) {
+  private long parseSize(int end) {
+    int at = skipWhitespace(0, end);
+    int digits = 0;
+    long size = 0;
+    for (; at < end && HexFormat.isHexDigit(line[at]); at++, digits++) {
+      size = size << 4 | HexFormat.fromHexDigit(line[at]);
+    }
+    if (digits == 0 || digits > MAX_SIZE_DIGITS || skipWhitespace(at, end) < end) {
       throw incomplete("The size of a chunk is not a hexadecimal number.");
     }
-    return HexFormat.fromHexDigitsToLong(digits);
+    return size;
+  }
+
+  private int skipWhitespace(int start, int end) {
+    int at = start;
+    while (at < end && Character.isWhitespace(line[at] & 0xff)) {
+      at++;
+    }
+    return at;
   }
 
   private void checkChunk() {
@@ -209,7 +226,7 @@ final class AwsChunkedDecoder {
 
   /// Verifies that the body is complete and returns its trailing headers.
   Map<String, String> finish() {
-    if ((state != State.TRAILER && state != State.DONE) || !line.isEmpty()) {
+    if ((state != State.TRAILER && state != State.DONE) || lineLength > 0) {
       throw incomplete("The chunked body ends too early.");
     }
     if (decodedBytes != lengthBytes) {
