@@ -180,7 +180,7 @@ public final class ConnectionLimiter {
     heldBytes += bytes;
     boolean closable = bytes > 0;
     while (closable && heldBytes > limits.maxHeldBytes()) {
-      closable = closeCostliest(ConnectionIdleTracker::heldBytes);
+      closable = freeMemory(ConnectionIdleTracker::heldBytes, limits.maxHeldBytes());
     }
   }
 
@@ -188,8 +188,19 @@ public final class ConnectionLimiter {
     bufferBytes += bytes;
     boolean closable = bytes > 0;
     while (closable && bufferBytes > limits.maxBufferBytes()) {
-      closable = closeCostliest(ConnectionIdleTracker::bufferBytes);
+      closable = freeMemory(ConnectionIdleTracker::bufferBytes, limits.maxBufferBytes());
     }
+  }
+
+  /// Closes one connection, and returns false if none holds memory. If a tenant has more than half
+  /// of it, the other tenants are spared: their transfers lag more than its waiting requests.
+  private boolean freeMemory(ToLongFunction<ConnectionIdleTracker> bytes, long maxBytes) {
+    var crowding = findTenantAbove(maxBytes / 2, bytes);
+    return closeCostliest(tracker -> {
+      var tenant = tracker.tenant();
+      boolean spared = crowding != null && tenant != null && !tenant.equals(crowding);
+      return spared ? 0 : bytes.applyAsLong(tracker);
+    });
   }
 
   /// Frees the input buffers of closed connections. Netty would first read from all other ready
@@ -203,7 +214,9 @@ public final class ConnectionLimiter {
     descriptors += count;
     boolean closable = count > 0;
     while (closable && descriptors > limits.maxConnections()) {
-      var crowding = findCrowdingTenant();
+      // If all connections of this tenant are busy, none lags as much as another tenant's new one.
+      int maxCount = limits.maxConnections() - limits.maxConnections() / OTHER_TENANTS_DIVISOR;
+      var crowding = findTenantAbove(maxCount, _ -> 1);
       closable =
           closeCostliest(tracker -> {
             if (crowding != null && !crowding.equals(tracker.tenant())) {
@@ -214,14 +227,11 @@ public final class ConnectionLimiter {
     }
   }
 
-  /// Returns the tenant that has nearly all connections, and must give one up. If all of them are
-  /// busy, none lags as much as the new connection of another tenant.
-  private @Nullable String findCrowdingTenant() {
-    int maxCount = limits.maxConnections() - limits.maxConnections() / OTHER_TENANTS_DIVISOR;
-    var counts = new HashMap<String, Integer>();
+  private @Nullable String findTenantAbove(long maxUse, ToLongFunction<ConnectionIdleTracker> use) {
+    var totals = new HashMap<String, Long>();
     for (var tracker : connections) {
       var tenant = tracker.tenant();
-      if (tenant != null && counts.merge(tenant, 1, Integer::sum) > maxCount) {
+      if (tenant != null && totals.merge(tenant, use.applyAsLong(tracker), Long::sum) > maxUse) {
         return tenant;
       }
     }

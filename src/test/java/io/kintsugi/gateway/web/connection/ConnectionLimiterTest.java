@@ -112,7 +112,9 @@ class ConnectionLimiterTest {
     var monitored = MonitoredRequest.current(request.connection());
     if (path.startsWith("/user/")) {
       monitored.onAuthenticated();
-      requireNonNull(limiter).trackerOf(request.connection()).setTenant("ann");
+      requireNonNull(limiter)
+          .trackerOf(request.connection())
+          .setTenant(request.getParam("user", "ann"));
     }
     switch (path) {
       case "/wait", "/user/wait" -> {}
@@ -193,6 +195,25 @@ class ConnectionLimiterTest {
     await().until(() -> requests.get() == MAX_CONNECTIONS);
 
     assertThat(connect().send("GET /" + HOST + "\r\n").receiveHead()).contains(" 200 ");
+  }
+
+  @Test
+  void tenantWhoseRequestsFillTheMemoryCannotEndAnotherTenantsUpload() throws IOException {
+    start(1_000);
+    var upload = connect().send("PUT /user/upload?user=bob" + HOST + "Content-Length: 1\r\n\r\n");
+    await().until(() -> requests.get() == 1);
+    advance(1);
+    for (int i = 0; i < 60; i++) {
+      var client = connect().send("GET /user/wait" + HOST + "a: " + "a".repeat(2_000) + "\r\n\r\n");
+      int expected = i + 2;
+      await()
+          .pollInterval(Duration.ofMillis(5))
+          .until(() -> requests.get() == expected || client.isClosed());
+      awaitChecks();
+    }
+
+    assertThat(countOpen()).isLessThan(60);
+    assertThat(upload.send("x").receiveHead()).contains(" 200 ");
   }
 
   @Test
