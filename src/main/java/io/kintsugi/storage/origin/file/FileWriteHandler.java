@@ -140,17 +140,19 @@ public final class FileWriteHandler {
     var staged = requireStaged(request.stagingId());
     origin.requireWritable();
     var expected = request.expected();
+    var renamed =
+        origin.runFenced(
+            staged.path(),
+            request.epoch(),
+            () -> {
+              if (expected != null) {
+                requireFingerprint(staged.path(), expected.fingerprint());
+              }
+              return staged.publish();
+            });
     var published =
-        origin
-            .runFenced(
-                staged.path(),
-                request.epoch(),
-                () -> {
-                  if (expected != null) {
-                    requireFingerprint(staged.path(), expected.fingerprint());
-                  }
-                  return staged.publish();
-                })
+        staged
+            .keepOpenDuring(renamed)
             .map(FoundFile::new)
             .onComplete(_ -> staged.close())
             .recover(

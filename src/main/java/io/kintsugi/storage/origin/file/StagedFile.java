@@ -41,6 +41,9 @@ final class StagedFile {
   private long lastActivityNanos;
   private boolean sealed;
 
+  /// The latest operation on the file.
+  private Future<?> lastUse = Future.succeededFuture();
+
   StagedFile(FileOrigin origin, BeginFile request, TempFile tempFile, ByteStreamSource source) {
     this.origin = origin;
     this.request = request;
@@ -230,14 +233,14 @@ final class StagedFile {
     if (flush) {
       flushedBytes = writtenBytes;
     }
-    origin
-        .run(() -> {
+    var written =
+        origin.execute(() -> {
           file.write(ZeroCopyBuffers.view(bytes));
           if (flush) {
             file.flushAhead();
           }
-          return true;
-        })
+        });
+    keepOpenDuring(written)
         .onSuccess(_ -> {
           storedBytes = endOffset;
           lastActivityNanos = origin.env().nanos();
@@ -246,6 +249,13 @@ final class StagedFile {
           }
         })
         .onFailure(cause -> abort(origin.recordFailure(IoOperationType.WRITE, cause)));
+  }
+
+  /// Delays closing until an operation has ended. It would otherwise fail on the closed file and
+  /// count against the origin's health.
+  <T> Future<T> keepOpenDuring(Future<T> operation) {
+    lastUse = operation;
+    return operation;
   }
 
   /// Waits for the end of the stream, flushes the file and returns its size in bytes.
@@ -258,8 +268,7 @@ final class StagedFile {
                 KintsugiException.invalid(
                     "Received fewer bytes than declared for " + request.path()));
           }
-          return origin
-              .execute(file::flush)
+          return keepOpenDuring(origin.execute(file::flush))
               .recover(
                   cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
         })
@@ -308,7 +317,7 @@ final class StagedFile {
   /// Cancels the stream and removes the temporary file and its new directories.
   void abort(KintsugiException reason) {
     if (closed.tryComplete()) {
-      origin.closeAsync(tempFile);
+      lastUse.onComplete(_ -> origin.closeAsync(tempFile));
       source.cancel(reason);
       received.tryFail(reason);
     }

@@ -40,14 +40,19 @@ import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.junit5.VertxExtension;
 import java.io.UncheckedIOException;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
@@ -55,18 +60,43 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests writing and removing user files on a real directory (B2, F2).
 @ExtendWith(VertxExtension.class)
 class FileWriteHandlerTest {
   private static final String ID = "nas";
 
-  private static final class SyncRecordingDriver extends ForwardingDriver {
-    private final List<String> flushed;
-
-    SyncRecordingDriver(Path root, List<String> flushed) {
+  private final class SyncRecordingDriver extends ForwardingDriver {
+    SyncRecordingDriver(Path root) {
       super(new LocalDriver(root));
-      this.flushed = flushed;
+    }
+
+    @Override
+    public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
+      return observed(super.createReplacing(name, sizeBytes));
+    }
+
+    @Override
+    public ReplaceHandle createPrivateReplacing(String name, long sizeBytes)
+        throws DriverException {
+      return observed(super.createPrivateReplacing(name, sizeBytes));
+    }
+
+    private ReplaceHandle observed(ReplaceHandle file) {
+      return (ReplaceHandle)
+          Proxy.newProxyInstance(
+              getClass().getClassLoader(),
+              new Class<?>[] {ReplaceHandle.class},
+              (_, method, arguments) -> {
+                beforeFileCall.accept(method.getName());
+                try {
+                  return method.invoke(file, arguments);
+                } catch (InvocationTargetException e) {
+                  throw e.getCause();
+                }
+              });
     }
 
     @Override
@@ -92,6 +122,9 @@ class FileWriteHandlerTest {
 
   private final List<String> flushed = new CopyOnWriteArrayList<>();
 
+  /// Receives the name of each method that is about to be called on a staged file.
+  private volatile Consumer<String> beforeFileCall = _ -> {};
+
   @TempDir Path directory;
   private OriginFixture fixture;
   private Path files;
@@ -101,7 +134,7 @@ class FileWriteHandlerTest {
   void setUp(Vertx vertx) throws Exception {
     fixture = new OriginFixture(vertx, directory);
     files = Files.createDirectories(fixture.root("files"));
-    deployment = fixture.origin("disk-1").start(root -> new SyncRecordingDriver(root, flushed));
+    deployment = fixture.origin("disk-1").start(SyncRecordingDriver::new);
     var definition =
         OriginDefinition.of(ID, OriginKind.LOCAL, Map.of("path", files.toString())).toBuilder()
             .role(OriginRole.FILES)
@@ -286,6 +319,40 @@ class FileWriteHandlerTest {
     assertFails(CONFLICT, () -> publish(second, new ExpectedFile(null)), "file-changed");
     publish(stageAndSeal("k", "newest".getBytes(UTF_8)), null);
     assertThat(files.resolve("k")).hasContent("newest");
+  }
+
+  /// A call on a closed file would fail and make the origin unhealthy for all clients.
+  @ParameterizedTest
+  @ValueSource(strings = {"write", "flush", "publish"})
+  void discardedFileIsNotClosedDuringACall(String heldCall) throws Exception {
+    var calls = new CopyOnWriteArrayList<String>();
+    var released = new CompletableFuture<Void>();
+    beforeFileCall =
+        call -> {
+          calls.add(call);
+          if (call.equals(heldCall)) {
+            released.join();
+          }
+        };
+    var id = stage("k", new byte[10]);
+    var bus = fixture.env().bus();
+    fixture.onContext(() -> {
+      bus.request(OriginFileWriteContract.SEAL_FILE.at(ID), new SealFile(id))
+          .onSuccess(_ ->
+              bus.request(
+                  OriginFileWriteContract.PUBLISH_FILE.at(ID), new PublishFile(id, null, 1)));
+      return io.vertx.core.Future.succeededFuture(true);
+    });
+    try {
+      await().until(() -> calls.contains(heldCall));
+      fixture.request(OriginFileWriteContract.DISCARD_FILE.at(ID), new DiscardFile(id));
+      await().during(Duration.ofMillis(200)).until(() -> calls.getLast().equals(heldCall));
+    } finally {
+      released.complete(null);
+    }
+
+    await().until(() -> calls.getLast().equals("close"));
+    publish(stageAndSeal("other", new byte[1]), null);
   }
 
   @Test
