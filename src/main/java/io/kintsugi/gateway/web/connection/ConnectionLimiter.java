@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
@@ -192,15 +193,26 @@ public final class ConnectionLimiter {
     }
   }
 
-  /// Closes one connection, and returns false if none holds memory. If a tenant has more than half
-  /// of it, the other tenants are spared: their transfers lag more than its waiting requests.
+  /// Closes one connection, and returns false if none holds memory.
   private boolean freeMemory(ToLongFunction<ConnectionIdleTracker> bytes, long maxBytes) {
-    var crowding = findTenantAbove(maxBytes / 2, bytes);
-    return closeCostliest(tracker -> {
-      var tenant = tracker.tenant();
-      boolean spared = crowding != null && tenant != null && !tenant.equals(crowding);
-      return spared ? 0 : bytes.applyAsLong(tracker);
-    });
+    var spared = findSmallTenants(bytes, maxBytes);
+    return closeCostliest(
+        tracker -> spared.contains(tracker.tenant()) ? 0 : bytes.applyAsLong(tracker));
+  }
+
+  /// Returns the tenants to spare in a flood, whose requests are too young to lag as much as their
+  /// transfers. Each has less than half the memory of the largest holder, which may be the clients
+  /// that are not authenticated yet. If they have most of the memory together, there is no flood.
+  private Set<@Nullable String> findSmallTenants(
+      ToLongFunction<ConnectionIdleTracker> bytes, long maxBytes) {
+    var totals = sumByTenant(bytes);
+    long largest = totals.values().stream().mapToLong(Long::longValue).max().orElse(0);
+    totals.remove(null);
+    totals.values().removeIf(total -> total >= largest / 2);
+    if (totals.values().stream().mapToLong(Long::longValue).sum() > maxBytes / 2) {
+      totals.clear();
+    }
+    return totals.keySet();
   }
 
   /// Frees the input buffers of closed connections. Netty would first read from all other ready
@@ -216,7 +228,7 @@ public final class ConnectionLimiter {
     while (closable && descriptors > limits.maxConnections()) {
       // If all connections of this tenant are busy, none lags as much as another tenant's new one.
       int maxCount = limits.maxConnections() - limits.maxConnections() / OTHER_TENANTS_DIVISOR;
-      var crowding = findTenantAbove(maxCount, _ -> 1);
+      var crowding = findTenantAbove(maxCount);
       closable =
           closeCostliest(tracker -> {
             if (crowding != null && !crowding.equals(tracker.tenant())) {
@@ -227,15 +239,22 @@ public final class ConnectionLimiter {
     }
   }
 
-  private @Nullable String findTenantAbove(long maxUse, ToLongFunction<ConnectionIdleTracker> use) {
-    var totals = new HashMap<String, Long>();
-    for (var tracker : connections) {
-      var tenant = tracker.tenant();
-      if (tenant != null && totals.merge(tenant, use.applyAsLong(tracker), Long::sum) > maxUse) {
-        return tenant;
+  private @Nullable String findTenantAbove(int maxConnections) {
+    for (var total : sumByTenant(_ -> 1).entrySet()) {
+      if (total.getKey() != null && total.getValue() > maxConnections) {
+        return total.getKey();
       }
     }
     return null;
+  }
+
+  /// The key null stands for the connections without a tenant.
+  private Map<@Nullable String, Long> sumByTenant(ToLongFunction<ConnectionIdleTracker> use) {
+    var totals = new HashMap<@Nullable String, Long>();
+    for (var tracker : connections) {
+      totals.merge(tracker.tenant(), use.applyAsLong(tracker), Long::sum);
+    }
+    return totals;
   }
 
   /// Closes the connection with the largest product of lag and use of the exhausted resource.

@@ -197,14 +197,15 @@ class ConnectionLimiterTest {
     assertThat(connect().send("GET /" + HOST + "\r\n").receiveHead()).contains(" 200 ");
   }
 
-  @Test
-  void tenantWhoseRequestsFillTheMemoryCannotEndAnotherTenantsUpload() throws IOException {
+  @ParameterizedTest
+  @ValueSource(strings = {"/user/wait", "/wait"})
+  void requestsThatFillTheMemoryCannotEndAnotherTenantsUpload(String path) throws IOException {
     start(1_000);
     var upload = connect().send("PUT /user/upload?user=bob" + HOST + "Content-Length: 1\r\n\r\n");
     await().until(() -> requests.get() == 1);
     advance(1);
     for (int i = 0; i < 60; i++) {
-      var client = connect().send("GET /user/wait" + HOST + "a: " + "a".repeat(2_000) + "\r\n\r\n");
+      var client = connect().send("GET " + path + HOST + "a: " + "a".repeat(2_000) + "\r\n\r\n");
       int expected = i + 2;
       await()
           .pollInterval(Duration.ofMillis(5))
@@ -214,6 +215,22 @@ class ConnectionLimiterTest {
 
     assertThat(countOpen()).isLessThan(60);
     assertThat(upload.send("x").receiveHead()).contains(" 200 ");
+  }
+
+  @Test
+  void manySmallTenantsThatFillTheMemoryAreNotSpared() throws IOException {
+    start(1_000);
+    for (int i = 0; i < 60; i++) {
+      var head = "PUT /user/upload?user=" + i + HOST + "Content-Length: 1\r\na: ";
+      connect().send(head + "a".repeat(1_000) + "\r\n\r\n");
+      int expected = i + 1;
+      await().pollInterval(Duration.ofMillis(5)).until(() -> requests.get() == expected);
+      advance(1);
+    }
+
+    assertThat(countOpen()).isLessThan(60);
+    var large = connect().send("GET /" + HOST + "a: " + "a".repeat(8_000) + "\r\n\r\n");
+    assertThat(large.receiveHead()).contains(" 200 ");
   }
 
   @Test
