@@ -199,6 +199,18 @@ class PublishScriptTest {
   }
 
   @Test
+  void stampedDocumentationLinksToTheSourcesOfItsTag() throws Exception {
+    write("docs/reference/api.md", "[API](../../src/main/api.proto), [guide](../guide.md)\n");
+
+    assertThat(run(Path.of("src/assembly/stamp"), ".")).isEqualTo(new Result(0, ""));
+
+    assertThat(home.resolve("docs/reference/api.md"))
+        .hasContent(
+            "[API](https://github.com/Acme/kintsugi/blob/v1.2.3/src/main/api.proto),"
+                + " [guide](../guide.md)");
+  }
+
+  @Test
   void stampFailsIfItsTextHasChanged() throws Exception {
     replace(VALUES, "repository: kintsugi", "name: kintsugi");
 
