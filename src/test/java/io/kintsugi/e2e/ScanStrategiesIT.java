@@ -254,10 +254,13 @@ class ScanStrategiesIT {
       var scan = node.rest().awaitScan(id);
       assertThat(objects(scan)).isEqualTo(8);
       assertFound(scan, "Deep", "old/", "new/");
-      assertThat(
-              Instant.parse(
-                  node.rest().get("/api/v1/durability").findValue("oldest_verified").asText()))
-          .isAfter(opened);
+      // A report that took longer than 250 ms is reused for a while.
+      await()
+          .atMost(TIMEOUT)
+          .untilAsserted(() -> {
+            var oldest = node.rest().get("/api/v1/durability").findValue("oldest_verified");
+            assertThat(Instant.parse(oldest.asText())).isAfter(opened);
+          });
     } finally {
       setPolicy(
           "'scan_windows':[],'bandwidth_limit_mbps':0,'max_verification_age':{'photos':'never'}");
