@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Sends a node with a small heap many times more data than it can hold. The node must serve every
 /// client and keep running.
@@ -72,10 +73,6 @@ class OverloadIT {
         });
   }
 
-  static List<Boolean> uploadsThroughS3() {
-    return LONG ? List.of(true, false) : List.of(true);
-  }
-
   static List<BucketKind> uploadKinds() {
     return LONG ? List.of(BucketKind.values()) : List.of(BucketKind.REGULAR);
   }
@@ -91,7 +88,7 @@ class OverloadIT {
   }
 
   @ParameterizedTest
-  @MethodSource("uploadsThroughS3")
+  @ValueSource(booleans = {true, false})
   void uploadsBeyondTheBudgetAreAllStored(boolean throughS3) throws Exception {
     var key = "uploaded-" + throughS3;
     var url = throughS3 ? RawPutRequest.presignUrl(node.s3Url(), BUCKET, key) : restUrl(key);

@@ -28,6 +28,7 @@ import io.kintsugi.gateway.web.TenantScheduler;
 import io.kintsugi.gateway.web.TenantScheduler.Lane;
 import io.kintsugi.gateway.web.UploadBuffering;
 import io.kintsugi.gateway.web.auth.TokenRedactor;
+import io.kintsugi.gateway.web.connection.BodyReadGate;
 import io.kintsugi.gateway.web.connection.ConnectionLimiter;
 import io.kintsugi.gateway.web.connection.MonitoredRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
@@ -177,6 +178,7 @@ final class RestRequestPipeline {
     var checked = accessControl.check(context, operation);
     if (!checked.isComplete()) {
       holdBody(context);
+      checked = stopReadingUntil(context.request(), checked);
     }
     checked
         .onSuccess(_ -> {
@@ -188,6 +190,17 @@ final class RestRequestPipeline {
           }
         })
         .onFailure(cause -> fail(context, mapAndLogFailure(context, Map.of(), cause)));
+  }
+
+  /// Leaves the body in the socket. A paused request is read on, so a burst of uploads would
+  /// exhaust the memory for anonymous requests and be cut off.
+  private <T> Future<T> stopReadingUntil(HttpServerRequest request, Future<T> checked) {
+    if (request.version() == HttpVersion.HTTP_2 || declaredLength(request) == 0) {
+      return checked;
+    }
+    var gate = connections.trackerOf(request.connection()).bodyGate();
+    gate.setMode(BodyReadGate.Mode.STOPPED);
+    return checked.andThen(_ -> gate.setMode(BodyReadGate.Mode.OPEN));
   }
 
   /// Repeats the access check if the body was slow, so that a client cannot keep a request open and
