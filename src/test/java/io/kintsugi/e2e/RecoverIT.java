@@ -226,6 +226,10 @@ class RecoverIT {
       assertThat(recover(withKey(options)).output())
           .contains("origin x in the configuration file is origin a");
       Files.writeString(file, toml);
+      // The disks were local, but SFTP origins are encrypted by default.
+      assertThat(recover(withKey(options)).output())
+          .contains("Origin a cannot be read", "set encrypt_at_rest to false");
+      Files.writeString(file, toml.toString().replace("kind =", "encrypt_at_rest = false\nkind ="));
       var result = recover(withKey(options));
 
       assertThat(result.exitCode()).as(result.output()).isZero();

@@ -16,6 +16,7 @@ import io.kintsugi.contract.metadata.JournalContract.GetJournal;
 import io.kintsugi.contract.metadata.JournalContract.JournalView;
 import io.kintsugi.contract.metadata.JournalContract.RebuildPhase;
 import io.kintsugi.contract.metadata.JournalContract.RebuildView;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -151,6 +152,7 @@ final class NodeRecovery {
         .removeIf(disk -> input.request().discardJournals().contains(disk.originId()));
     requireNoWriter();
     if (rebuild.phase() == RebuildPhase.FAILED) {
+      printUnreadableRemotes(bus);
       printMissingOrigins(findMissingOrigins(bus));
       throw refusal(requireNonNull(rebuild.error()).replaceFirst("^Cannot rebuild: ", ""));
     }
@@ -275,6 +277,15 @@ final class NodeRecovery {
     out.println("Start the node with:");
     out.println("  " + input.serveCommand());
     return complete && unreadable == 0 ? CommandContext.EXIT_OK : CommandContext.EXIT_DATA_LOSS;
+  }
+
+  /// The survey has described only the local disks.
+  private void printUnreadableRemotes(MessageBus bus) {
+    for (var origin : listOrigins(bus).values()) {
+      if (origin.kind() != OriginKind.LOCAL && origin.marker() == MarkerState.UNREADABLE) {
+        out.println("Origin " + origin.id() + " cannot be read: " + origin.reason());
+      }
+    }
   }
 
   private void printMissingOrigins(Map<String, String> missing) {
