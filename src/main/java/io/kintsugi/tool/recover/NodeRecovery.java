@@ -279,7 +279,7 @@ final class NodeRecovery {
     return complete && unreadable == 0 ? CommandContext.EXIT_OK : CommandContext.EXIT_DATA_LOSS;
   }
 
-  /// The survey has described only the local disks.
+  /// Prints why each remote origin cannot be read. Local disks were reported at the start.
   private void printUnreadableRemotes(MessageBus bus) {
     for (var origin : listOrigins(bus).values()) {
       if (origin.kind() != OriginKind.LOCAL && origin.marker() == MarkerState.UNREADABLE) {

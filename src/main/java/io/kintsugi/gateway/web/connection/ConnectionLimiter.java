@@ -200,9 +200,12 @@ public final class ConnectionLimiter {
         tracker -> spared.contains(tracker.tenant()) ? 0 : bytes.applyAsLong(tracker));
   }
 
-  /// Returns the tenants to spare in a flood, whose requests are too young to lag as much as their
-  /// transfers. Each has less than half the memory of the largest holder, which may be the clients
-  /// that are not authenticated yet. If they have most of the memory together, there is no flood.
+  /// Returns the tenants whose connections must stay open. The requests of a flood are new and have
+  /// little lag, so another tenant's upload would otherwise be closed first.
+  ///
+  /// A tenant is small if it holds less than half as much as the largest holder. All
+  /// unauthenticated clients count as one holder. If the small tenants together hold more than half
+  /// of `maxBytes`, none is returned, because they could then lock out new clients.
   private Set<@Nullable String> findSmallTenants(
       ToLongFunction<ConnectionIdleTracker> bytes, long maxBytes) {
     var totals = sumByTenant(bytes);
