@@ -39,11 +39,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Enforces package boundaries and source conventions (F1, F13).
-@Tag("slow")
 class ArchitectureTest {
   private static final String BASE = "io.kintsugi";
 
