@@ -109,7 +109,16 @@ paths:
                   enum: [pause, resume, cancel, sync, verify, finish, quick-finish, force-finish]
                   description: >-
                     finish catches up and verifies first; quick-finish does so without reading the
-                    copies back; force-finish does neither
+                    copies back; force-finish only catches up, and ends at once if the source is
+                    unreachable
+                confirm_deletions:
+                  type: string
+                  pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"
+                  description: With sync, the bucket whose held deletions are carried out
+                keep_copies:
+                  type: string
+                  pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"
+                  description: With sync, the bucket whose held versions are kept for good
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Import"}}
 
@@ -223,6 +232,10 @@ components:
             copied_bytes: {type: integer}
             updated: {type: integer, description: Versions whose tags or lock were changed}
             deleted: {type: integer}
+            held_buckets:
+              type: array
+              description: The buckets whose deletions wait for a decision
+              items: {type: string}
             errors: {type: integer}
             notes: {type: integer}
             issues:

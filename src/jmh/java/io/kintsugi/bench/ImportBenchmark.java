@@ -125,7 +125,7 @@ public final class ImportBenchmark {
     if (task.at("/pass/copied").asInt() != objects) {
       throw new IllegalStateException("The import is incomplete: " + task);
     }
-    node.request("POST", path + "/actions", "{\"action\":\"force-finish\"}");
+    node.request("POST", path + "/actions", "{\"action\":\"cancel\"}");
     node.request("DELETE", path, "");
     mc("rb", "--force", "new/" + bucket);
     return seconds;

@@ -363,6 +363,163 @@ class ImportIT {
     }
   }
 
+  private static SourceData fill(SourceData bucket, int keys) {
+    for (int i = 0; i < keys; i++) {
+      bucket.add("k" + i, bucket.settings.containsKey("versioning") ? uuid() : "null", bytes("old"));
+    }
+    return bucket;
+  }
+
+  private static void assertHeld(String command, String reason) {
+    var pass = run(1, command).path("pass");
+    assertThat(pass.path("deleted").asInt()).isZero();
+    assertThat(pass.path("held_buckets").size()).isOne();
+    assertThat(pass.path("issues").toString()).contains(reason);
+  }
+
+  @Test
+  void recreatedBucketKeepsItsVersionsAndSettings() {
+    var bucket = fill(source.bucket("books").versioned(), 2);
+    var tags = "<Tagging><TagSet><Tag><Key>a</Key><Value>old</Value></Tag></TagSet></Tagging>";
+    bucket.settings.put("tagging", tags);
+    bucket.add("k1", uuid());
+    var id = begin(0, "books");
+    var before = history("books");
+    source.removeBucket("books");
+    assertHeld("sync " + id, "no longer lists");
+    assertThat(cli("import sync " + id + " --confirm-deletions books").err()).contains("never");
+
+    // Only the missing versioning shows that this is another bucket.
+    var again = fill(source.bucket("books"), 1);
+    again.settings.put("tagging", tags.replace("old", "new"));
+    assertHeld("sync " + id, "created again");
+    assertThat(cli("tasks").out()).containsPattern(id + " .*failing");
+    run(1, "finish --quick " + id);
+    run(0, "sync " + id + " --keep-copies books");
+
+    assertThat(cli("tasks").out()).doesNotContainPattern(id + " .*failing");
+    run(0, "finish " + id);
+    assertThat(history("books")).containsAll(before).hasSize(4);
+    assertThat(s3().getBucketTagging(r -> r.bucket("books")).tagSet().getFirst().value())
+        .isEqualTo("old");
+  }
+
+  @Test
+  void bucketThatIsRecreatedDuringAPassReplacesNothing() {
+    var bucket = fill(source.bucket("swapped"), 5);
+    var id = begin(0, "swapped");
+    var before = history("swapped");
+    bucket.onList =
+        marker -> {
+          if (!marker.isEmpty()) {
+            bucket.created = bucket.created.plusSeconds(1);
+            bucket.entries.clear();
+            bucket.add("k4", "null", bytes("new"));
+          }
+        };
+
+    assertHeld("sync " + id, "created again");
+    assertHeld("sync " + id + " --confirm-deletions swapped", "5 of 5");
+    assertHeld("finish --force " + id, "created again");
+
+    assertThat(history("swapped")).isEqualTo(before);
+    run(0, "sync " + id + " --confirm-deletions swapped");
+    assertEqualToSource("swapped");
+  }
+
+  @Test
+  void bucketThatIsEmptiedDuringAPassIsHeldUntilAllIsRestored() {
+    var bucket = fill(source.bucket("emptied"), 7);
+    var id = begin(0, "emptied");
+    bucket.onList = marker -> bucket.entries.removeIf(_ -> marker.equals("k5"));
+    assertThat(run(0, "sync " + id).at("/pass/deleted").asInt()).isZero();
+    bucket.onList = _ -> {};
+    assertHeld("sync " + id, "7 of 7");
+
+    fill(bucket, 6);
+    assertHeld("sync " + id, "1 of 7");
+    bucket.add("k0", "null", bytes("new"));
+    bucket.add("k6", "null", bytes("new"));
+    assertHeld("sync " + id, "1 of 7");
+    assertThat(store.get("emptied", "k0")).isEqualTo(bytes("new"));
+    assertThat(store.get("emptied", "k6")).isEqualTo(bytes("old"));
+
+    fill(bucket, 7);
+    run(0, "sync " + id);
+    assertEqualToSource("emptied");
+  }
+
+  @Test
+  void rolledBackSourceDoesNotReplaceANewerCopy() {
+    var bucket = fill(source.bucket("rewound"), 1);
+    var snapshot = bucket.entries.getFirst();
+    bucket.add("k0", "null", bytes("new"));
+    var id = begin(0, "rewound");
+    bucket.entries.set(0, snapshot);
+
+    assertHeld("sync " + id, "earlier state");
+    run(0, "sync " + id + " --keep-copies rewound");
+
+    assertThat(issues(run(1, "sync " + id))).containsExactly("conflict k0");
+    assertThat(store.get("rewound", "k0")).isEqualTo(bytes("new"));
+    bucket.add("k0", "null", bytes("newest"));
+    run(0, "sync " + id);
+    assertEqualToSource("rewound");
+  }
+
+  @Test
+  void deletionsAddUpOverPassesAndAForcedFinishKeepsTheHeldOnes() {
+    var bucket = fill(source.bucket("shrinking"), 4);
+    var id = begin(0, "shrinking");
+    for (int i = 0; i < 2; i++) {
+      bucket.entries.removeFirst();
+      assertThat(run(0, "sync " + id).at("/pass/deleted").asInt()).isOne();
+    }
+    assertThat(cli("import sync " + id + " --confirm-deletions shrinking").err())
+        .contains("No deletion is held");
+    bucket.entries.removeFirst();
+    assertHeld("sync " + id, "Unusually many");
+    bucket.add("order", "null", bytes("late"));
+
+    assertThat(run(0, "finish --force " + id).path("state").asText()).isEqualTo("finished");
+
+    assertThat(history("shrinking")).hasSize(3);
+  }
+
+  @Test
+  void resumedPassCountsTheLossesBeforeItsCheckpoint() {
+    var bucket = fill(source.bucket("resumed"), 6);
+    var id = begin(0, "resumed");
+    bucket.entries.removeFirst();
+    var last = bucket.add("z", "null", bytes("stalls"));
+    last.fault = Fault.STALL;
+    run(0, "sync --detach " + id);
+    await().until(() -> last.stalled);
+    assertThat(cli("tasks pause " + id).code()).isZero();
+    assertThat(store.find("resumed", "k0")).isNotNull();
+    last.fault = Fault.NONE;
+    assertThat(cli("tasks resume " + id).code()).isZero();
+
+    assertThat(run(0, "status --wait " + id).at("/pass/versions").asInt()).isEqualTo(6);
+    assertEqualToSource("resumed");
+  }
+
+  @Test
+  void followingImportThatSkipsSomethingIsFailingAndEndsWithoutItsSource() throws Exception {
+    String id;
+    try (var other = new ScriptedS3Source()) {
+      id = run(0, "start --every 1h " + other.url()).path("id").asText();
+      store.createBucket("declared");
+      other.bucket("declared");
+      run(1, "sync " + id);
+      assertThat(cli("tasks").out()).containsPattern(id + " .*failing");
+      other.error = "AccessDenied";
+      assertThat(run(1, "finish --force " + id).path("reason").asText()).contains("tasks cancel");
+    }
+
+    assertThat(run(0, "finish --force " + id).path("reason").asText()).contains("unreachable");
+  }
+
   @Test
   void damagedOrUnreadableVersionIsListedAndInsertedLater() {
     var bucket = source.bucket("gaps").versioned();
@@ -452,6 +609,10 @@ class ImportIT {
     var bucket = source.bucket("recovered").versioned();
     addHistory(bucket);
     var id = begin(0, "recovered");
+    var held = fill(source.bucket("held"), 3);
+    var heldId = begin(0, "held");
+    held.entries.clear();
+    assertHeld("sync " + heldId, "3 of 3");
     // The node dies with a version that only its shards describe.
     node.terminate();
     assertThat(node.restartWithCrashPoint("write.durable")).isTrue();
@@ -476,6 +637,8 @@ class ImportIT {
     run(0, "finish " + id);
     assertEqualToSource("recovered");
     assertThat(source.downloads).hasValue(downloads);
+    fill(held, 2);
+    assertHeld("sync " + heldId, "1 of 3");
   }
 
   @Test

@@ -27,6 +27,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// A read-only S3 server whose content and faults a test sets directly. It lists three versions per
@@ -99,6 +100,11 @@ public final class ScriptedS3Source implements AutoCloseable {
 
     /// Oldest first.
     public final List<Entry> entries = new CopyOnWriteArrayList<>();
+
+    public volatile Instant created = Instant.parse("2020-01-01T00:00:00Z");
+
+    /// Runs before each page of the listing, with its key marker.
+    public volatile Consumer<String> onList = _ -> {};
 
     private Instant clock = Instant.parse("2020-02-03T04:05:06.789Z");
 
@@ -177,7 +183,9 @@ public final class ScriptedS3Source implements AutoCloseable {
       fail(exchange, code.equals("SlowDown") ? 503 : 403, code, "Refused " + SECRET_KEY);
     } else if (path[0].isEmpty()) {
       var xml = new StringBuilder("<ListAllMyBucketsResult><Buckets>");
-      buckets.keySet().forEach(name -> xml.append("<Bucket><Name>" + name + "</Name></Bucket>"));
+      buckets.forEach((name, data) ->
+          xml.append("<Bucket><Name>" + name + "</Name>")
+              .append("<CreationDate>" + data.created + "</CreationDate></Bucket>"));
       send(exchange, 200, xml + "</Buckets></ListAllMyBucketsResult>");
     } else if (bucket == null) {
       fail(exchange, 404, "NoSuchBucket", "");
@@ -196,6 +204,7 @@ public final class ScriptedS3Source implements AutoCloseable {
   }
 
   private static String list(SourceData bucket, Map<String, String> query) {
+    bucket.onList.accept(query.getOrDefault("key-marker", ""));
     var all = bucket.listed();
     var afterKey = query.getOrDefault("key-marker", "");
     int from = 0;

@@ -136,7 +136,13 @@ public final class S3ResponseParser {
 
   private static Map<String, String> parseValues(Buffer body) throws IOException {
     var values = new HashMap<String, String>();
-    parse(body, values::putIfAbsent, new ArrayList<>());
+    parse(
+        body,
+        (path, text) -> {
+          if (path.length() <= MAX_NAME_CHARS) {
+            values.putIfAbsent(path, text);
+          }
+        });
     return values;
   }
 

@@ -97,7 +97,8 @@ public final class CatalogImportContract {
   /// Reserves a bucket for one import, and keeps retention rules from applying to it.
   ///
   /// @param bucketCreated tells the bucket from a later one of that name; null until it exists
-  /// @param settings digests of the settings as they were last imported, by name
+  /// @param settings digests of the settings as they were last imported, by name, and one entry
+  ///   with the state that guards the deletions
   /// @param cancelled whether the import was cancelled; ignored when a claim is saved
   public record BucketClaim(
       String bucket,
@@ -144,7 +145,8 @@ public final class CatalogImportContract {
   /// The live versions of some keys.
   ///
   /// @param versions oldest first within each key
-  /// @param tooMany true if the keys have more than [#MAX_VERSIONS], of which none is returned
+  /// @param tooMany true if the keys have more than [#MAX_VERSIONS], or if these are too
+  ///   large together. None is returned then.
   public record KeyHistories(List<LocalVersion> versions, boolean tooMany) {
     public KeyHistories {
       versions = List.copyOf(versions);

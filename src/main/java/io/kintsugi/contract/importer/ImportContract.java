@@ -103,7 +103,7 @@ public final class ImportContract {
     FINISH,
     /// Like [#FINISH], without reading the copies back.
     QUICK_FINISH,
-    /// Ends the import as it is.
+    /// Catches up if the source is reachable, and ends the import without a verification.
     FORCE_FINISH,
     /// Forgets an import that has ended.
     REMOVE
@@ -118,7 +118,7 @@ public final class ImportContract {
     CORRUPT(true),
     /// The bucket or version is not valid here.
     REFUSED(true),
-    /// Following the source would undo something that was done here.
+    /// Following the source would undo something that was done here, or destroy a last copy.
     CONFLICT(true),
     /// A verification found something that is missing or different.
     DIFFERENT(true),
@@ -209,7 +209,15 @@ public final class ImportContract {
       @Nullable SourceCredentials credentials,
       @Nullable List<String> hiddenKeys) {}
 
-  public record ControlImport(String id, ImportAction action) {}
+  /// Changes the state of an import.
+  ///
+  /// @param decision only with [ImportAction#SYNC], whose pass carries it out
+  public record ControlImport(String id, ImportAction action, @Nullable HoldDecision decision) {}
+
+  /// Ends the hold on a bucket's deletions.
+  ///
+  /// @param deletes true to follow the source, false to keep the copies for good
+  public record HoldDecision(String bucket, boolean deletes) {}
 
   /// The state of an import, without its credentials.
   ///
@@ -242,6 +250,9 @@ public final class ImportContract {
   /// @param totals what the source holds, as last counted; null until then
   /// @param caughtUp the start of the last copy pass without errors. All older versions are here.
   /// @param space what the copies of a dry run would need
+  /// @param incomplete whether the last copy pass that ended has left something out
+  /// @param heldBuckets the buckets whose deletions wait for a [HoldDecision]
+  /// @param survey of `bucket`, up to `afterKey`
   public record PassReport(
       int number,
       ImportStep kind,
@@ -255,9 +266,58 @@ public final class ImportContract {
       List<ImportIssue> issues,
       @Nullable SourceTotals totals,
       @Nullable Instant caughtUp,
-      @Nullable SpaceEstimate space) {
+      @Nullable SpaceEstimate space,
+      @Nullable Boolean incomplete,
+      @Nullable List<String> heldBuckets,
+      @Nullable LossSurvey survey) {
     public PassReport {
       issues = List.copyOf(issues);
+    }
+  }
+
+  /// What following the source would destroy in a range of keys. The counts are of versions.
+  ///
+  /// @param copies those that earlier passes have imported
+  /// @param lost those of them that would be deleted or replaced
+  /// @param reverted those of the lost ones that older content would replace
+  /// @param markers the delete markers that would be removed
+  /// @param oldestLostMillis the earliest modification time of a lost version
+  /// @param newestIntactMillis the latest one of a copy that the source still has
+  /// @param range null if nothing is lost
+  public record LossSurvey(
+      long copies,
+      long lost,
+      long reverted,
+      long markers,
+      long oldestLostMillis,
+      long newestIntactMillis,
+      @Nullable LostKeyRange range) {
+    public static final LossSurvey EMPTY = new LossSurvey(0, 0, 0, 0, Long.MAX_VALUE, 0, null);
+
+    public LossSurvey plus(LossSurvey other) {
+      return new LossSurvey(
+          copies + other.copies,
+          lost + other.lost,
+          reverted + other.reverted,
+          markers + other.markers,
+          Math.min(oldestLostMillis, other.oldestLostMillis),
+          Math.max(newestIntactMillis, other.newestIntactMillis),
+          range == null ? other.range : range.plus(other.range));
+    }
+  }
+
+  /// The first and the last key with a lost version, in the order of Java's strings.
+  public record LostKeyRange(String first, String last) {
+    public boolean contains(String key) {
+      return first.compareTo(key) <= 0 && key.compareTo(last) <= 0;
+    }
+
+    LostKeyRange plus(@Nullable LostKeyRange other) {
+      return other == null
+          ? this
+          : new LostKeyRange(
+              first.compareTo(other.first) < 0 ? first : other.first,
+              last.compareTo(other.last) > 0 ? last : other.last);
     }
   }
 

@@ -12,7 +12,12 @@ import org.jspecify.annotations.Nullable;
 /// @param encrypts whether the bucket here encrypts by default
 /// @param locks whether the bucket here has Object Lock
 record BucketContext(
-    PassContext pass, String name, SourceBucket source, boolean encrypts, boolean locks) {
+    PassContext pass,
+    String name,
+    SourceBucket source,
+    DeletionGuard guard,
+    boolean encrypts,
+    boolean locks) {
 
   void report(
       ImportIssueCode code, @Nullable String key, @Nullable String versionId, String message) {

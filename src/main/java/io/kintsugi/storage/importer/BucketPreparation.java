@@ -38,9 +38,11 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -63,10 +65,19 @@ final class BucketPreparation {
           LIFECYCLE,
           "-");
 
+  /// No bucket can lose these, so one that lacks them is another.
+  private static final Set<String> PERMANENT =
+      Set.of(SourceSettingsReader.VERSIONING, BucketDocumentKind.OBJECT_LOCK.storedName());
+
+  /// Replaces the digest of a setting that is not followed until both sides agree again.
+  private static final String KEPT = "kept";
+
   private final PassContext pass;
   private final String name;
   private final SourceBucket source;
   private final MinioSource minio;
+  private final DeletionGuard guard;
+  private final Set<String> unanswered = new HashSet<>();
   private final Map<String, String> local = new HashMap<>();
   private final Map<String, String> imported = new HashMap<>();
   private final List<Map.Entry<ImportIssueCode, String>> issues = new ArrayList<>();
@@ -74,7 +85,9 @@ final class BucketPreparation {
   private @Nullable BucketClaim claim;
   private @Nullable String pendingQuota;
 
-  BucketPreparation(PassContext pass, String name, SourceBucket source, MinioSource minio) {
+  BucketPreparation(
+      PassContext pass, String name, SourceBucket source, MinioSource minio, DeletionGuard guard) {
+    this.guard = guard;
     this.minio = minio;
     this.pass = pass;
     this.name = name;
@@ -87,6 +100,7 @@ final class BucketPreparation {
         .read()
         .compose(settings -> {
           settings.notes().forEach(note -> issues.add(Map.entry(ImportIssueCode.SETTING, note)));
+          unanswered.addAll(settings.unanswered());
           return load()
               .compose(_ -> claimAndCreate())
               .compose(_ ->
@@ -100,6 +114,7 @@ final class BucketPreparation {
                   pass,
                   name,
                   source,
+                  guard,
                   has(BucketDocumentKind.ENCRYPTION),
                   has(BucketDocumentKind.OBJECT_LOCK));
           if (reports) {
@@ -163,13 +178,15 @@ final class BucketPreparation {
                 ? bucket.usage().objects() == 0
                 : bucket.created().equals(claim.bucketCreated()));
     if (!(own && same) && !pass.row().source().merge()) {
-      throw conflict("A bucket of this name exists here. Only an import with merge may add to it.");
+      throw conflict(
+          "A bucket of this name exists here. Delete it, or cancel the import and start one with merge.");
     }
     if (claim != null && same) {
       imported.putAll(claim.settings());
     } else if (bucket.usage().objects() > 0) {
       imported.putAll(KEPT_BY_MERGE);
     }
+    guard.restore(DeletionPolicy.of(imported), bucket.created());
     return saveClaim();
   }
 
@@ -190,7 +207,8 @@ final class BucketPreparation {
         });
   }
 
-  private Future<Void> saveClaim() {
+  Future<Void> saveClaim() {
+    imported.put(DeletionPolicy.CLAIM_ENTRY, JsonCodec.encodeToString(guard.policy()));
     var next =
         new BucketClaim(
             name, pass.row().id(), bucket == null ? null : bucket.created(), imported, false);
@@ -232,25 +250,47 @@ final class BucketPreparation {
                 ImportIssueCode.SETTING,
                 "quota: `import finish` sets it to "
                     + setting.getValue()
-                    + " bytes, unless it is forced."));
+                    + " bytes."));
       }
     } else if (pass.kind().compares()) {
       issues.add(Map.entry(ImportIssueCode.DIFFERENT, subject + ": It differs from the source's."));
     } else if (pass.writes()) {
-      return write(subject, setting.getValue())
-          .recover(cause -> {
-            var failure = KintsugiException.from(cause);
-            return Future.failedFuture(
-                failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.INVALID_REQUEST)
-                    ? ImportFailures.issue(ImportIssueCode.REFUSED, subject + ": " + failure.text())
-                    : cause);
-          })
-          .onSuccess(_ -> {
-            local.put(subject, setting.getValue());
-            imported.put(subject, wanted);
-          });
+      return follow(subject, setting.getValue());
     }
     return Future.succeededFuture();
+  }
+
+  private Future<?> follow(String subject, String text) {
+    boolean exists = !local.getOrDefault(subject, "").isEmpty();
+    if (exists && text.isEmpty() && PERMANENT.contains(subject)) {
+      guard.markRecreated();
+      imported.put(subject, KEPT);
+      return Future.succeededFuture();
+    }
+    if (exists && unanswered.contains(subject)) {
+      var message = subject + ": The source no longer reports it. It stays until removed here.";
+      issues.add(Map.entry(ImportIssueCode.UNREADABLE, message));
+      return Future.succeededFuture();
+    }
+    // New versions may depend on the permanent settings.
+    return !imported.containsKey(subject) || (!exists && PERMANENT.contains(subject))
+        ? replace(subject, text)
+        : guard.changeSetting(() -> replace(subject, text), () -> imported.put(subject, KEPT));
+  }
+
+  private Future<?> replace(String subject, String text) {
+    return write(subject, text)
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          return Future.failedFuture(
+              failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.INVALID_REQUEST)
+                  ? ImportFailures.issue(ImportIssueCode.REFUSED, subject + ": " + failure.text())
+                  : cause);
+        })
+        .onSuccess(_ -> {
+          local.put(subject, text);
+          imported.put(subject, digest(text));
+        });
   }
 
   /// Sets the quota after the last copies, since MinIO lets a bucket exceed it.

@@ -29,9 +29,6 @@ final class BucketWalker {
   private static final int PAGE_KEYS = 1_000;
   private static final int MAX_PLANS = 3;
 
-  /// A source that has lost its disks may look like one whose objects were all deleted.
-  private static final int MAX_KEYS_DELETED_BY_EMPTY_SOURCE = 100;
-
   private final BucketContext bucket;
   private final PassContext pass;
   private final int bucketsDone;
@@ -42,7 +39,7 @@ final class BucketWalker {
   /// The keys that the operator has named as hidden, and that have not been visited yet.
   private final Set<String> named = new TreeSet<>();
 
-  private Future<SourceDocuments.ListingPage> nextPage;
+  private Future<SourceDocuments.ListingPage> nextPage = Future.succeededFuture();
 
   /// Every key up to this one is done.
   private String cursor;
@@ -62,7 +59,6 @@ final class BucketWalker {
         .flatMap(found -> found.names().stream())
         .filter(name -> name.startsWith(prefix))
         .forEach(name -> named.add(name.substring(prefix.length())));
-    nextPage = list(null);
   }
 
   private Future<SourceDocuments.ListingPage> list(@Nullable Map<String, String> next) {
@@ -70,11 +66,13 @@ final class BucketWalker {
   }
 
   Future<Void> run() {
+    nextPage = list(null);
     return SequentialFutures.repeat(() -> nextPage.compose(this::visitPage))
         .compose(_ -> visitKeys(List.copyOf(named), Map.of()));
   }
 
   private Future<Boolean> visitPage(SourceDocuments.ListingPage page) {
+    bucket.guard().onPageListed();
     var histories = new LinkedHashMap<String, List<SourceVersion>>();
     var listed = new HashSet<String>();
     var last = cursor;
@@ -97,19 +95,18 @@ final class BucketWalker {
       nextPage = list(page.next());
     }
     var through = last;
-    boolean empty = !more && through.isEmpty();
-    return visitUnlisted(listed, more ? through : null, empty)
+    return visitUnlisted(listed, more ? through : null)
         .compose(_ -> visitKeys(List.copyOf(histories.keySet()), histories))
         .compose(_ -> {
           cursor = through;
-          return more
+          return more && bucket.guard().isSurveying()
               ? pass.advance(bucketsDone, bucket.name(), cursor).map(true)
-              : Future.succeededFuture(false);
+              : Future.succeededFuture(more);
         });
   }
 
   /// Visits the keys in the range of a page that exist only here.
-  private Future<Void> visitUnlisted(Set<String> listed, @Nullable String through, boolean empty) {
+  private Future<Void> visitUnlisted(Set<String> listed, @Nullable String through) {
     String[] after = {cursor};
     return SequentialFutures.repeat(() ->
         pass.retry(() ->
@@ -121,21 +118,13 @@ final class BucketWalker {
               if (keys.isEmpty()) {
                 return Future.succeededFuture(false);
               }
-              if (empty && keys.size() > MAX_KEYS_DELETED_BY_EMPTY_SOURCE) {
-                bucket.report(
-                    ImportIssueCode.CONFLICT,
-                    null,
-                    null,
-                    "The bucket is empty at the source but not here. Nothing was deleted.");
-                return Future.succeededFuture(false);
-              }
               after[0] = keys.getLast();
               var unlisted = keys.stream().filter(key -> !listed.contains(key)).toList();
               return visitKeys(unlisted, Map.of()).map(keys.size() == PAGE_KEYS);
             }));
   }
 
-  private Future<Void> visitKeys(List<String> keys, Map<String, List<SourceVersion>> source) {
+  Future<Void> visitKeys(List<String> keys, Map<String, List<SourceVersion>> source) {
     if (keys.isEmpty()) {
       return Future.succeededFuture();
     }
@@ -185,7 +174,11 @@ final class BucketWalker {
   private Future<Void> visitKey(String key, List<SourceVersion> source, List<LocalVersion> local) {
     named.remove(key);
     return visitKey(key, source, local, 1)
-        .onSuccess(_ -> source.forEach(pass.tally()::countExamined));
+        .onSuccess(_ -> {
+          if (bucket.guard().isSurveying()) {
+            source.forEach(pass.tally()::countExamined);
+          }
+        });
   }
 
   private Future<Void> visitHalves(List<String> keys, Map<String, List<SourceVersion>> source) {
@@ -199,7 +192,9 @@ final class BucketWalker {
   }
 
   private void reportTooLong(String key) {
-    var message = "The key has more than " + CatalogImportContract.MAX_VERSIONS + " versions.";
+    var message =
+        "The key has more than %s versions, or their names and tags are too large together."
+            .formatted(CatalogImportContract.MAX_VERSIONS);
     bucket.report(ImportIssueCode.REFUSED, key, null, message);
   }
 
@@ -215,9 +210,11 @@ final class BucketWalker {
     pass.requireActive();
     pass.recordProgress();
     Future<?> visited =
-        pass.kind().compares()
-            ? new KeyVerifier(bucket, key, source, local).run()
-            : new KeySynchronizer(bucket, key, source, local).run();
+        switch (pass.kind()) {
+          case COPY -> bucket.guard().synchronize(bucket, key, source, local, plan == 1);
+          case DRY_RUN -> new KeySynchronizer(bucket, key, source, local, Set.of()).run();
+          default -> new KeyVerifier(bucket, key, source, local).run();
+        };
     return visited
         .<Void>mapEmpty()
         .recover(cause -> {

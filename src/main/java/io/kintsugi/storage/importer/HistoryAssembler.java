@@ -6,6 +6,7 @@ import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.core.Pure;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -19,6 +20,9 @@ final class HistoryAssembler {
   /// How many pages in a row may bring nothing new before the listing counts as endless.
   private static final int MAX_IDLE_PAGES = 200;
 
+  /// The limit on the keys, ids and ETags of one history, which is more than one page can hold.
+  private static final int MAX_HISTORY_CHARS = 10 << 20;
+
   /// The versions of a key, oldest first.
   ///
   /// @param tooLong true if they exceed the limit; `versions` is then empty
@@ -31,6 +35,7 @@ final class HistoryAssembler {
   private @Nullable String tooLongKey;
   private @Nullable Map<String, String> lastNext;
   private int idlePages;
+  private final Map<String, Long> charsByKey = new HashMap<>();
 
   HistoryAssembler(String afterKey) {
     highestKey = afterKey;
@@ -42,8 +47,9 @@ final class HistoryAssembler {
     var previousKey = highestKey;
     for (var version : page.versions()) {
       var versions = byKey.computeIfAbsent(version.key(), _ -> new ArrayList<>());
-      if (versions.size() < CatalogImportContract.MAX_VERSIONS) {
-        versions.add(version);
+      long chars = charsByKey.merge(version.key(), countChars(version), Long::sum);
+      if (versions.size() < CatalogImportContract.MAX_VERSIONS && chars <= MAX_HISTORY_CHARS) {
+        versions.add(versions.isEmpty() ? version : version.withKey(versions.getFirst().key()));
       } else {
         tooLongKey = version.key();
       }
@@ -68,12 +74,18 @@ final class HistoryAssembler {
         open.put(openKey, versions);
       }
     }
+    charsByKey.keySet().retainAll(open.keySet());
     return byKey.entrySet().stream()
         .map(entry ->
             entry.getKey().equals(tooLongKey)
                 ? new History(entry.getKey(), List.of(), true)
                 : new History(entry.getKey(), oldestFirst(entry.getValue()), false))
         .toList();
+  }
+
+  private static long countChars(SourceVersion version) {
+    var etag = version.etag();
+    return (long) version.key().length() + version.id().length() + (etag == null ? 0 : etag.length());
   }
 
   /// The order of the listing decides, since times may be equal or even reversed. Only if a server

@@ -7,7 +7,9 @@ import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.CatalogImportContract.BucketClaim;
 import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
+import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
@@ -25,6 +27,7 @@ import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -34,6 +37,7 @@ final class ImportPass {
   private final PassContext pass;
   private final SourceConnector connector;
   private final PassReport start;
+  private Map<String, String> identities = Map.of();
   private boolean ended;
 
   ImportPass(PassContext pass, SourceConnector connector) {
@@ -45,8 +49,7 @@ final class ImportPass {
   /// @param configuredKey the access key of this node's configuration
   Future<PassReport> run(String configuredKey) {
     var source = pass.row().source();
-    return pass.retry(
-            () -> connector.listBuckets(pass.env(), source, connector.decrypt(pass.row())))
+    return listBuckets()
         .compose(names -> {
           var credentials = connector.decrypt(pass.row());
           var minio = new MinioSource(pass, connector.openServer(source, credentials));
@@ -79,6 +82,30 @@ final class ImportPass {
         })
         .andThen(_ -> ended = true)
         .map(_ -> pass.tally().end(pass.env().clock().instant()));
+  }
+
+  /// Named buckets are imported even if the source reveals no identities.
+  private Future<List<String>> listBuckets() {
+    var named = pass.row().source().buckets();
+    return (named.isEmpty() ? pass.retry(this::listIdentities) : listIdentities().otherwise(Map.of()))
+        .map(found -> {
+          identities = found;
+          return List.copyOf(new TreeSet<>(named.isEmpty() ? found.keySet() : named));
+        });
+  }
+
+  private Future<Map<String, String>> listIdentities() {
+    return Future.succeededFuture(pass.row())
+        .compose(row -> connector.listIdentities(pass.env(), row.source(), connector.decrypt(row)));
+  }
+
+  private Future<String> readIdentity(String name) {
+    return pass.retry(this::listIdentities)
+        .map(found -> found.getOrDefault(name, ""))
+        .recover(cause ->
+            SourceBucket.hasStatus(cause, 400, 403, 404, 405, 501)
+                ? Future.succeededFuture("")
+                : Future.failedFuture(cause));
   }
 
   /// No pass can tell whether any have been written since the search.
@@ -161,17 +188,15 @@ final class ImportPass {
     return pass.advance(bucketsDone, name, afterKey)
         .compose(_ -> {
           var source = open(name);
-          var preparation = new BucketPreparation(pass, name, source, minio);
+          var identity = identities.getOrDefault(name, "");
+          var guard =
+              new DeletionGuard(pass, name, identity, () -> readIdentity(name), afterKey != null);
+          var preparation = new BucketPreparation(pass, name, source, minio, guard);
           var visited =
               preparation
                   .run(afterKey == null)
-                  .compose(bucket ->
-                      new BucketWalker(
-                              bucket,
-                              bucketsDone,
-                              requireNonNullElse(afterKey, ""),
-                              minio.isDetected())
-                          .run())
+                  .compose(bucket -> walk(bucket, bucketsDone, afterKey, minio.isDetected()))
+                  .compose(_ -> preparation.saveClaim())
                   .compose(_ -> preparation.applyQuota().mapEmpty());
           return pass.stoppable(visited, source::close).andThen(_ -> source.close());
         })
@@ -184,28 +209,64 @@ final class ImportPass {
           if (code == null || RetryPolicy.isRetryable(failure)) {
             return Future.failedFuture(cause);
           }
-          pass.tally().report(code, name, null, null, failure.text());
-          return Future.succeededFuture();
+          return (SourceBucket.hasStatus(cause, 404)
+                  ? listOwnClaims(name)
+                  : Future.succeededFuture(List.<BucketClaim>of()))
+              .compose(claims -> {
+                if (!claims.isEmpty()) {
+                  return reportVanished(claims.getFirst()).mapEmpty();
+                }
+                pass.tally().report(code, name, null, null, failure.text());
+                return Future.succeededFuture();
+              });
         });
   }
 
+  private Future<Void> walk(
+      BucketContext bucket, int bucketsDone, @Nullable String afterKey, boolean hidesKeys) {
+    return new BucketWalker(bucket, bucketsDone, requireNonNullElse(afterKey, ""), hidesKeys)
+        .run()
+        .compose(_ ->
+            pass.writes()
+                ? bucket.guard().settle(bucket, new BucketWalker(bucket, bucketsDone, "", hidesKeys))
+                : Future.succeededFuture());
+  }
+
+  private Future<List<BucketClaim>> listOwnClaims(@Nullable String bucket) {
+    var id = pass.row().id();
+    return pass.request(CatalogImportContract.LIST_BUCKET_CLAIMS, new ListBucketClaims(bucket))
+        .map(found -> found.claims().stream().filter(each -> each.importId().equals(id)).toList());
+  }
+
   private Future<Void> noteVanishedBuckets(Set<String> names) {
-    return pass.request(CatalogImportContract.LIST_BUCKET_CLAIMS, new ListBucketClaims(null))
-        .compose(found ->
+    return listOwnClaims(null)
+        .compose(claims ->
             SequentialFutures.forEach(
-                found.claims().stream()
-                    .filter(claim ->
-                        claim.importId().equals(pass.row().id()) && !names.contains(claim.bucket()))
-                    .toList(),
-                claim -> noteIfKept(claim.bucket())));
+                claims.stream().filter(claim -> !names.contains(claim.bucket())).toList(),
+                this::reportVanished));
   }
 
   /// A claim outlives its bucket, and one that is gone on both sides is no difference.
-  private Future<?> noteIfKept(String name) {
-    var message = "The source no longer lists the bucket. It was kept here.";
-    var code = pass.kind().compares() ? ImportIssueCode.DIFFERENT : ImportIssueCode.CHANGED;
+  private Future<?> reportVanished(BucketClaim claim) {
+    var name = claim.bucket();
+    var policy = DeletionPolicy.of(claim.settings()).afterVanishing();
+    pass.tally().setHeld(name, false);
+    if (policy.hold() != null && policy.hold().deletes() != null) {
+      return Future.succeededFuture();
+    }
+    var message =
+        "%s It was kept here. Restore it, delete it here, or run `kintsugi import sync %s --keep-copies %s`."
+            .formatted(DeletionPolicy.HoldReason.VANISHED.describe(), pass.row().id(), name);
+    var code = pass.kind().compares() ? ImportIssueCode.DIFFERENT : ImportIssueCode.CONFLICT;
     return pass.request(CatalogContract.GET_BUCKET, new GetBucket(name))
-        .onSuccess(_ -> pass.tally().report(code, name, null, null, message))
+        .compose(_ -> {
+          pass.tally().setHeld(name, true);
+          pass.tally().report(code, name, null, null, message);
+          var next = new SaveBucketClaim(policy.storeIn(claim), pass.env().epoch());
+          return next.claim().equals(claim)
+              ? Future.succeededFuture()
+              : pass.request(CatalogImportContract.SAVE_BUCKET_CLAIM, next).mapEmpty();
+        })
         .recover(cause ->
             ImportFailures.isMissing(cause)
                 ? Future.succeededFuture()

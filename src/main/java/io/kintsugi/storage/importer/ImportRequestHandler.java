@@ -11,9 +11,11 @@ import io.kintsugi.contract.importer.CatalogImportContract.DeleteImportRow;
 import io.kintsugi.contract.importer.CatalogImportContract.HiddenKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
 import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
+import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
 import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ImportContract.ChangeImport;
 import io.kintsugi.contract.importer.ImportContract.ControlImport;
+import io.kintsugi.contract.importer.ImportContract.HoldDecision;
 import io.kintsugi.contract.importer.ImportContract.ImportAction;
 import io.kintsugi.contract.importer.ImportContract.ImportList;
 import io.kintsugi.contract.importer.ImportContract.ImportPace;
@@ -238,14 +240,61 @@ final class ImportRequestHandler {
 
   private Future<ImportStatus> control(ControlImport request) {
     var id = request.id();
-    return scheduler
-        .exclusively(() -> find(id).compose(row -> control(row, request.action())))
+    var action = request.action();
+    var decision = request.decision();
+    if (decision != null && action != ImportAction.SYNC) {
+      throw KintsugiException.invalid("Only the action sync can decide on held deletions.");
+    }
+    Future<Boolean> checked =
+        action == ImportAction.FORCE_FINISH
+            ? find(id).compose(connector::isReachable).otherwise(true)
+            : Future.succeededFuture(true);
+    return checked
+        .compose(reachable ->
+            scheduler.exclusively(() ->
+                find(id)
+                    .compose(row ->
+                        decision == null ? control(row, action, reachable) : decide(row, decision))))
         .andThen(_ -> scheduler.wake(id))
         .map(scheduler::statusOf);
   }
 
-  private Future<ImportRow> control(ImportRow row, ImportAction action) {
-    var next = ImportTransitions.apply(row, action);
+  /// Stops a running pass before it stores the decision, because a pass writes the claim too.
+  private Future<ImportRow> decide(ImportRow row, HoldDecision decision) {
+    var next = ImportTransitions.apply(row, ImportAction.SYNC);
+    return loadDecidedClaim(row, decision)
+        .compose(_ -> {
+          var stopped = scheduler.stop(next);
+          return scheduler
+              .awaitStopped(row.id())
+              .compose(_ -> loadDecidedClaim(row, decision))
+              .compose(claim -> term.bus().request(CatalogImportContract.SAVE_BUCKET_CLAIM, claim))
+              .compose(_ -> scheduler.save(stopped));
+        })
+        .onSuccess(_ ->
+            LOG.info(
+                "Import hold decided import={} bucket={} deletes={}",
+                row.id(),
+                decision.bucket(),
+                decision.deletes()));
+  }
+
+  private Future<SaveBucketClaim> loadDecidedClaim(ImportRow row, HoldDecision decision) {
+    return term.bus()
+        .request(CatalogImportContract.LIST_BUCKET_CLAIMS, new ListBucketClaims(decision.bucket()))
+        .map(found -> {
+          if (found.claims().stream().noneMatch(claim -> claim.importId().equals(row.id()))) {
+            throw KintsugiException.notFound(row.id() + " has no bucket " + decision.bucket());
+          }
+          var claim = found.claims().getFirst();
+          var policy = DeletionPolicy.of(claim.settings()).afterDecision(decision);
+          return new SaveBucketClaim(policy.storeIn(claim), term.epoch());
+        });
+  }
+
+  private Future<ImportRow> control(ImportRow row, ImportAction action, boolean reachable) {
+    var applied = ImportTransitions.apply(row, action);
+    var next = reachable ? applied : ImportTransitions.finishWithoutSource(row);
     if (action == ImportAction.REMOVE) {
       return term.bus()
           .request(
@@ -253,6 +302,10 @@ final class ImportRequestHandler {
           .map(row);
     }
     if (next.state() == ImportState.RUNNING) {
+      if (action == ImportAction.FORCE_FINISH) {
+        // The catch-up replaces the running pass, which may be a long verification.
+        scheduler.stop(row);
+      }
       return scheduler.save(next);
     }
     var stopped = scheduler.stop(next);

@@ -48,6 +48,9 @@ final class ImportScheduler {
   private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(5);
   private static final int ATTEMPTS_UNTIL_FAILING = 3;
 
+  /// How long the pass of another import, which may be endless, can delay a following one unnoticed.
+  private static final Duration MAX_WAIT = Duration.ofHours(1);
+
   /// Why the last attempts at an import's pass were interrupted.
   private record Interruption(String reason, int attempts, long retryNanos) {}
 
@@ -65,6 +68,10 @@ final class ImportScheduler {
   /// The rows as last read or written, without their progress, for the list of tasks.
   private final Map<String, ImportRow> known = new LinkedHashMap<>();
 
+  /// Why the copy of an import needs an operator although its passes end.
+  private final Map<String, String> problems = new HashMap<>();
+
+  private long activeSinceNanos;
   private @Nullable PassContext active;
   private Future<?> activeEnded = Future.succeededFuture();
   private Duration nextDelay;
@@ -111,6 +118,23 @@ final class ImportScheduler {
 
   private void remember(ImportRow row) {
     known.put(row.id(), ImportTransitions.withSettings(row, row.pace(), null, null, null));
+    problems.compute(row.id(), (_, _) -> problemOf(row));
+  }
+
+  private static @Nullable String problemOf(ImportRow row) {
+    var report = row.state().isEnded() ? null : reportOf(row);
+    if (report == null) {
+      return null;
+    }
+    var advice = " See `kintsugi import status " + row.id() + "`.";
+    var held = report.heldBuckets();
+    if (held != null && !held.isEmpty()) {
+      var others = held.size() > 1 ? " and others" : "";
+      return "Deletions are held in bucket " + held.getFirst() + others + "." + advice;
+    }
+    return row.pace().intervalMillis() > 0 && Boolean.TRUE.equals(report.incomplete())
+        ? "The last pass has left something out." + advice
+        : null;
   }
 
   /// Looks for work at once, and without waiting for the import's next attempt.
@@ -156,6 +180,7 @@ final class ImportScheduler {
   /// Begins the pass of the oldest import that is due, or sets the delay until one is.
   private Future<Optional<PassContext>> begin(List<ImportRow> rows) {
     known.clear();
+    problems.clear();
     rows.forEach(this::remember);
     interruptions.keySet().retainAll(known.keySet());
     var next = rows.stream().min(Comparator.comparing(this::timeUntilDue)).orElse(null);
@@ -171,6 +196,7 @@ final class ImportScheduler {
     return running.map(row -> {
       var pass = new PassContext(term, row, reportOf(row), job.monitor()::recordProgress);
       active = pass;
+      activeSinceNanos = term.nanos();
       return Optional.of(pass);
     });
   }
@@ -209,7 +235,7 @@ final class ImportScheduler {
                     : load(pass.row().id())
                         .compose(rows ->
                             attempt.succeeded()
-                                ? complete(rows.getFirst(), attempt.result())
+                                ? complete(rows.getFirst(), pass, attempt.result())
                                 : interrupt(rows.getFirst(), pass, start, attempt.cause()))))
         .andThen(outcome -> {
           active = null;
@@ -217,7 +243,7 @@ final class ImportScheduler {
         });
   }
 
-  private Future<Void> complete(ImportRow row, PassReport report) {
+  private Future<Void> complete(ImportRow row, PassContext pass, PassReport report) {
     interruptions.remove(row.id());
     boolean routine = row.pace().intervalMillis() > 0 && report.kind() == ImportStep.COPY;
     LOG.atLevel(routine ? Level.DEBUG : Level.INFO)
@@ -226,7 +252,7 @@ final class ImportScheduler {
             row.id(),
             report.kind().label(),
             report.counts());
-    var next = ImportTransitions.afterPass(row, report);
+    var next = ImportTransitions.afterPass(row, report, pass.tally().findObstacleToFinish());
     return save(ImportTransitions.withProgress(next, JsonCodec.encodeToString(report))).mapEmpty();
   }
 
@@ -272,6 +298,11 @@ final class ImportScheduler {
     } else if (running && pass == null && active != null) {
       reason = "It waits for the pass of " + active.row().id() + ".";
     }
+    if (reason != null && ImportTransitions.isForced(row)) {
+      reason +=
+          " To end it without catching up, run `kintsugi tasks cancel %s` and `kintsugi import remove %s`."
+              .formatted(row.id(), row.id());
+    }
     var live = running && pass != null && pass.row().pass() == row.pass() ? pass.tally() : null;
     return new ImportStatus(
         row.id(),
@@ -296,22 +327,22 @@ final class ImportScheduler {
   private TaskSummary summarize(ImportStatus status) {
     var interruption = interruptions.get(status.id());
     int attempts = interruption == null ? 0 : interruption.attempts();
+    var problem = findProblem(status);
     var state =
         switch (status.state()) {
           case PAUSED -> TaskState.PAUSED;
           case FAILED -> TaskState.FAILING;
-          case RUNNING -> {
-            if (status.failedAttempts() >= ATTEMPTS_UNTIL_FAILING) {
+          default -> {
+            if (problem != null) {
               yield TaskState.FAILING;
             }
             yield activeOf(status.id()) == null ? TaskState.WAITING : TaskState.RUNNING;
           }
-          default -> TaskState.WAITING;
         };
-    var reason =
-        status.reason() == null && status.state() == ImportState.IDLE
-            ? "for the next pass, or to be finished"
-            : status.reason();
+    var reason = problem == null || status.state() == ImportState.FAILED ? status.reason() : problem;
+    if (reason == null && status.state() == ImportState.IDLE) {
+      reason = "for the next pass, or to be finished";
+    }
     var pass = status.pass();
     var task =
         TaskSummary.of(TaskKind.IMPORT, status.source().endpoint(), state, reason)
@@ -322,6 +353,26 @@ final class ImportScheduler {
     return state == TaskState.FAILING
         ? task.withRuns(new TaskSummary.Runs(null, null, reason, Math.max(1, attempts)))
         : task;
+  }
+
+  /// A problem lasts through the next attempt or pass, or the alert's delay would start over.
+  private @Nullable String findProblem(ImportStatus status) {
+    var own = activeOf(status.id());
+    var interruption = interruptions.get(status.id());
+    if (interruption != null
+        && interruption.attempts() >= ATTEMPTS_UNTIL_FAILING
+        && (own == null || !own.tally().hasAdvanced())) {
+      return interruption.reason();
+    }
+    long intervalMillis = status.pace().intervalMillis();
+    if (own == null
+        && active != null
+        && intervalMillis > 0
+        && Duration.ofNanos(term.nanos() - activeSinceNanos).minus(MAX_WAIT).toMillis()
+            > intervalMillis) {
+      return "It has waited over an hour for the pass of " + active.row().id() + ".";
+    }
+    return problems.get(status.id());
   }
 
   private static TaskSummary.Progress toProgress(PassReport pass, @Nullable PassProgress progress) {

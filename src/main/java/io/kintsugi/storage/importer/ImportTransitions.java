@@ -16,6 +16,8 @@ import org.jspecify.annotations.Nullable;
 /// Decides how the row of an import changes.
 @Pure
 final class ImportTransitions {
+  private static final List<ImportStep> FORCED = List.of(ImportStep.COPY, ImportStep.FINISH);
+
   private ImportTransitions() {}
 
   /// Throws CONFLICT if the state does not allow the action. [ImportAction#REMOVE] changes nothing.
@@ -43,7 +45,10 @@ final class ImportTransitions {
     return switch (action) {
       case REMOVE -> row;
       case CANCEL -> with(row, ImportState.CANCELLED, List.of(), row.pass(), null);
-      case FORCE_FINISH -> with(row, ImportState.FINISHED, List.of(), row.pass(), null);
+      case FORCE_FINISH ->
+          state.isEnded() || row.steps().contains(ImportStep.DRY_RUN)
+              ? with(row, ImportState.FINISHED, List.of(), row.pass(), null)
+              : with(row, ImportState.RUNNING, FORCED, row.pass() + 1, null);
       case PAUSE -> with(row, ImportState.PAUSED, row.steps(), row.pass(), null);
       case RESUME ->
           with(
@@ -69,7 +74,20 @@ final class ImportTransitions {
     return with(row, ImportState.RUNNING, queued, row.pass(), null);
   }
 
-  static ImportRow afterPass(ImportRow row, PassReport report) {
+  static ImportRow finishWithoutSource(ImportRow row) {
+    var reason = "The source was unreachable, so what was written after the last pass is missing.";
+    return with(row, ImportState.FINISHED, List.of(), row.pass(), reason);
+  }
+
+  static boolean isForced(ImportRow row) {
+    return row.steps().equals(FORCED);
+  }
+
+  /// @param obstacle keeps a forced finish from ending the import
+  static ImportRow afterPass(ImportRow row, PassReport report, @Nullable String obstacle) {
+    if (isForced(row) && obstacle != null) {
+      return with(row, ImportState.IDLE, List.of(), row.pass(), obstacle);
+    }
     var rest = row.steps().subList(1, row.steps().size());
     long errors = report.counts().errors();
     if (report.kind().compares() && errors > 0) {

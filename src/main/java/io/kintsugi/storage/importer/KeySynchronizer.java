@@ -11,10 +11,16 @@ import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
-import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedSet;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /// Brings the versions of one key up to date with the source. In a dry run it only counts the
 /// changes. It sends no request for an unchanged key, and leaves tags and locks to [KeyVerifier].
@@ -28,9 +34,12 @@ final class KeySynchronizer {
   private final KeyComparison comparison;
 
   /// The internal ids of the versions here, oldest first.
-  private final List<String> localIds;
+  private final SequencedSet<String> localIds;
 
-  private final List<LocalVersion> obsolete;
+  /// The versions to delete or replace, by the source's id.
+  private final Map<String, LocalVersion> obsolete = new LinkedHashMap<>();
+
+  private final Set<String> listedIds;
 
   /// False once a copy could not be compared with its original, which may then be gone.
   private boolean originalsAvailable = true;
@@ -38,20 +47,39 @@ final class KeySynchronizer {
   private boolean blocked;
   private int copyFrom;
 
+  /// @param spared obsolete versions that must be neither deleted nor replaced
   KeySynchronizer(
-      BucketContext bucket, String key, List<SourceVersion> source, List<LocalVersion> local) {
+      BucketContext bucket,
+      String key,
+      List<SourceVersion> source,
+      List<LocalVersion> local,
+      Set<LocalVersion> spared) {
     this.bucket = bucket;
     this.key = key;
     pass = bucket.pass();
-    comparison = KeyComparison.of(source, local, pass.sourceId());
-    localIds = new ArrayList<>(local.stream().map(LocalVersion::versionId).toList());
-    obsolete = new ArrayList<>(comparison.obsolete());
+    listedIds = source.stream().map(SourceVersion::id).collect(Collectors.toSet());
+    var whole = KeyComparison.of(source, local, pass.sourceId());
+    var takenIds =
+        Stream.concat(spared.stream(), whole.kept().stream())
+            .map(LocalVersion::importedId)
+            .collect(Collectors.toSet());
+    var wanted = source.stream().filter(version -> !takenIds.contains(version.id())).toList();
+    comparison = takenIds.isEmpty() ? whole : KeyComparison.of(wanted, local, pass.sourceId());
+    localIds = new LinkedHashSet<>(local.stream().map(LocalVersion::versionId).toList());
+    whole.obsolete().stream()
+        .filter(version -> !spared.contains(version))
+        .forEach(version -> obsolete.put(requireNonNull(version.importedId()), version));
   }
 
   /// Deletes last, so that a key is not absent while it is being replaced.
   Future<?> run() {
+    if (comparison.kept().stream().anyMatch(version -> listedIds.contains(version.importedId()))) {
+      var message = "The copy was kept. Write the key again at the source, or delete it here.";
+      bucket.report(ImportIssueCode.CONFLICT, key, null, message);
+    }
     return addMissing()
-        .compose(_ -> SequentialFutures.forEach(List.copyOf(obsolete), this::deleteIfGone));
+        .compose(
+            _ -> SequentialFutures.forEach(List.copyOf(obsolete.values()), this::deleteIfGone));
   }
 
   private Future<?> addMissing() {
@@ -102,7 +130,7 @@ final class KeySynchronizer {
     return comparison.copyOf(version) == null
         ? Future.succeededFuture()
         : bucket
-            .attempt(key, version.id(), () -> inspect(version))
+            .attempt(key, version.id(), () -> requireIntact(version))
             .onSuccess(issue -> originalsAvailable &= issue.isEmpty());
   }
 
@@ -145,11 +173,7 @@ final class KeySynchronizer {
 
   /// The commit itself replaces a null version, except under Object Lock.
   private Future<?> replaceOrAppend(SourceVersion version) {
-    var old =
-        obsolete.stream()
-            .filter(local -> version.id().equals(local.importedId()))
-            .findFirst()
-            .orElse(null);
+    var old = obsolete.get(version.id());
     if (old == null) {
       return copy(version);
     }
@@ -174,7 +198,7 @@ final class KeySynchronizer {
   /// A listing may be incomplete, so the source must confirm each deletion.
   private Future<?> deleteIfGone(LocalVersion version) {
     var id = requireNonNull(version.importedId());
-    if (blocked || comparison.source().stream().anyMatch(listed -> listed.id().equals(id))) {
+    if (blocked || listedIds.contains(id)) {
       return Future.succeededFuture();
     }
     return bucket.attempt(
@@ -190,7 +214,12 @@ final class KeySynchronizer {
                         ImportIssueCode.CHANGED, "The source did not list it, but still has it.");
                   }
                   requireUnchanged(version);
-                  return delete(version).onSuccess(_ -> pass.tally().countDeleted()).mapEmpty();
+                  return delete(version)
+                      .onSuccess(_ -> {
+                        pass.tally().countDeleted();
+                        bucket.guard().onDeleted(version);
+                      })
+                      .mapEmpty();
                 }));
   }
 
@@ -219,7 +248,7 @@ final class KeySynchronizer {
 
   private void forget(LocalVersion version) {
     localIds.remove(version.versionId());
-    obsolete.remove(version);
+    obsolete.remove(version.importedId());
   }
 
   private static KintsugiException conflict(String message) {

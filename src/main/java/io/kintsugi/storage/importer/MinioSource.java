@@ -31,11 +31,13 @@ import org.jspecify.annotations.Nullable;
 final class MinioSource {
   private static final String PATH = "minio/admin/v3/";
   private static final int MAX_ARCHIVE_BYTES = 4 << 20;
+  private static final int MAX_POLICY_CHARS = 4 << 20;
 
   private final PassContext pass;
   private final SourceClient server;
   private final Map<String, String> policies = new HashMap<>();
   private boolean detected;
+  private long policyChars;
 
   MinioSource(PassContext pass, SourceClient server) {
     this.pass = pass;
@@ -85,9 +87,14 @@ final class MinioSource {
     }
   }
 
-  /// Remembers the policy that a dry run would give to a bucket.
+  /// Remembers the policy that a bucket has, or that a dry run would give to it.
   void expectPolicy(String bucket, String policy) {
-    policies.put(bucket, policy);
+    policyChars += policy.length();
+    if (policyChars <= MAX_POLICY_CHARS) {
+      policies.put(bucket, policy);
+    } else {
+      note("The bucket policies are too large together, so rights were compared without some.");
+    }
   }
 
   /// Imports the users if that is wanted. Any other pass lists how their rights differ here.
@@ -151,7 +158,7 @@ final class MinioSource {
             CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
             new GetBucketDocuments(bucket, List.of(BucketDocumentKind.POLICY)))
         .onSuccess(stored ->
-            policies.compute(bucket, (_, _) -> stored.documents().get(BucketDocumentKind.POLICY)))
+            stored.documents().values().forEach(policy -> expectPolicy(bucket, policy)))
         .recover(cause ->
             ImportFailures.isMissing(cause)
                 ? Future.succeededFuture()

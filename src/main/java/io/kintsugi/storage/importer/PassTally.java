@@ -7,6 +7,7 @@ import io.kintsugi.contract.importer.ImportContract.BucketSpace;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
+import io.kintsugi.contract.importer.ImportContract.LossSurvey;
 import io.kintsugi.contract.importer.ImportContract.PassCounts;
 import io.kintsugi.contract.importer.ImportContract.PassProgress;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
@@ -19,6 +20,8 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,6 +48,12 @@ final class PassTally {
   /// The issues of the previous pass, which are not logged again.
   private final Set<ImportIssue> logged;
 
+  private final Set<String> heldBuckets = new TreeSet<>();
+  private boolean incomplete;
+  private LossSurvey survey;
+  private LossSurvey checkpointSurvey;
+  private boolean holdsWrites;
+  private int changedNotes;
   private @Nullable SourceTotals totals;
   private @Nullable Instant caughtUp;
   private @Nullable SpaceEstimate space;
@@ -80,8 +89,15 @@ final class PassTally {
                 List.of(),
                 saved == null ? null : saved.totals(),
                 saved == null ? null : saved.caughtUp(),
+                null,
+                saved == null ? null : saved.incomplete(),
+                saved == null ? null : saved.heldBuckets(),
                 null);
     checkpoint = start;
+    incomplete = Boolean.TRUE.equals(start.incomplete());
+    heldBuckets.addAll(requireNonNullElse(start.heldBuckets(), List.of()));
+    survey = requireNonNullElse(start.survey(), LossSurvey.EMPTY);
+    checkpointSurvey = survey;
     logged = saved == null ? Set.of() : Set.copyOf(saved.issues());
     totals = start.totals();
     caughtUp = start.caughtUp();
@@ -99,6 +115,51 @@ final class PassTally {
     deleted = counts.deleted();
     errors = counts.errors();
     notes = counts.notes();
+  }
+
+  /// Returns the survey of the current bucket.
+  LossSurvey survey() {
+    return survey;
+  }
+
+  void addToSurvey(LossSurvey ofKey) {
+    survey = survey.plus(ofKey);
+  }
+
+  void setHeld(String bucket, boolean held) {
+    if (!held) {
+      heldBuckets.remove(bucket);
+    } else if (heldBuckets.add(bucket)) {
+      LOG.warn("Import holds deletions import={} bucket={}", importId, bucket);
+    }
+  }
+
+  void recordHeldWrites() {
+    holdsWrites = true;
+  }
+
+  /// Returns why a forced finish must not end with this pass, or null if it may.
+  @Nullable String findObstacleToFinish() {
+    if (holdsWrites) {
+      return "Newer writes would replace held versions. Decide on those, then finish again.";
+    }
+    return hasNewReadErrors()
+        ? "The catch-up has new errors. To accept them too, force the finish again."
+        : null;
+  }
+
+  /// Returns whether the source has failed to serve something that the previous report lacks.
+  private boolean hasNewReadErrors() {
+    var known =
+        logged.stream()
+            .filter(issue -> issue.code().isError())
+            .map(issue -> issue.bucket() + "/" + issue.key())
+            .collect(Collectors.toSet());
+    var codes = Set.of(ImportIssueCode.UNREADABLE, ImportIssueCode.CORRUPT);
+    return logged.size() < MAX_ISSUES
+        && issues.stream()
+            .filter(issue -> codes.contains(issue.code()))
+            .anyMatch(issue -> !known.contains(issue.bucket() + "/" + issue.key()));
   }
 
   void setTotals(SourceTotals counted) {
@@ -185,13 +246,20 @@ final class PassTally {
             key == null ? null : UntrustedText.truncate(key, MAX_TEXT_CHARS),
             versionId,
             UntrustedText.sanitize(message));
+    // A key with deletions is visited twice.
+    if (issues.contains(issue)) {
+      return;
+    }
     if (code.isError()) {
       errors++;
     } else {
       notes++;
     }
     // Notes without a bucket come last, and must not be crowded out by those about versions.
-    if (issues.size() < MAX_ISSUES && (code.isError() || notes <= MAX_NOTES || bucket.isEmpty())) {
+    // Neither must those that the next pass compares with its own.
+    boolean compared = code == ImportIssueCode.CHANGED && ++changedNotes <= MAX_NOTES / 2;
+    if (issues.size() < MAX_ISSUES
+        && (code.isError() || notes <= MAX_NOTES || bucket.isEmpty() || compared)) {
       issues.add(issue);
     }
     if (logged.contains(issue)) {
@@ -209,15 +277,26 @@ final class PassTally {
 
   /// Records that everything up to this key, or before this bucket, is done.
   void advance(int bucketsDone, @Nullable String bucket, @Nullable String afterKey) {
+    survey = afterKey == null ? LossSurvey.EMPTY : survey;
+    checkpointSurvey = survey;
     checkpoint = toReport(null, bucketsDone, bucket, afterKey, counts(), issues);
   }
 
   PassReport end(Instant now) {
     totals = new SourceTotals(versions, bytes);
-    if (checkpoint.kind() == ImportStep.COPY && errors == 0) {
-      caughtUp = checkpoint.started();
+    if (checkpoint.kind() == ImportStep.COPY) {
+      // What has "changed" in two passes in a row is not being caught up.
+      incomplete =
+          errors > 0
+              || issues.stream()
+                  .anyMatch(each -> each.code() == ImportIssueCode.CHANGED && logged.contains(each));
+      caughtUp = incomplete ? caughtUp : checkpoint.started();
     }
     return toReport(now, bucketsTotal, null, null, counts(), issues);
+  }
+
+  boolean hasAdvanced() {
+    return !checkpoint().counts().equals(startCounts);
   }
 
   PassReport live() {
@@ -276,6 +355,9 @@ final class PassTally {
                 Math.max(totals.versions(), counts.versions()),
                 Math.max(totals.bytes(), counts.bytes())),
         caughtUp,
-        space);
+        space,
+        incomplete,
+        List.copyOf(heldBuckets),
+        afterKey == null ? null : checkpointSurvey);
   }
 }

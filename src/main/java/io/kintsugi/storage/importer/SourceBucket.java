@@ -7,6 +7,7 @@ import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3ClientResponse;
 import io.kintsugi.common.s3client.S3HttpClient;
 import io.kintsugi.common.s3client.S3PulledBody;
+import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.object.VersionAttributes;
@@ -32,6 +33,11 @@ import org.jspecify.annotations.Nullable;
 final class SourceBucket {
   private static final int MAX_SETTING_BYTES = 512 << 10;
 
+  /// Many keys are looked up at once, so larger listings are fetched one at a time.
+  private static final int SMALL_LISTING_BYTES = 256 << 10;
+
+  private static final int PAGE_VERSIONS = 1_000;
+
   /// The statuses with which servers say that they have no such setting, or no such feature.
   private static final Set<Integer> ABSENT = Set.of(400, 404, 405, 501);
 
@@ -50,6 +56,7 @@ final class SourceBucket {
 
   private final RuntimeEnvironment env;
   private final SourceClient client;
+  private final TaskLimiter largeListings = new TaskLimiter(1);
   private boolean versioned;
   private boolean locking;
   private boolean listsVersions = true;
@@ -79,7 +86,7 @@ final class SourceBucket {
   /// Fails unless the bucket can be listed.
   Future<?> probe() {
     var request = S3ClientRequest.get("").withQuery("list-type", "2").withQuery("max-keys", "1");
-    return list(request.withQuery("encoding-type", "url"), false);
+    return list(request.withQuery("encoding-type", "url"), false, SMALL_LISTING_BYTES);
   }
 
   /// @param root the name of the document's root element, or null for JSON
@@ -118,7 +125,7 @@ final class SourceBucket {
     } else if (!afterKey.isEmpty()) {
       request = request.withQuery(listsVersions ? "key-marker" : "start-after", afterKey);
     }
-    return list(request, listsVersions)
+    return list(request, listsVersions, S3HttpClient.MAX_LISTING_BYTES)
         .recover(cause -> {
           if (versioned
               || !listsVersions
@@ -136,13 +143,15 @@ final class SourceBucket {
     var request =
         S3ClientRequest.get("")
             .withQuery(Map.of("encoding-type", "url", "versions", "", "prefix", key));
-    return list(request, true)
+    return list(request, true, SMALL_LISTING_BYTES)
+        .recover(_ -> largeListings.run(() -> list(request, true, S3HttpClient.MAX_LISTING_BYTES)))
         .map(page -> {
           var versions =
               page.versions().stream().filter(version -> version.key().equals(key)).toList();
-          return page.next() != null && versions.size() == page.versions().size()
+          return versions.size() > PAGE_VERSIONS
+                  || (page.next() != null && versions.size() == page.versions().size())
               ? List.of()
-              : versions;
+              : versions.stream().map(version -> version.withKey(key)).toList();
         });
   }
 
@@ -175,9 +184,10 @@ final class SourceBucket {
     return IntStream.of(statuses).anyMatch(status -> Integer.toString(status).equals(actual));
   }
 
-  private Future<SourceDocuments.ListingPage> list(S3ClientRequest request, boolean withVersions) {
+  private Future<SourceDocuments.ListingPage> list(
+      S3ClientRequest request, boolean withVersions, int maxBytes) {
     return client
-        .send(request, S3HttpClient.MAX_LISTING_BYTES)
+        .send(request, maxBytes)
         .compose(response ->
             env.compute(() ->
                 SourceDocuments.listing(client.requireSuccess(response).body(), withVersions)));

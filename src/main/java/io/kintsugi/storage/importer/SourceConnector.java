@@ -21,6 +21,7 @@ import java.net.URI;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -68,6 +69,23 @@ final class SourceConnector {
     if (!source.buckets().isEmpty()) {
       return Future.succeededFuture(source.buckets().stream().distinct().sorted().toList());
     }
+    return listIdentities(env, source, credentials).map(found -> List.copyOf(found.keySet()));
+  }
+
+  /// Returns false if no connection succeeds, or if a proxy reports that.
+  Future<Boolean> isReachable(ImportRow row) {
+    var server = openServer(row.source(), decrypt(row));
+    return server
+        .send(S3ClientRequest.head(""), 0)
+        .map(response -> response.status() != 502 && response.status() != 504)
+        .otherwise(false)
+        .andThen(_ -> server.close());
+  }
+
+  /// Returns the creation times of all buckets that the key may list, sorted by name. S3 has nothing
+  /// else that tells a bucket from an earlier one of its name.
+  Future<Map<String, String>> listIdentities(
+      RuntimeEnvironment env, ImportSource source, SourceCredentials credentials) {
     var server = openServer(source, credentials);
     return server
         .send(S3ClientRequest.get(""), S3HttpClient.MAX_LISTING_BYTES)

@@ -16,6 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// Parses the XML documents of a source. An invalid one fails as a retryable issue.
@@ -23,6 +24,7 @@ final class SourceDocuments {
   private static final int MAX_BUCKETS = 10_000;
   private static final int MAX_KEY_CHARS = 4_096;
   private static final int MAX_ID_CHARS = 255;
+  private static final int MAX_PATH_CHARS = 128;
   private static final Instant MAX_TIME = Instant.parse("2200-01-01T00:00:00Z");
   private static final Set<String> ENTRIES = Set.of("Version", "DeleteMarker", "Contents");
 
@@ -47,7 +49,14 @@ final class SourceDocuments {
   static Elements parse(Buffer body) {
     var texts = new HashMap<String, List<String>>();
     var root =
-        parse(body, (path, text) -> texts.computeIfAbsent(path, _ -> new ArrayList<>()).add(text));
+        parse(
+            body,
+            (path, text) -> {
+              // No known path is longer, and retaining it would multiply the document's size.
+              if (path.length() <= MAX_PATH_CHARS) {
+                texts.computeIfAbsent(path, _ -> new ArrayList<>()).add(text);
+              }
+            });
     texts.remove("");
     return new Elements(root, texts);
   }
@@ -60,7 +69,8 @@ final class SourceDocuments {
     }
   }
 
-  static List<String> buckets(Buffer body) {
+  /// Returns the creation time of each bucket, sorted by name. It is empty if there is none.
+  static Map<String, String> buckets(Buffer body) {
     var document = parse(body);
     var names = document.all("Buckets/Bucket/Name");
     require(document.root().equals("ListAllMyBucketsResult"), "it is no list of buckets");
@@ -68,7 +78,20 @@ final class SourceDocuments {
         names.size() <= MAX_BUCKETS && document.first("ContinuationToken").isEmpty(),
         "it has too many buckets. Name those to import");
     require(names.stream().allMatch(name -> name.length() <= MAX_ID_CHARS), "a name is too long");
-    return names.stream().distinct().sorted().toList();
+    var times = document.all("Buckets/Bucket/CreationDate");
+    var buckets = new TreeMap<String, String>();
+    for (int i = 0; i < names.size(); i++) {
+      buckets.put(names.get(i), times.size() == names.size() ? normalizeTime(times.get(i)) : "");
+    }
+    return buckets;
+  }
+
+  private static String normalizeTime(String text) {
+    try {
+      return Instant.parse(text).toString();
+    } catch (DateTimeException _) {
+      return "";
+    }
   }
 
   static Map<String, String> tags(Buffer body) {
@@ -110,6 +133,7 @@ final class SourceDocuments {
       return Map.of("continuation-token", marker);
     }
     var version = top.getOrDefault("NextVersionIdMarker", "");
+    require(version.length() <= MAX_KEY_CHARS, "an id is too long");
     return version.isEmpty()
         ? Map.of("key-marker", decode(marker, encoded))
         : Map.of("key-marker", decode(marker, encoded), "version-id-marker", version);

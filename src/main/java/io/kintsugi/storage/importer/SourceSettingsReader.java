@@ -17,6 +17,7 @@ import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -39,7 +40,9 @@ final class SourceSettingsReader {
 
   /// The text of each setting by name, in the order in which they can be applied. It is empty if
   /// the source has no such setting. One that could not be read has no entry.
-  record Settings(Map<String, String> texts, List<String> notes) {}
+  ///
+  /// @param unanswered those that the source has neither sent nor reported as absent
+  record Settings(Map<String, String> texts, List<String> notes, Set<String> unanswered) {}
 
   /// The text form of lifecycle rules.
   record LifecycleRules(List<RetentionRule> rules) {
@@ -54,6 +57,7 @@ final class SourceSettingsReader {
   private final MinioSource minio;
   private final Map<String, String> texts = new LinkedHashMap<>();
   private final List<String> notes = new ArrayList<>();
+  private final Set<String> unanswered = new HashSet<>();
   private boolean ignoresAcls;
 
   SourceSettingsReader(PassContext pass, String bucket, SourceBucket source, MinioSource minio) {
@@ -91,7 +95,7 @@ final class SourceSettingsReader {
           source.configure(
               !"".equals(texts.get(VERSIONING)),
               !"".equals(texts.get(BucketDocumentKind.OBJECT_LOCK.storedName())));
-          return new Settings(texts, notes);
+          return new Settings(texts, notes, unanswered);
         });
   }
 
@@ -141,6 +145,7 @@ final class SourceSettingsReader {
   private Future<?> readPolicy() {
     boolean anonymousOnly = minio.isDetected();
     return fetch("policy", null)
+        .onSuccess(setting -> recordAnswer(BucketDocumentKind.POLICY, setting))
         .compose(setting -> {
           var text = setting.text();
           return pass.env()
@@ -155,6 +160,12 @@ final class SourceSettingsReader {
             minio.expectPolicy(bucket, result.policy());
           }
         });
+  }
+
+  private void recordAnswer(BucketDocumentKind kind, SourceBucket.Setting setting) {
+    if (!setting.supported()) {
+      unanswered.add(kind.storedName());
+    }
   }
 
   private Future<?> readOptional(BucketDocumentKind kind, String name, String root) {
@@ -174,6 +185,7 @@ final class SourceSettingsReader {
   private Future<?> read(BucketDocumentKind kind, String name, String root) {
     return fetch(name, root)
         .compose(setting -> {
+          recordAnswer(kind, setting);
           var xml = setting.text();
           if (xml != null) {
             return translate(kind, xml);

@@ -23,6 +23,11 @@ record SourceVersion(
   private static final Pattern MD5 = Pattern.compile("[0-9a-f]{32}");
   private static final Pattern MULTIPART = Pattern.compile("[0-9a-f]{32}-([1-9][0-9]{0,3}|10000)");
 
+  /// Lets the versions of a key share one string.
+  SourceVersion withKey(String shared) {
+    return new SourceVersion(shared, id, sizeBytes, etag, modified, latest);
+  }
+
   boolean isMarker() {
     return etag == null;
   }

@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
+import io.kintsugi.contract.importer.ImportContract.LossSurvey;
+import io.kintsugi.storage.importer.DeletionPolicy.HoldReason;
 import io.vertx.core.buffer.Buffer;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -55,6 +58,54 @@ class ImportDecisionsTest {
             List.of(version("b", "v", 1, true), version("c", "v", 1, true)), next);
     assertThat(assembler.add(page)).extracting(HistoryAssembler.History::key).containsExactly("c");
     assertThatThrownBy(() -> assembler.add(page)).hasMessageContaining("does not get past");
+  }
+
+  @Test
+  void historyOfALongKeyIsBoundedByItsSize() {
+    var key = "k".repeat(4_000);
+    var versions = IntStream.range(0, 3_000).mapToObj(i -> version(key, "m" + i, 1, false));
+    var page = new SourceDocuments.ListingPage(versions.toList(), null);
+    assertThat(new HistoryAssembler("").add(page).getFirst().tooLong()).isTrue();
+  }
+
+  @Test
+  void longPathsOfADocumentAreNotRetained() {
+    var xml = "<r><N><N><a/><b/></N></N></r>".replace("N", "n".repeat(100));
+    assertThat(SourceDocuments.parse(Buffer.buffer(xml)).texts()).hasSize(1);
+  }
+
+  private static LossSurvey losing(long lost, long copies) {
+    return new LossSurvey(copies, lost, 0, 0, 1, 2, null);
+  }
+
+  @Test
+  void largeShareOrTheNewestVersionsAreHeld() {
+    var policy = DeletionPolicy.INITIAL;
+    var now = Instant.EPOCH;
+    assertThat(policy.reasonToHold(losing(199, 1_000), now)).isNull();
+    assertThat(policy.reasonToHold(losing(200, 1_000), now)).isEqualTo(HoldReason.LARGE);
+    assertThat(policy.reasonToHold(losing(2, 2), now)).isNull();
+    assertThat(policy.reasonToHold(losing(3, 5), now)).isEqualTo(HoldReason.LARGE);
+    assertThat(policy.reasonToHold(new LossSurvey(1_000, 11, 0, 0, 3, 2, null), now))
+        .isEqualTo(HoldReason.ROLLED_BACK);
+  }
+
+  @Test
+  void deletionsAddUpForADayEvenIfNewObjectsTakeTheirPlace() {
+    var recent = new DeletionPolicy.RecentDeletions(Instant.EPOCH, 1_000, 195);
+    var policy = new DeletionPolicy("", null, recent);
+    assertThat(policy.reasonToHold(losing(5, 1_000), Instant.ofEpochSecond(80_000))).isNotNull();
+    assertThat(policy.reasonToHold(losing(5, 1_000), Instant.ofEpochSecond(90_000))).isNull();
+  }
+
+  @Test
+  void claimOfAnEarlierReleaseSuspectsABucketThatIsYoungerThanItsCopy() {
+    var policy = DeletionPolicy.of(Map.of("versioning", ""));
+    var copied = Instant.parse("2026-06-01T00:00:00Z");
+    assertThat(policy.isRecreated("2026-05-01T00:00:00Z", copied)).isFalse();
+    assertThat(policy.isRecreated("2026-07-01T00:00:00Z", copied)).isTrue();
+    assertThat(policy.isRecreated("", copied)).isFalse();
+    assertThat(policy.afterVanishing().isRecreated("", copied)).isTrue();
   }
 
   @Test

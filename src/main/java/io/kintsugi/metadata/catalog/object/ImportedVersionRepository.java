@@ -38,13 +38,20 @@ import org.jspecify.annotations.Nullable;
 final class ImportedVersionRepository {
   private static final int MAX_KEYS = 2_000;
 
+  /// The limit on the keys and attributes in one response, whose sizes the source chooses.
+  private static final long MAX_HISTORY_BYTES = 24 << 20;
+
   private static final String KEYS =
       "SELECT key FROM object WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)"
           + " AND key > $2";
 
   private static final String HISTORIES =
       """
-      SELECT v.key, v.version_id, v.size_bytes, v.etag, v.marker, v.created, v.attributes, v.seq
+      SELECT * FROM (
+      SELECT v.key, v.version_id, v.size_bytes, v.etag, v.marker, v.created, v.attributes, v.seq,
+             octet_length(v.key) + coalesce(octet_length(v.attributes::text), 0) AS row_bytes,
+             sum(octet_length(v.key) + coalesce(octet_length(v.attributes::text), 0))
+               OVER (ROWS UNBOUNDED PRECEDING) AS total_bytes
         FROM unnest($2::text[]) AS u(key), LATERAL (
           SELECT * FROM object
            WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND key = u.key
@@ -53,7 +60,8 @@ final class ImportedVersionRepository {
           UNION ALL
           SELECT * FROM version WHERE bucket_id = o.bucket_id AND key = o.key AND noncurrent
           OFFSET 0) v
-       LIMIT $3
+       LIMIT $3) h
+       WHERE total_bytes - row_bytes <= $4
       """;
 
   private final Database db;
@@ -83,9 +91,11 @@ final class ImportedVersionRepository {
     CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
     var keys = request.keys().stream().filter(SqlIds::isStorable).toArray(String[]::new);
     var now = env.clock().instant();
-    return db.query(HISTORIES, request.bucket(), keys, CatalogImportContract.MAX_VERSIONS + 1L)
+    long limit = CatalogImportContract.MAX_VERSIONS + 1L;
+    return db.query(HISTORIES, request.bucket(), keys, limit, MAX_HISTORY_BYTES)
         .compose(rows ->
             rows.size() > CatalogImportContract.MAX_VERSIONS
+                    || rows.stream().anyMatch(row -> row.getLong("total_bytes") > MAX_HISTORY_BYTES)
                 ? Future.succeededFuture(new KeyHistories(List.of(), true))
                 : env.compute(() -> toHistories(rows, now)));
   }

@@ -5,6 +5,7 @@ import io.kintsugi.common.sql.MisdirectedRowException;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
 import io.kintsugi.contract.model.bucket.BucketEventType;
+import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
@@ -22,6 +23,7 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Changes the attributes of an object version under the lock of its key.
 public final class VersionAttributeUpdater {
@@ -96,7 +98,10 @@ public final class VersionAttributeUpdater {
         .map(head);
   }
 
-  private static AttributeEvent toEvent(UpdateVersionAttributes request, ObjectHead head) {
+  private static @Nullable AttributeEvent toEvent(UpdateVersionAttributes request, ObjectHead head) {
+    if (request.removedPrefixes().contains(ImportAttributes.SOURCE)) {
+      return null;
+    }
     var info = head.info().withAttributes(Map.of());
     return new AttributeEvent(
         eventTypeOf(request).label(),

@@ -62,9 +62,9 @@ function conclusionOf(job) {
     const next = state === 'finished' ? 'Applications can switch to this store.' : 'To cut over, stop its writers and choose Finish.';
     return ['success', `The verification ${pass.kind === 'verify' ? 'read every copy back and ' : ''}found no difference from the source.${notes} ${next}`];
   }
-  if (state === 'finished') return ['warning', verified ? `Finished although the verification found ${errors}.` : 'Finished without a verification.'];
+  if (state === 'finished') return ['warning', verified ? `Finished although the verification found ${errors}.` : `Finished without a verification. ${reason ?? ''}`];
   if (verified) return ['danger', `The verification found ${errors}. Catch up or remove the causes, then try again.`];
-  if (pass?.errors) return ['warning', `The last pass had ${errors}, so some data is not here.`];
+  if (pass?.errors) return ['warning', `The last pass had ${errors}, so the copy differs from the source. ${reason ?? ''}`];
   return ['info', 'The buckets are copied, but not verified. To cut over, stop the applications that write to the source and choose Finish.'];
 }
 
@@ -94,7 +94,7 @@ function ImportActions({ job }) {
     <//>
     ${!isDryRun(job) && (stopped || (state === 'idle' && job.pass?.errors > 0)) && html`
       <${ConfirmButton} style="btn-default" label="Finish as it is" title="Finish ${id} as it is?" confirmName=${id} action=${control('force-finish')}>
-        Whatever is missing or different here stays so, and the import cannot be continued. ${lifecycle}
+        It catches up once more if the source is reachable. Whatever still differs stays so, and the import cannot be continued. ${lifecycle}
       <//>`}
     ${!isDryRun(job) && !stopped && !job.steps.includes('finish') && html`
       <${ConfirmButton} style="btn-primary" label="Finish" title="Finish ${id}?" action=${control('finish')}>
@@ -152,11 +152,26 @@ function Space({ space: { layout, free_bytes: free, buckets } }) {
     <//>`;
 }
 
+function HeldDeletions({ id, bucket }) {
+  const decide = (field) => () => request('POST', url`/api/v1/imports/${id}/actions`, { action: 'sync', [field]: bucket });
+  return html`
+    <div class="alert alert-danger" role="status">
+      <p>The source has lost data of <span class="name">${bucket}</span>, and this may be its last copy. The errors below have the details.</p>
+      <${ConfirmButton} style="btn-default" label="Keep the copies" title="Keep the copies in ${bucket}?" action=${decide('keep_copies')}>
+        They stay until you delete them here. Later changes at the source are followed again.
+      <//>${' '}
+      <${ConfirmButton} style="btn-default" label="Confirm the deletions" title="Delete the copies in ${bucket}?" confirmName=${bucket} action=${decide('confirm_deletions')}>
+        What the source no longer has is deleted here too. This cannot be undone.
+      <//>
+    </div>`;
+}
+
 function ImportReport({ job }) {
   const [tone, conclusion] = conclusionOf(job) ?? [];
   const next = job.steps.slice(1).map((step) => ACTIVITIES[step].toLowerCase());
   return html`
     ${conclusion && html`<div class="alert alert-${tone}" id="conclusion" role="status">${conclusion}</div>`}
+    ${!hasEnded(job) && job.pass?.held_buckets?.map((bucket) => html`<${HeldDeletions} key=${bucket} id=${job.id} bucket=${bucket} />`)}
     <${Card} id="import">
       <${Facts} items=${[
         ['State', html`<${State} job=${job} /><${Detail}>${next.length > 0 && `Then ${next.join(', ')}`}<//>`],

@@ -7,6 +7,7 @@ import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ImportContract.ChangeImport;
 import io.kintsugi.contract.importer.ImportContract.ControlImport;
 import io.kintsugi.contract.importer.ImportContract.GetImport;
+import io.kintsugi.contract.importer.ImportContract.HoldDecision;
 import io.kintsugi.contract.importer.ImportContract.ImportAction;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportPace;
@@ -20,6 +21,7 @@ import io.kintsugi.contract.importer.ImportContract.SourceCredentials;
 import io.kintsugi.contract.importer.ImportContract.SpaceEstimate;
 import io.kintsugi.contract.importer.ImportContract.StartImport;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
@@ -53,16 +55,34 @@ public final class ImportResource {
         RestRoute.get(
             IMPORT, request -> call(ImportContract.GET_IMPORT, new GetImport(id(request)))),
         RestRoute.patch(IMPORT, this::change),
-        RestRoute.delete(IMPORT, request -> control(request, ImportAction.REMOVE)),
-        RestRoute.post(IMPORT + "/actions", request -> control(request, readAction(request))));
+        RestRoute.delete(IMPORT, this::remove),
+        RestRoute.post(IMPORT + "/actions", this::act));
   }
 
   private static String id(RestRequest request) {
     return request.pathParam("id");
   }
 
-  private static ImportAction readAction(RestRequest request) {
-    return LabeledEnum.parse(ImportAction.class, request.body(body -> body.requiredText("action")));
+  private Future<RestResponse> act(RestRequest request) {
+    return call(
+        ImportContract.CONTROL_IMPORT,
+        request.body(body ->
+            new ControlImport(
+                id(request),
+                LabeledEnum.parse(ImportAction.class, body.requiredText("action")),
+                readDecision(body))));
+  }
+
+  private static @Nullable HoldDecision readDecision(JsonFieldReader body) {
+    var confirmed = body.text("confirm_deletions");
+    var kept = body.text("keep_copies");
+    if (confirmed == null) {
+      return kept == null ? null : new HoldDecision(kept, false);
+    }
+    if (kept != null) {
+      throw KintsugiException.invalid("Either confirm the deletions or keep the copies, not both.");
+    }
+    return new HoldDecision(confirmed, true);
   }
 
   private Future<RestResponse> list() {
@@ -134,8 +154,8 @@ public final class ImportResource {
                 body.texts("hidden_keys"))));
   }
 
-  private Future<RestResponse> control(RestRequest request, ImportAction action) {
-    return call(ImportContract.CONTROL_IMPORT, new ControlImport(id(request), action));
+  private Future<RestResponse> remove(RestRequest request) {
+    return call(ImportContract.CONTROL_IMPORT, new ControlImport(id(request), ImportAction.REMOVE, null));
   }
 
   private <Q extends Record> Future<RestResponse> call(
@@ -208,6 +228,7 @@ public final class ImportResource {
             .put("copied_bytes", counts.copiedBytes())
             .put("updated", counts.updated())
             .put("deleted", counts.deleted())
+            .put("held_buckets", requireNonNullElse(pass.heldBuckets(), List.of()))
             .put("errors", counts.errors())
             .put("notes", counts.notes());
     return withIssues

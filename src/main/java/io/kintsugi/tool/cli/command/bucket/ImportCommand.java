@@ -172,12 +172,26 @@ public final class ImportCommand extends Subcommand {
   @Command(description = "Catches up with the changes and deletions at the source.")
   int sync(
       @Parameters(paramLabel = "ID") String id,
+      @Option(
+              names = "--confirm-deletions",
+              paramLabel = "BUCKET",
+              description = "Carries out the deletions that are held in this bucket.")
+          @Nullable String confirmed,
+      @Option(
+              names = "--keep-copies",
+              paramLabel = "BUCKET",
+              description = "Keeps the versions whose deletion is held in this bucket.")
+          @Nullable String kept,
       @Mixin FollowOption follow,
       @Mixin DetachOption detach) {
-    if (follow.enabled && api().get(path(id)).path("interval").asText().equals("off")) {
-      api().patch(path(id), AdminApiClient.object().put("interval", FOLLOW_INTERVAL));
+    var body = AdminApiClient.object().put("action", "sync");
+    putIfPresent(body, "confirm_deletions", confirmed);
+    putIfPresent(body, "keep_copies", kept);
+    var task = api().post(path(id) + "/actions", body);
+    if (follow.enabled && task.path("interval").asText().equals("off")) {
+      task = api().patch(path(id), AdminApiClient.object().put("interval", FOLLOW_INTERVAL));
     }
-    return await(control(id, "sync"), follow.enabled, detach.enabled);
+    return await(task, follow.enabled, detach.enabled);
   }
 
   @Command(
@@ -191,17 +205,18 @@ public final class ImportCommand extends Subcommand {
       description = "Catches up, verifies and ends an import. Lifecycle rules apply from then on.")
   int finish(
       @Parameters(paramLabel = "ID") String id,
-      @Option(names = "--force", description = "Ends it as it is, without reading the source.")
+      @Option(names = "--force", description = "Catches up if the source is reachable, and accepts all differences.")
           boolean force,
       @Option(
               names = "--quick",
               description = "Compares everything, but does not read the copies back.")
           boolean quick,
       @Mixin DetachOption detach) {
-    return await(
-        control(id, force ? "force-finish" : quick ? "quick-finish" : "finish"),
-        false,
-        force || detach.enabled);
+    var task = control(id, force ? "force-finish" : quick ? "quick-finish" : "finish");
+    int code = await(task, false, detach.enabled);
+    return force && !detach.enabled
+        ? exitCodeFor(api().get(path(id)).path("state").asText().equals("finished"))
+        : code;
   }
 
   @Command(
