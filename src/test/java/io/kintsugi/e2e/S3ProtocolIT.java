@@ -2,6 +2,8 @@ package io.kintsugi.e2e;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.checksum.RunningChecksum;
@@ -12,6 +14,8 @@ import io.kintsugi.gateway.s3.RawS3Client.Response;
 import io.kintsugi.gateway.s3.S3FakeStorage;
 import java.io.IOException;
 import java.net.URI;
+import java.nio.file.Files;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -52,6 +56,23 @@ class S3ProtocolIT {
   @AfterAll
   static void closeClient() {
     sdk.close();
+  }
+
+  /// Streams hide a failure of the cached path, so only its counter shows that it works.
+  @Test
+  void repeatedDownloadIsServedFromThePageCache() throws IOException {
+    assumeThat(Files.getFileStore(node.data()).type()).isIn("ext4", "xfs", "btrfs");
+    var body = NodeS3Client.randomBytes(1, 3 << 20);
+    sdk.createBucket("warm");
+    sdk.put("warm", "k", body);
+
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .untilAsserted(() -> {
+          assertThat(sdk.get("warm", "k")).isEqualTo(body);
+          assertThat(node.rest().text("/metrics/prometheus"))
+              .containsPattern("kintsugi_object_cached_reads_total\\{.*result=\"hit\"");
+        });
   }
 
   /// Sends `METHOD target` with headers of the form `name: value`.

@@ -8,12 +8,6 @@ public interface ContentSource {
   /// The previous reader must be closed or at its end.
   ContentReader open(long offset, long lengthBytes);
 
-  /// Like [#open], but the data may be unverified. The caller must authenticate every byte before
-  /// it uses it, and read again with [#open] if that fails.
-  default ContentReader openCiphertext(long offset, long lengthBytes) {
-    return open(offset, lengthBytes);
-  }
-
   /// Estimates the peak memory use of a reader of this length.
   long memoryBytes(long lengthBytes);
 

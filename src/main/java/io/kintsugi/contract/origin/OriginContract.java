@@ -498,7 +498,6 @@ public final class OriginContract {
 
   /// Requests the same parts of `stripeCount` stripes of a segment, starting with `stripe`.
   ///
-  /// @param authenticate false to skip the tags, if the caller authenticates every byte itself
   /// @param prefetchStripes how many stripes to read into the page cache, from `stripe` on; 0 to
   ///   respond with a miss at once
   /// @param cold whether to prefetch even if the first is there, because earlier ones were not
@@ -509,7 +508,6 @@ public final class OriginContract {
       int footerBytes,
       int stripe,
       int stripeCount,
-      boolean authenticate,
       int prefetchStripes,
       boolean cold,
       List<CellRange> cells) {

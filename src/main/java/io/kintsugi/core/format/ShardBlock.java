@@ -127,7 +127,7 @@ public final class ShardBlock {
   }
 
   /// Verifies that the header at the buffer's position names the expected block.
-  public static BlockStatus verifyFields(ByteBuffer block, ShardHeader header, int blockNumber) {
+  private static BlockStatus verifyFields(ByteBuffer block, ShardHeader header, int blockNumber) {
     var head = block.slice();
     if (head.getInt(MAGIC_OFFSET) != MAGIC) {
       return BlockStatus.BAD_MAGIC;

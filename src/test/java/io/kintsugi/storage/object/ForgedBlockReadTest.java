@@ -134,7 +134,7 @@ class ForgedBlockReadTest extends ObjectTestBase {
   }
 
   @Test
-  void encryptedDownloadFallsBackToParityAfterDecryptionFails() {
+  void encryptedDownloadFallsBackToParity() {
     var large = ObjectFixture.randomBytes(3, 4 * STRIPE);
     fixture.call(() -> fixture.putEncrypted("k", large, large.length()));
     forge(fixture.segment("k", 0), 1);
@@ -143,16 +143,22 @@ class ForgedBlockReadTest extends ObjectTestBase {
     awaitReported(1);
   }
 
-  /// The first stripe has the salt, which tells a part from an earlier upload of it.
+  /// The holder of a data key can write valid ciphertext, but not its tags.
   @Test
-  void encryptedDownloadVerifiesTheTagsOfOnlyTheFirstStripe() {
+  void validCiphertextWithWrongTagsIsNeitherServedNorCopied() {
     fixture.call(() -> fixture.putEncrypted("k", body, body.length()));
     var segment = fixture.segment("k", 0);
-    edit(segment, 0, file -> BlockForgery.stripTag(file, StripeLayout.FILE_HEADER_BYTES));
-    edit(segment, 1, file -> BlockForgery.stripTag(file, BLOCK_1));
+    for (int index : List.of(1, 3, 4)) {
+      edit(segment, index, file -> BlockForgery.stripTag(file, BLOCK_1));
+    }
 
-    assertContent("k", body);
-    awaitReported(0);
+    assertThat(
+            List.of(
+                fixture.expectFailure(() -> fixture.getAsync("k", STRIPE + 1L, null, null)),
+                fixture.expectFailure(() -> fixture.getAsync("k", null, null, 30_000L)),
+                fixture.expectFailure(() -> fixture.copyAsync("k", "copy", null, null)),
+                fixture.expectFailure(() -> fixture.copyPartAsync("k", 0, body.length() - 1))))
+        .allMatch(failure -> failure.is(FailureCode.CORRUPT));
   }
 
   private void assertPartCopy(int from, int to) throws Exception {

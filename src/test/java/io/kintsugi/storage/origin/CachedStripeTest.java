@@ -215,7 +215,6 @@ class CachedStripeTest {
             (int) (shards.file(0).length - ShardFiles.footerOffset()),
             firstStripe,
             stripeCount,
-            true,
             prefetchStripes,
             false,
             List.of(cells));

@@ -7,7 +7,6 @@ import io.kintsugi.common.transfer.ContentReader;
 import io.kintsugi.common.transfer.ContentSource;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ObjectInfo;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -20,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /// The plaintext of an encrypted object, on top of a source that handles only ciphertext.
 ///
-/// Decrypting authenticates the data, so the source need not. Only after a chunk has failed is it
-/// asked for verified data, which makes it find, replace and report the damaged shard.
+/// The source must verify the block tags although the cipher authenticates too. A data key outlives
+/// the retirement of a leaked cluster key, so only the tags stop its holder from forging data.
 public final class DecryptingContentSource implements ContentSource {
   private final RuntimeEnvironment env;
   private final ContentSource stored;
@@ -30,8 +29,6 @@ public final class DecryptingContentSource implements ContentSource {
 
   /// The last header that was read separately. The next range is likely to need it too.
   private @Nullable PartHeader lastHeader;
-
-  private boolean damageSeen;
 
   private record PartHeader(ByteRange.Slice range, Buffer bytes) {}
 
@@ -51,52 +48,12 @@ public final class DecryptingContentSource implements ContentSource {
 
   @Override
   public ContentReader open(long offset, long lengthBytes) {
-    return new RetryingReader(offset, offset + lengthBytes);
+    return new DecryptingReader(new ByteRange.Slice(offset, lengthBytes));
   }
 
   @Override
   public long memoryBytes(long lengthBytes) {
     return stored.memoryBytes(lengthBytes) + CipherStream.memoryBytes(lengthBytes);
-  }
-
-  private final class RetryingReader implements ContentReader {
-    private final long endOffset;
-    private long offset;
-    private DecryptingReader reader;
-
-    RetryingReader(long offset, long endOffset) {
-      this.offset = offset;
-      this.endOffset = endOffset;
-      reader = new DecryptingReader(offset, endOffset);
-    }
-
-    @Override
-    public Future<List<Buffer>> next() {
-      return reader.next().compose(this::advance, this::retryVerified);
-    }
-
-    private Future<List<Buffer>> advance(List<Buffer> buffers) {
-      buffers.forEach(buffer -> offset += buffer.length());
-      return Future.succeededFuture(buffers);
-    }
-
-    private Future<List<Buffer>> retryVerified(Throwable cause) {
-      if (damageSeen
-          || reader.closed
-          || offset == endOffset
-          || !KintsugiException.from(cause).is(FailureCode.CORRUPT)) {
-        return Future.failedFuture(cause);
-      }
-      damageSeen = true;
-      reader.close();
-      reader = new DecryptingReader(offset, endOffset);
-      return next();
-    }
-
-    @Override
-    public void close() {
-      reader.close();
-    }
   }
 
   private final class DecryptingReader implements ContentReader {
@@ -108,8 +65,8 @@ public final class DecryptingContentSource implements ContentSource {
     private boolean ended;
     private boolean closed;
 
-    DecryptingReader(long offset, long endOffset) {
-      plan = EncryptionMetadata.layout(info).plan(new ByteRange.Slice(offset, endOffset - offset));
+    DecryptingReader(ByteRange.Slice range) {
+      plan = EncryptionMetadata.layout(info).plan(range);
       stream = new DecryptingStream(env, key, plan, this::collect);
     }
 
@@ -142,10 +99,7 @@ public final class DecryptingContentSource implements ContentSource {
           range == null ? Future.<Void>succeededFuture() : readHeader(range).compose(stream::write);
       return started.map(_ -> {
         var body = plan.body();
-        bodyReader =
-            damageSeen
-                ? stored.open(body.offset(), body.lengthBytes())
-                : stored.openCiphertext(body.offset(), body.lengthBytes());
+        bodyReader = stored.open(body.offset(), body.lengthBytes());
         return null;
       });
     }

@@ -6,8 +6,11 @@ import io.kintsugi.contract.metrics.MetricsContract;
 import io.kintsugi.contract.metrics.MetricsContract.Usage;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.object.support.OriginStateCache;
+import io.vertx.core.AsyncResult;
+import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /// Tracks the read latency of each origin and the token budget for hedged reads.
@@ -60,6 +63,17 @@ public final class HedgedReadController {
   void recordRead() {
     tokens = Math.min(HedgeDecision.MAX_TOKENS, tokens + HedgeDecision.TOKENS_PER_READ);
     increment("shard_reads_total");
+  }
+
+  /// Counts a request for cached stripes, which returns no cells for a miss.
+  void recordCachedRead(AsyncResult<List<Buffer>> cells) {
+    if (cells.failed()) {
+      increment("cached_reads_total{result=\"error\"}");
+    } else if (cells.result().isEmpty()) {
+      increment("cached_reads_total{result=\"miss\"}");
+    } else {
+      increment("cached_reads_total{result=\"hit\"}");
+    }
   }
 
   /// Records the time until a shard's first block arrived or its read was abandoned.

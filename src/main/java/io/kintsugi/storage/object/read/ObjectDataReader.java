@@ -23,7 +23,6 @@ public final class ObjectDataReader implements ContentReader {
   private static final int BUFFERED_BLOCKS = PREFETCH_STRIPES + 1 + ShardBlockStream.WINDOW_BLOCKS;
 
   private final ShardContentSource source;
-  private final boolean authenticate;
   private final long endOffset;
   private final ArrayDeque<SegmentSlice> slices;
   private final ArrayDeque<Future<List<Buffer>>> prefetched = new ArrayDeque<>();
@@ -33,9 +32,7 @@ public final class ObjectDataReader implements ContentReader {
   private int nextStripe;
   private boolean closed;
 
-  /// @param authenticate false if the caller authenticates every byte, so that tags can be skipped
-  ObjectDataReader(ShardContentSource source, long offset, long lengthBytes, boolean authenticate) {
-    this.authenticate = authenticate;
+  ObjectDataReader(ShardContentSource source, long offset, long lengthBytes) {
     this.source = source;
     nextOffset = offset;
     endOffset = offset + lengthBytes;
@@ -120,7 +117,7 @@ public final class ObjectDataReader implements ContentReader {
     if (slice == null) {
       return null;
     }
-    var nextReader = source.openSegment(slice, authenticate);
+    var nextReader = source.openSegment(slice);
     // Only the most recent readers can still have stripes in flight.
     while (openReaders.size() > PREFETCH_STRIPES + 1) {
       openReaders.remove().close();

@@ -50,7 +50,6 @@ final class SegmentReader {
   private final FindObject lookupRequest;
   private final Segment segment;
   private final ShardHeader header;
-  private final boolean authenticate;
   private final StripeLayout.Range range;
   private final ReadDamageReporter damageReporter;
   private final List<ShardReplica> replicas;
@@ -70,10 +69,8 @@ final class SegmentReader {
       ObjectEntry entry,
       SegmentSlice slice,
       List<ShardReplica> replicas,
-      boolean authenticate,
       ReadDamageReporter damageReporter) {
     this.factory = factory;
-    this.authenticate = authenticate;
     this.damageReporter = damageReporter;
     segment = slice.segment();
     var segmentRange =
@@ -88,10 +85,8 @@ final class SegmentReader {
     return range;
   }
 
-  /// The first stripe is always authenticated. It holds the header that tells the ciphertext of a
-  /// part from that of an earlier upload of the same part.
   StripeDecoder decoder(int stripe) {
-    var key = authenticate || stripe == 0 ? factory.keys().forWrite(header.writeId()) : null;
+    var key = factory.keys().forWrite(header.writeId());
     return new StripeDecoder(header, key, stripe, range.from(stripe), range.to(stripe));
   }
 
@@ -156,7 +151,6 @@ final class SegmentReader {
             segment.footerBytes(),
             stripe,
             stripeCount,
-            decoder.key() != null,
             prefetchStripes(stripe),
             cold,
             cells);
@@ -169,6 +163,7 @@ final class SegmentReader {
           cold |= cached.cold();
           return cached.cells().stream().map(InlineBytes::buffer).toList();
         })
+        .andThen(factory.hedging()::recordCachedRead)
         .otherwise(List.of())
         .onSuccess(read -> {
           cachedRequestNanos += factory.env().nanos() - startNanos;

@@ -52,12 +52,7 @@ public final class ShardContentSource implements ContentSource {
 
   @Override
   public ContentReader open(long offset, long lengthBytes) {
-    return new ObjectDataReader(this, offset, lengthBytes, true);
-  }
-
-  @Override
-  public ContentReader openCiphertext(long offset, long lengthBytes) {
-    return new ObjectDataReader(this, offset, lengthBytes, false);
+    return new ObjectDataReader(this, offset, lengthBytes);
   }
 
   @Override
@@ -108,7 +103,7 @@ public final class ShardContentSource implements ContentSource {
     return SegmentSlice.split(entry.segments(), offset, Math.min(lengthBytes, knownBytes));
   }
 
-  SegmentReader openSegment(SegmentSlice slice, boolean authenticate) {
+  SegmentReader openSegment(SegmentSlice slice) {
     var segment = slice.segment();
     var replicas = new ArrayList<ShardReplica>();
     if (segment.equals(lastSegment)) {
@@ -118,7 +113,7 @@ public final class ShardContentSource implements ContentSource {
     }
     lastSegment = segment;
     lastReplicas = replicas;
-    return new SegmentReader(factory, entry, slice, replicas, authenticate, damageReporter);
+    return new SegmentReader(factory, entry, slice, replicas, damageReporter);
   }
 
   /// Looks up the segments from this offset on, and returns whether any of them is new.

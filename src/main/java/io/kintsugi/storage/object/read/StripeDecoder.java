@@ -13,14 +13,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /// Verifies the blocks of one stripe and decodes its bytes `from` (inclusive) to `to` (exclusive).
 ///
 /// @param header that of any shard of the segment, as derived from the catalog
-/// @param key null to check only the blocks' identity, if the caller authenticates every byte
-public record StripeDecoder(
-    ShardHeader header, @Nullable ClusterKey key, int stripe, int from, int to) {
+public record StripeDecoder(ShardHeader header, ClusterKey key, int stripe, int from, int to) {
   /// An unverified block and its shard index.
   public record SourceBlock(int index, Buffer block) {}
 
@@ -59,9 +56,6 @@ public record StripeDecoder(
   private ShardBlock.BlockStatus verify(SourceBlock source, boolean whole) {
     var block = ZeroCopyBuffers.view(source.block());
     var shard = header.withIndex(source.index());
-    if (key == null) {
-      return ShardBlock.verifyFields(block, shard, stripe);
-    }
     return whole
         ? ShardBlock.verifyRange(block, shard, stripe, key, 0, header.layout().cellBytes(stripe))
         : ShardBlock.verifyRange(
@@ -86,7 +80,7 @@ public record StripeDecoder(
     if (needsRebuild(sources)) {
       return sources.size() * header.layout().cellBytes(stripe);
     }
-    return key == null ? 0 : to - from;
+    return to - from;
   }
 
   /// Returns false if the sources are exactly the cells of the range. With k = 1, every shard is a

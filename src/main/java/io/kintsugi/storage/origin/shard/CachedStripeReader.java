@@ -277,9 +277,7 @@ public final class CachedStripeReader {
         boolean intact =
             head != null
                 && key != null
-                && (request.authenticate()
-                    ? ShardBlock.isAuthentic(head, pieces, start, header, stripe, key)
-                    : ShardBlock.verifyFields(head, header, stripe) == ShardBlock.BlockStatus.GOOD);
+                && ShardBlock.isAuthentic(head, pieces, start, header, stripe, key);
         if (!intact) {
           return null;
         }
