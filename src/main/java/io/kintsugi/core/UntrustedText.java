@@ -8,9 +8,10 @@ import org.jspecify.annotations.Nullable;
 public final class UntrustedText {
   private static final int MAX_CHARS = 500;
 
-  /// Control characters, line separators and the overrides of the writing direction.
+  /// Control characters, unpaired surrogates, line separators and the overrides of the writing
+  /// direction.
   private static final Pattern UNPRINTABLE =
-      Pattern.compile("[\\p{Cc}\\u2028-\\u202E\\u2066-\\u2069]");
+      Pattern.compile("[\\p{Cc}\\p{Cs}\\u2028-\\u202E\\u2066-\\u2069]");
 
   private UntrustedText() {}
 

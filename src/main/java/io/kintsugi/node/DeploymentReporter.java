@@ -10,6 +10,7 @@ import io.kintsugi.contract.node.MemberContract.DeploymentState;
 import io.kintsugi.contract.node.MemberContract.VerticleState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Secret;
+import io.kintsugi.core.UntrustedText;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.gateway.web.HttpServerRegistry;
@@ -114,6 +115,6 @@ final class DeploymentReporter {
       text = text.replace(secret.reveal(), "***");
     }
     var line = URI_CREDENTIALS.matcher(text.lines().findFirst().orElse("")).replaceAll("://***@");
-    return line.substring(0, Math.min(line.length(), MAX_CAUSE_CHARS));
+    return UntrustedText.truncate(line, MAX_CAUSE_CHARS);
   }
 }

@@ -3,6 +3,7 @@ package io.kintsugi.common.authorization;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.StorableText;
 import io.vertx.core.json.DecodeException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -26,6 +27,9 @@ public final class BucketPolicyValidator {
       return null;
     }
     var policy = BucketPolicyParser.parse(bucket, text);
+    if (!StorableText.isValid(BucketPolicyParser.readJson(text))) {
+      throw new IllegalArgumentException("The policy " + StorableText.RULE);
+    }
     if (policy.isPublic() && rules.blocks(PublicAccessBlock.Flag.BLOCK_PUBLIC_POLICY)) {
       throw KintsugiException.forbidden(
           "Public policies are blocked by the BlockPublicPolicy setting.");

@@ -26,7 +26,7 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
   private static final Set<String> RESERVED =
       Set.of("time", "level", "node", "feature", "trace", "message", "stack");
 
-  private static final Pattern CONTROL_CHARACTERS = Pattern.compile("\\p{Cntrl}+");
+  private static final Pattern CONTROL_CHARACTERS = Pattern.compile("[\\p{Cc}\\u2028-\\u202E\\u2066-\\u2069]+");
 
   private final String node;
   private final boolean json;
@@ -98,7 +98,7 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
   }
 
   private static String sanitize(String text) {
-    return text.chars().anyMatch(Character::isISOControl)
+    return text.chars().anyMatch(c -> c < ' ' || c > '~')
         ? CONTROL_CHARACTERS.matcher(text).replaceAll(" ")
         : text;
   }

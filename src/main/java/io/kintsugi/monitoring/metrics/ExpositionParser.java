@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// Reads samples from the Prometheus text format. Recording the exported text guarantees that rules
 /// and charts use the same names and labels as Prometheus.
@@ -21,8 +22,9 @@ final class ExpositionParser {
   /// Skips comments and values that are not finite. Histogram buckets would crowd the other series
   /// out of the history, so only the compact form of the [LatencyHistogram] is kept.
   static List<MetricSample> parse(String text) {
+    // A label may hold a carriage return, which the format does not escape.
     var byIsBucket =
-        text.lines()
+        Stream.of(text.split("\n", -1))
             .filter(line -> !line.isEmpty() && !line.startsWith("#"))
             .filter(line -> !line.endsWith("NaN") && !line.endsWith("Inf"))
             .map(ExpositionParser::parseLine)

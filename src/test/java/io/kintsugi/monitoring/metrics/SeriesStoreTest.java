@@ -36,6 +36,7 @@ class SeriesStoreTest {
 
   @Test
   void parsesEscapedLabels() {
+    assertThat(ExpositionParser.parse("m{a=\"x\ry\"} 1")).hasSize(1);
     assertThat(ExpositionParser.parse("m{a=\"x \\\"y\\\", \\\\n\\n}\",b=\"\"} 1.5E3\nn +Inf\no 2"))
         .containsExactly(
             new MetricSample("m", Map.of("a", "x \"y\", \\n\n}", "b", ""), 1_500),

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.openapi;
 
+import io.kintsugi.core.StorableText;
 import io.kintsugi.core.ValidationErrors;
 import io.vertx.core.MultiMap;
 import io.vertx.core.json.JsonArray;
@@ -102,6 +103,7 @@ public final class ApiOperation {
     var values = new JsonObject();
     parameters.forEach((name, text) -> values.put(name, convert(path.property(name), text)));
     path.validate(values, errors);
+    checkStorable(values, "", errors);
     return values;
   }
 
@@ -122,14 +124,37 @@ public final class ApiOperation {
       values.put(name, texts.getFirst().isEmpty() ? null : convert(schema, texts.getFirst()));
     }
     query.validate(values, errors);
-
+    checkStorable(values, "", errors);
     return query.withDefaults(values);
   }
 
   /// Normalizes the body in place and returns it.
   public JsonObject validateBody(JsonObject json, ValidationErrors errors) {
     body.validate(json, errors);
+    // A sign-in stores none of its text, and fails alike for every wrong name.
+    if (!isPublic()) {
+      checkStorable(json, "", errors);
+    }
     return json;
+  }
+
+  private static void checkStorable(@Nullable Object value, String field, ValidationErrors errors) {
+    switch (value) {
+      case String text -> errors.check(StorableText.isValid(text), field, StorableText.RULE);
+      case JsonArray array -> {
+        for (int i = 0; i < array.size(); i++) {
+          checkStorable(array.getValue(i), field + "[" + i + "]", errors);
+        }
+      }
+      case JsonObject object -> {
+        for (var name : object.fieldNames()) {
+          var member = field.isEmpty() ? name : field + "." + name;
+          checkStorable(name, member, errors);
+          checkStorable(object.getValue(name), member, errors);
+        }
+      }
+      case null, default -> {}
+    }
   }
 
   /// Accepts both repeated parameters and comma-separated values.

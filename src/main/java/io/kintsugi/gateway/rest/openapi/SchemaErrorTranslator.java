@@ -185,10 +185,12 @@ final class SchemaErrorTranslator {
     return node;
   }
 
-  /// Splits a JSON pointer in URI fragment form.
+  /// Splits a JSON pointer in URI fragment form. The validator escapes a byte below 16 with only
+  /// one digit.
   private static List<String> segments(String pointer) {
     return Arrays.stream(pointer.split("/", -1))
         .skip(1)
+        .map(segment -> segment.replaceAll("%(?!\\p{XDigit}{2})", "%0"))
         .map(segment -> URLDecoder.decode(segment.replace("+", "%2B"), StandardCharsets.UTF_8))
         .map(segment -> segment.replace("~1", "/").replace("~0", "~"))
         .toList();

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.StorableText;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.vertx.core.Future;
 import io.vertx.core.json.jackson.DatabindCodec;
@@ -29,6 +30,12 @@ record MinioAdminRoute(
   ///
   /// @param rootKey the access key with which it was signed
   record Call(S3RequestHead head, String body, String rootKey) {
+    Call {
+      if (!head.params().stream().allMatch(param -> StorableText.isValid(param.value()))) {
+        throw KintsugiException.invalid("A parameter " + StorableText.RULE + ".");
+      }
+    }
+
     /// Returns an empty text for an absent parameter.
     String param(String name) {
       return requireNonNullElse(head.param(name), "");
@@ -43,7 +50,11 @@ record MinioAdminRoute(
 
     JsonNode json() {
       try {
-        return DatabindCodec.mapper().readTree(body);
+        var json = DatabindCodec.mapper().readTree(body);
+        if (!StorableText.isValid(json)) {
+          throw KintsugiException.invalid("The body " + StorableText.RULE + ".");
+        }
+        return json;
       } catch (JsonProcessingException _) {
         throw KintsugiException.invalid("The body is not valid JSON.");
       }

@@ -75,7 +75,7 @@ final class NotificationXml {
   }
 
   static XmlWriter toXml(List<NotificationRule> rules) {
-    var xml = XmlWriter.document(ROOT);
+    var xml = XmlWriter.settings(ROOT);
     for (var rule : rules) {
       var destination = destinationElement(rule.kind());
       var filter = rule.filter();

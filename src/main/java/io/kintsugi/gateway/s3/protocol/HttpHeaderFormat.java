@@ -21,6 +21,7 @@ public final class HttpHeaderFormat {
 
   private static final Pattern NAME = Pattern.compile("[\\w!#$%&'*+.^`|~-]+");
 
+  private static final Pattern CONTROL_CHARACTER = Pattern.compile("[\\p{Cntrl}&&[^\\t]]");
   private static final char DELETE = 0x7f;
 
   private HttpHeaderFormat() {}
@@ -42,22 +43,31 @@ public final class HttpHeaderFormat {
     if (!NAME.matcher(name).matches()) {
       throw S3GatewayException.invalidArgument("Invalid header name: " + name + ".");
     }
-    encodeValue(value);
+    validateValue(value);
   }
 
-  /// Encodes a value as UTF-8 with one char per byte, the form in which Netty writes headers.
-  public static String encodeValue(String value) {
-    boolean ascii = true;
+  static void validateValue(String value) {
     for (int i = 0; i < value.length(); i++) {
       char c = value.charAt(i);
       if ((c < ' ' && c != '\t') || c == DELETE) {
         throw S3GatewayException.invalidArgument("A header value has control characters in it.");
       }
-      ascii &= c < 0x80;
     }
-    return ascii
-        ? value
-        : new String(value.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+  }
+
+  /// Encodes a value as UTF-8 with one char per byte, the form in which Netty writes headers.
+  ///
+  /// Never fails, because a stored value must not make its object unreadable. Control characters
+  /// become spaces, and white space at either end, which HTTP/2 forbids, is removed.
+  public static String encodeValue(String value) {
+    for (int i = 0; i < value.length(); i++) {
+      char c = value.charAt(i);
+      if (c < ' ' || c >= DELETE) {
+        var valid = CONTROL_CHARACTER.matcher(value).replaceAll(" ").trim();
+        return new String(valid.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+      }
+    }
+    return value.trim();
   }
 
   /// Returns null if the date is missing or malformed.

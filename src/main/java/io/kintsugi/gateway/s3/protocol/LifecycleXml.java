@@ -93,7 +93,7 @@ public final class LifecycleXml {
 
   /// Ages that were set through the REST API are rounded up to whole days.
   public static XmlWriter write(List<RetentionRule> rules) {
-    var xml = XmlWriter.document(ROOT);
+    var xml = XmlWriter.settings(ROOT);
     for (var rule : rules) {
       xml.open("Rule").put("ID", rule.id());
       writeFilter(xml, rule);

@@ -125,9 +125,9 @@ public final class ObjectHeaders {
   public static ObjectInfo parseInfo(S3RequestHead head, long sizeBytes, Instant now) {
     var type = head.header("content-type");
     var headers = parseStoredHeaders(head);
-    requireAtMost(
-        MAX_STORED_HEADER_BYTES,
-        (type + String.join("", headers.values())).getBytes(StandardCharsets.UTF_8).length);
+    var stored = type + String.join("", headers.values());
+    HttpHeaderFormat.validateValue(stored);
+    requireAtMost(MAX_STORED_HEADER_BYTES, stored.getBytes(StandardCharsets.UTF_8).length);
     return new ObjectInfo(sizeBytes, "", type, headers, parseMetadata(head), now);
   }
 
@@ -175,6 +175,7 @@ public final class ObjectHeaders {
     for (var header : head.headers().entrySet()) {
       if (header.getKey().startsWith(METADATA_PREFIX)) {
         var name = header.getKey().substring(METADATA_PREFIX.length());
+        HttpHeaderFormat.validateValue(header.getValue());
         metadata.put(name, header.getValue());
         bytes += name.length() + header.getValue().getBytes(StandardCharsets.UTF_8).length;
       }

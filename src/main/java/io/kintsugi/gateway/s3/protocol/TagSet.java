@@ -76,7 +76,7 @@ public final class TagSet {
   }
 
   public static XmlWriter toXml(Map<String, String> tags) {
-    var xml = XmlWriter.document(ROOT).open("TagSet");
+    var xml = XmlWriter.settings(ROOT).open("TagSet");
     tags.forEach((key, value) -> xml.open("Tag").put("Key", key).put("Value", value).close());
     return xml.close();
   }

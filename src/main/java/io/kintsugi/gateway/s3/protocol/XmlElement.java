@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.MissingResourceException;
+import java.util.regex.Pattern;
 import javax.xml.stream.XMLStreamException;
 import javax.xml.stream.XMLStreamReader;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,10 @@ import org.jspecify.annotations.Nullable;
 public record XmlElement(
     String name, Map<String, String> attributes, String text, List<XmlElement> children) {
   private static final int DEFAULT_MAX_ELEMENTS = 5_000;
+
+  /// The control characters that XML 1.0 forbids, as a document from 1.0.0-rc.2 may hold them.
+  private static final Pattern FORBIDDEN_REFERENCE =
+      Pattern.compile("&#(?!9;|10;|13;)([12]?\\d|3[01]);");
 
   public XmlElement {
     attributes = Map.copyOf(attributes);
@@ -35,7 +40,8 @@ public record XmlElement(
 
   /// Parses a document that the gateway has written. The limits of requests do not apply.
   public static XmlElement parseStored(String document, String rootName) {
-    return parse(document.getBytes(UTF_8), rootName, Integer.MAX_VALUE, Integer.MAX_VALUE);
+    var valid = FORBIDDEN_REFERENCE.matcher(document).replaceAll("\uFFFD");
+    return parse(valid.getBytes(UTF_8), rootName, Integer.MAX_VALUE, Integer.MAX_VALUE);
   }
 
   private static XmlElement parse(
@@ -73,6 +79,10 @@ public record XmlElement(
         case XMLStreamReader.CHARACTERS, XMLStreamReader.CDATA -> text.append(reader.getText());
         default -> {}
       }
+    }
+    // XML 1.1 admits them, but documents are stored and returned as XML 1.0.
+    if (text.chars().anyMatch(XmlWriter::isForbidden)) {
+      throw malformed(name + " must not contain control characters.");
     }
     return new XmlElement(name, attributes, text.toString(), children);
   }

@@ -10,8 +10,8 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Builds an S3 XML response. Like S3, it writes characters that XML 1.0 forbids as numeric
-/// references, so that keys are preserved exactly. Error documents replace them with U+FFFD,
-/// because a strict parser would otherwise lose the error code.
+/// references, so that keys are preserved exactly. Errors and settings replace them with
+/// U+FFFD, because a strict parser would otherwise lose the whole document.
 @Pure
 public final class XmlWriter {
   public static final String PROLOGUE = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
@@ -35,6 +35,13 @@ public final class XmlWriter {
     var xml = new XmlWriter();
     xml.text.append('<').append(root).append(" xmlns=\"").append(namespace).append("\">");
     xml.openElements.push(root);
+    return xml;
+  }
+
+  /// Starts a document of settings, which has no `encoding-type` for a client to fall back on.
+  public static XmlWriter settings(String root) {
+    var xml = document(root);
+    xml.replaceForbidden = true;
     return xml;
   }
 
@@ -109,7 +116,7 @@ public final class XmlWriter {
     }
   }
 
-  private static boolean isForbidden(char c) {
+  static boolean isForbidden(int c) {
     return (c < ' ' && c != '\t' && c != '\n' && c != '\r') || c >= 0xfffe;
   }
 

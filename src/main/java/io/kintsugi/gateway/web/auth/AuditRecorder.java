@@ -8,6 +8,7 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.UntrustedText;
 import io.kintsugi.gateway.web.RequestClient;
 import io.vertx.core.Future;
 import java.time.Instant;
@@ -137,7 +138,7 @@ public final class AuditRecorder {
 
   private static String sanitize(String target) {
     var text = CONTROL_CHARACTER.matcher(TokenRedactor.redact(target)).replaceAll("?");
-    return text.length() > MAX_TARGET_LENGTH ? text.substring(0, MAX_TARGET_LENGTH) : text;
+    return UntrustedText.truncate(text, MAX_TARGET_LENGTH);
   }
 
   private Future<?> store(AuditEntry entry) {

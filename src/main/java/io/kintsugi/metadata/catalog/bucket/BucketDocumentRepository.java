@@ -144,11 +144,16 @@ public final class BucketDocumentRepository {
   }
 
   /// An owner's entry in an ACL allows nothing, and so does not count.
+  ///
+  /// A policy may hold escapes and numbers that `jsonb` refuses. It is therefore read as one JSON
+  /// string, which resolves only the escapes that could spell a name.
   public Future<UserReference> findReference(FindUserReference request) {
     return db.query(
             """
-            SELECT 'the policy of bucket ' || bucket FROM bucket_document
-             WHERE CASE WHEN kind = 'policy' THEN content::jsonb::text END
+            SELECT 'the policy of bucket ' || bucket FROM bucket_document,
+                   regexp_replace(content, '\\\\(?!u00[2-7][0-9a-fA-F])', '', 'g') AS ascii_escaped,
+                   replace(to_json(ascii_escaped)::text, '\\\\', '\\') AS quoted
+             WHERE kind = 'policy' AND (quoted::jsonb #>> '{}')
                    LIKE ANY (ARRAY['%"' || $1 || '"%', '%user/' || $1 || '"%', '%:' || $1 || ':root"%'])
             UNION ALL SELECT 'the ACL of bucket ' || bucket FROM bucket_document
              WHERE kind = 'acl' AND split_part(content, ';', 1) <> $1

@@ -2,6 +2,7 @@ package io.kintsugi.metadata.catalog.db;
 
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.StorableText;
 import io.kintsugi.core.format.WriteId;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
@@ -84,22 +85,6 @@ public final class SqlIds {
   }
 
   public static boolean isStorable(String text) {
-    for (int i = 0; i < text.length(); i++) {
-      char c = text.charAt(i);
-      if (c == 0) {
-        return false;
-      }
-      if (Character.isSurrogate(c)) {
-        boolean pair =
-            Character.isHighSurrogate(c)
-                && i + 1 < text.length()
-                && Character.isLowSurrogate(text.charAt(i + 1));
-        if (!pair) {
-          return false;
-        }
-        i++;
-      }
-    }
-    return true;
+    return StorableText.isValid(text);
   }
 }

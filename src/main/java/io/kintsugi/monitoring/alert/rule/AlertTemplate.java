@@ -1,6 +1,7 @@
 package io.kintsugi.monitoring.alert.rule;
 
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.UntrustedText;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.time.Duration;
@@ -29,7 +30,7 @@ public final class AlertTemplate {
                       case "duration" -> formatDuration(Duration.ofSeconds((long) value));
                       default -> labels.getOrDefault(placeholder.group(1), placeholder.group());
                     }));
-    return text.length() <= MAX_LENGTH ? text : text.substring(0, MAX_LENGTH);
+    return UntrustedText.truncate(text, MAX_LENGTH);
   }
 
   private static String formatNumber(double value) {

@@ -7,12 +7,13 @@ import java.io.PrintStream;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/// Prints control characters other than tab and line feed as JSON escapes. Object keys and error
-/// texts come from tenants, origins and the server, and must not control the operator's terminal.
+/// Prints control characters other than tab and line feed, and overrides of the writing direction,
+/// as JSON escapes. Object keys and error texts come from tenants, origins and the server, and must
+/// not control the operator's terminal.
 ///
 /// Only [#write(int)] passes a control character through.
 public final class TerminalSafePrintStream extends PrintStream {
-  private static final Pattern CONTROL_CHARACTER = Pattern.compile("[\\p{Cc}&&[^\\t\\n]]");
+  private static final Pattern CONTROL_CHARACTER = Pattern.compile("[\\p{Cc}\\u2028-\\u202E\\u2066-\\u2069&&[^\\t\\n]]");
 
   public TerminalSafePrintStream(OutputStream target) {
     super(target, true, UTF_8);
