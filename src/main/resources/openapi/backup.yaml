@@ -88,6 +88,10 @@ paths:
                 type: array
                 description: Policies that differ from the backup, such as `scan` or `retention/photos`
                 items: {type: string}
+              warnings:
+                type: array
+                description: Where the restore deviates from the backup, so that no objects are deleted
+                items: {type: string}
             required: [created_at, tables, dry_run, skipped_schemas, changed_policies]
             additionalProperties: false
 

@@ -139,15 +139,18 @@ public final class BackupContract {
   ///
   /// @param skippedSchemas schemas that were left out because their feature is not available
   /// @param changedPolicies the policies that a restore changes, such as `retention/photos`
+  /// @param warnings where a restore deviates from the backup; null from an earlier release
   public record BackupSummary(
       Instant createdAt,
       List<TableRows> tables,
       List<String> skippedSchemas,
-      List<String> changedPolicies) {
+      List<String> changedPolicies,
+      @Nullable List<String> warnings) {
     public BackupSummary {
       tables = List.copyOf(tables);
       skippedSchemas = List.copyOf(skippedSchemas);
       changedPolicies = List.copyOf(changedPolicies);
+      warnings = warnings == null ? null : List.copyOf(warnings);
     }
   }
 

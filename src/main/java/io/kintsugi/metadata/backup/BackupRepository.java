@@ -75,10 +75,11 @@ final class BackupRepository {
       }
       var written = new ArrayList<TableRows>();
       var skipped = new ArrayList<String>();
+      var warnings = new ArrayList<String>();
       var policies = new ArrayList<ChangedPolicy>();
       for (var dump : archive.schemas()) {
         if (dump.feature().equals(PolicyBackup.FEATURE) && dump.version() <= PolicyBackup.VERSION) {
-          policies.addAll(PolicyBackup.findChanged(connection, dump));
+          policies.addAll(PolicyBackup.plan(connection, dump, warnings));
           written.add(new TableRows(dump.feature() + ".policy", policies.size()));
           continue;
         }
@@ -98,7 +99,7 @@ final class BackupRepository {
       }
       var names = policies.stream().map(ChangedPolicy::name).toList();
       return new RestoredTables(
-          new BackupSummary(archive.createdAt(), written, skipped, names), policies);
+          new BackupSummary(archive.createdAt(), written, skipped, names, warnings), policies);
     } catch (SQLException e) {
       throw translate("restore", e);
     }

@@ -46,7 +46,8 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
                   Map.entry("ended_session", new AddMissing("true")),
                   Map.entry("used_user_name", new AddMissing("true")))),
           // Restoring the outbox would send old notifications again.
-          new BackupScope("alert", new Replace(), Map.of("outbox", new Omit())),
+          new BackupScope("alert", new Replace(), Map.of("outbox", new Omit(), "channel", new Overwrite("name", "true"),
+"rule", new Overwrite("name", "definition ->> 'builtIn' = 'false'"), "alert", new Overwrite("id", "state = 'resolved'"))),
           // The journal covers the rest of the catalog, or scans rediscover it.
           new BackupScope(
               CATALOG,
@@ -64,6 +65,9 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
 
   /// A restore replaces all rows.
   record Replace() implements TableRule {}
+
+  /// Like [Replace], but a row whose key the backup lacks stays if it meets an SQL condition.
+  record Overwrite(String key, String keepCondition) implements TableRule {}
 
   /// A restore keeps existing rows, which may be newer, and adds those that meet an SQL condition.
   record AddMissing(String condition) implements TableRule {}

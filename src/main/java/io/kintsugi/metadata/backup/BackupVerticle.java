@@ -132,7 +132,7 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
 
   private BackupFile encode(BackupArchive archive, @Nullable String next, List<String> skipped) {
     var tables = archive.schemas().stream().flatMap(dump -> rowsOf(dump).stream()).toList();
-    var summary = new BackupSummary(archive.createdAt(), tables, skipped, List.of());
+    var summary = new BackupSummary(archive.createdAt(), tables, skipped, List.of(), List.of());
     return onWorker(() -> new BackupFile(summary, archive.encode(keys()), next));
   }
 
@@ -185,7 +185,7 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
       LOG.warn("Metrics history not restored cause=\"{}\"", e.getMessage());
       skipped.add(dump.feature());
     }
-    return new BackupSummary(summary.createdAt(), tables, skipped, summary.changedPolicies());
+    return new BackupSummary(summary.createdAt(), tables, skipped, summary.changedPolicies(), summary.warnings());
   }
 
   /// Admits one call at a time, because each holds a whole backup in memory.

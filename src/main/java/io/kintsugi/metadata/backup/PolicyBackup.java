@@ -94,6 +94,15 @@ final class PolicyBackup {
            ORDER BY 1, 2
           """;
 
+  /// Finds a bucket without rules of its own that is not in this part of the backup.
+  private static final String UNKNOWN_BUCKET =
+      """
+      SELECT min(b.name) FROM bucket b LEFT JOIN policy p ON p.name = 'retention/' || b.name
+       WHERE NOT starts_with(b.name, '.') AND p.rules_digest IS NULL AND NOT EXISTS (
+         SELECT FROM json_to_recordset(?::json) AS s(bucket text, created timestamptz)
+          WHERE s.bucket = b.name AND b.created <= s.created + interval '1 millisecond')
+      """;
+
   /// A policy whose saved content differs from the current one.
   ///
   /// @param bucket empty for a global policy
@@ -122,8 +131,72 @@ final class PolicyBackup {
     }
   }
 
+  /// Returns the changes to make, in an order in which an interruption exposes no bucket to the
+  /// global expiry rules: buckets get their own rules before these change, and lose them after.
   /// Blocks.
-  static List<ChangedPolicy> findChanged(Connection connection, SchemaDump dump)
+  ///
+  /// @param warnings receives the deviations from the backup that [ExpiryRestorePolicy] requires
+  static List<ChangedPolicy> plan(Connection connection, SchemaDump dump, List<String> warnings)
+      throws SQLException {
+    var first = new ArrayList<ChangedPolicy>();
+    var last = new ArrayList<ChangedPolicy>();
+    var global = loadRetention(connection, RETENTION);
+    for (var policy : findChanged(connection, dump)) {
+      var json = policy.kind().equals(RETENTION) ? policy.content() : null;
+      boolean isGlobal = policy.bucket().isEmpty();
+      if (json == null || (!isGlobal && !new JsonObject(json).getJsonArray("rules").isEmpty())) {
+        first.add(policy);
+        continue;
+      }
+      var saved = decodeUnversioned(json);
+      var current = loadRetention(connection, policy.name());
+      RetentionPolicy target;
+      if (isGlobal) {
+        // It precedes the policies of the buckets.
+        var unknown = queryText(connection, UNKNOWN_BUCKET, dump.tables().getFirst().json());
+        global = ExpiryRestorePolicy.forGlobal(saved, current, unknown != null);
+        target = global;
+        if (!target.rules().equals(saved.rules())) {
+          warnings.add(
+              "Global expiry rules return disabled, because they would also delete from bucket %s. Enable them with 'kintsugi expiry add'.".formatted(unknown));
+        }
+      } else {
+        target = ExpiryRestorePolicy.forBucketWithoutRules(saved, current, global);
+        if (!target.rules().isEmpty()) {
+          warnings.add(
+              "Bucket %s keeps its later expiry rules, disabled, because the global ones would otherwise delete from it.".formatted(policy.bucket()));
+        }
+      }
+      if (!target.equals(current)) {
+        var content = StoredPolicyCodec.encode(target);
+        last.add(new ChangedPolicy(RETENTION, policy.bucket(), content, policy.currentVersion()));
+      }
+    }
+    first.addAll(last);
+    return first;
+  }
+
+  private static RetentionPolicy loadRetention(Connection connection, String name)
+      throws SQLException {
+    var json = queryText(connection, "SELECT json FROM policy WHERE name = ?", name);
+    return json == null ? RetentionPolicy.DEFAULT : decodeUnversioned(json);
+  }
+
+  private static RetentionPolicy decodeUnversioned(String json) {
+    return StoredPolicyCodec.decodeRetentionPolicy(new JsonObject(json).put("version", 0).encode());
+  }
+
+  private static @Nullable String queryText(Connection connection, String sql, String parameter)
+      throws SQLException {
+    try (var statement = connection.prepareStatement(sql)) {
+      statement.setString(1, parameter);
+      try (var row = statement.executeQuery()) {
+        return row.next() ? row.getString(1) : null;
+      }
+    }
+  }
+
+  private static List<ChangedPolicy> findChanged(Connection connection, SchemaDump dump)
       throws SQLException {
     try (var statement = connection.prepareStatement(CHANGED)) {
       statement.setString(1, dump.tables().getFirst().json());

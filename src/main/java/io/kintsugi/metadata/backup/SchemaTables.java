@@ -9,6 +9,7 @@ import io.kintsugi.metadata.backup.BackupArchive.TableDump;
 import io.kintsugi.metadata.backup.BackupScope.AddMissing;
 import io.kintsugi.metadata.backup.BackupScope.MergeLog;
 import io.kintsugi.metadata.backup.BackupScope.Omit;
+import io.kintsugi.metadata.backup.BackupScope.Overwrite;
 import io.kintsugi.metadata.backup.BackupScope.Replace;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
@@ -92,7 +93,7 @@ final class SchemaTables {
     }
     replace(
         dump.tables().stream()
-            .filter(table -> scope.ruleFor(table.name()) instanceof Replace)
+            .filter(table -> scope.ruleFor(table.name()) instanceof Replace || scope.ruleFor(table.name()) instanceof Overwrite)
             .toList());
     var written = new ArrayList<TableRows>();
     for (var table : dump.tables()) {
@@ -100,7 +101,7 @@ final class SchemaTables {
           switch (scope.ruleFor(table.name())) {
             case AddMissing missing -> addMissing(table, missing);
             case MergeLog log -> merge(table, log);
-            case Replace _, Omit _ -> table.rows();
+            case Replace _, Overwrite _, Omit _ -> table.rows();
           };
       written.add(new TableRows(dump.feature() + "." + table.name(), rows));
     }
@@ -109,16 +110,24 @@ final class SchemaTables {
 
   private void replace(List<TableDump> tables) throws SQLException {
     var deletes = new ArrayList<String>();
+    var overwritten = new ArrayList<String>();
     var inserts = new ArrayList<String>();
     var rows = new ArrayList<String>();
     for (var table : tables) {
-      deletes.add("DELETE FROM " + qualify(table.name()));
+      if (scope.ruleFor(table.name()) instanceof Overwrite(var key, var keepCondition)) {
+        deletes.add(
+            "DELETE FROM %1$s WHERE NOT (%2$s) OR %3$s IN (SELECT %3$s FROM json_populate_recordset(NULL::%1$s, ?::json))"
+                .formatted(qualify(table.name()), keepCondition, key));
+        overwritten.add(table.json());
+      } else {
+        deletes.add("DELETE FROM " + qualify(table.name()));
+      }
       if (table.rows() > 0) {
         inserts.add(insertStatement(table, columns(table)));
         rows.add(table.json());
       }
     }
-    runAsOneStatement(deletes);
+    runAsOneStatement(deletes, overwritten.toArray(String[]::new));
     runAsOneStatement(inserts, rows.toArray(String[]::new));
     for (var table : tables) {
       for (var column : identityColumns(table)) {

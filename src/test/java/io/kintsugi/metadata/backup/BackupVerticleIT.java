@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.SchemaMigrator;
 import io.kintsugi.common.sql.TestPostgres;
@@ -22,12 +23,17 @@ import io.kintsugi.contract.metadata.BackupContract.BackupSummary;
 import io.kintsugi.contract.metadata.BackupContract.CreateBackup;
 import io.kintsugi.contract.metadata.BackupContract.RestoreBackup;
 import io.kintsugi.contract.metadata.BackupContract.TableRows;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.metadata.catalog.CatalogFenceStub;
 import io.kintsugi.testing.TestBusClient;
 import io.kintsugi.testing.TestVerticles;
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
@@ -38,6 +44,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -242,6 +250,83 @@ class BackupVerticleIT {
                 .request(BackupContract.RESTORE_BACKUP, new RestoreBackup(part, true))
                 .changedPolicies())
         .isEqualTo(IntStream.range(10, 30).mapToObj(n -> "retention/b" + n).toList());
+  }
+
+  @Test
+  void restoreKeepsChannelsRulesAndHistoryThatTheBackupLacks() throws Exception {
+    SchemaMigrator.migrateSchema(database, "alert");
+    sql("INSERT INTO alert.channel VALUES ('saved', '{}', 'old')");
+    var backup = backup();
+    sql(
+        """
+        UPDATE alert.channel SET secrets = 'mistake';
+        INSERT INTO alert.channel VALUES ('later', '{}', 'only-copy');
+        INSERT INTO alert.rule VALUES ('Custom', '{"builtIn": false}'), ('OriginDown', '{"builtIn": true}');
+        INSERT INTO alert.alert (id, state, severity, source, title, message, action, labels, no_data, created_at)
+        SELECT gen_random_uuid(), unnest('{firing,resolved}'::text[]), '', '', '', '', '', '{}', false, now()
+        """);
+    restore(backup);
+    assertThat(sql("SELECT string_agg(secrets, ' ' ORDER BY name) FROM alert.channel"))
+        .isEqualTo("only-copy old");
+    assertThat(sql("SELECT string_agg(name, ' ') FROM alert.rule")).isEqualTo("Custom");
+    assertThat(sql("SELECT string_agg(state, ' ') FROM alert.alert")).isEqualTo("resolved");
+  }
+
+  @Test
+  void restoreExposesNoBucketToGlobalExpiryRules() throws Exception {
+    var changes = recordExpiryChanges();
+    sql(
+        "INSERT INTO bucket (name, k, m, class, strategy) SELECT unnest('{own,plain,reused}'::text[]), 1, 1, 'standard', ''");
+    saveExpiryPolicy("retention", 1, "all");
+    saveExpiryPolicy("retention/own", 1, "saved");
+    var backup = backup();
+    sql("DELETE FROM policy");
+    saveExpiryPolicy("retention/plain", 1, "later");
+
+    restore(backup);
+    assertThat(changes)
+        .map(BackupVerticleIT::describe)
+        .containsExactly("own [saved=true]", "null [all=true]", "plain [later=false]");
+
+    changes.clear();
+    sql("UPDATE bucket SET created = now() + interval '1 second' WHERE name = 'reused'");
+    assertThat(restore(backup).toString()).contains("would also delete from bucket reused");
+    assertThat(changes)
+        .map(BackupVerticleIT::describe)
+        .containsExactly("own [saved=true]", "null [all=false]", "plain []");
+  }
+
+  @Test
+  void restoreDoesNotShortenHistoryThatTheBackupHasNoPeriodFor() throws Exception {
+    var changes = recordExpiryChanges();
+    var backup = backup();
+    long tenYearsMillis = Duration.ofDays(3_650).toMillis();
+    saveExpiryPolicy("retention", tenYearsMillis, "mistake");
+    restore(backup);
+    assertThat(changes.getFirst().rules()).isEmpty();
+    assertThat(changes.getFirst().auditMillis()).isEqualTo(tenYearsMillis);
+  }
+
+  private List<ChangeRetentionPolicy> recordExpiryChanges() {
+    return client.create(() -> {
+      var changes = new CopyOnWriteArrayList<ChangeRetentionPolicy>();
+      client.env().bus().handle(RetentionContract.CHANGE_RETENTION_POLICY, change -> {
+        changes.add(change);
+        return Future.succeededFuture(RetentionPolicy.DEFAULT);
+      });
+      return changes;
+    });
+  }
+
+  private static String describe(ChangeRetentionPolicy change) {
+    var rules = Objects.requireNonNull(change.rules()).stream();
+    return change.bucket() + " " + rules.map(rule -> rule.id() + "=" + rule.enabled()).toList();
+  }
+
+  private void saveExpiryPolicy(String name, long auditMillis, String ruleId) throws SQLException {
+    var rule = new RetentionRule(ruleId, true, "", HOUR_MILLIS, null, 0, false, null, null, null, false);
+    var policy = new RetentionPolicy(1, List.of(rule), 1, 1, auditMillis, 1, null);
+    sql("INSERT INTO policy (name, json, version) VALUES ('%s', '%s', 1)".formatted(name, StoredPolicyCodec.encode(policy)));
   }
 
   @Test

@@ -23,6 +23,7 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -141,6 +142,7 @@ public final class BackupResource {
             RestResponse.data(
                 toJson(summary)
                     .put("dry_run", dryRun)
+.put("warnings", new JsonArray(Objects.requireNonNullElse(summary.warnings(), List.of())))
                     .put("changed_policies", new JsonArray(summary.changedPolicies()))));
   }
 

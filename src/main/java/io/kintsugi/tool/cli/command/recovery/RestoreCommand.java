@@ -46,6 +46,7 @@ public final class RestoreCommand extends Subcommand implements Callable<Integer
           for (var policy : data.path("changed_policies")) {
             println((dryRun ? "Would change policy " : "Changed policy ") + policy.asText());
           }
+          data.path("warnings").forEach(warning -> println("WARNING " + warning.asText()));
           var createdAt = data.path("created_at").asText();
           println(
               dryRun
@@ -77,6 +78,7 @@ public final class RestoreCommand extends Subcommand implements Callable<Integer
         } else {
           for (var other : policyParts) {
             result.withArrayProperty("tables").add(other.at("/tables/0"));
+            other.path("warnings").forEach(result.withArrayProperty("warnings")::add);
             other
                 .path("changed_policies")
                 .forEach(result.withArrayProperty("changed_policies")::add);

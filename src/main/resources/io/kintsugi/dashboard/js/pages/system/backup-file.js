@@ -58,12 +58,14 @@ export async function restoreBackup(file, dryRun) {
   let report;
   let lacksMetrics = false;
   const changed = [];
+  const warnings = [];
   for await (const part of readParts(file)) {
     report = await post(['POST', url`/admin/restore?dry_run=${dryRun}`], part);
     lacksMetrics ||= report.skipped_schemas.includes('analytics');
     changed.push(...report.changed_policies);
+    warnings.push(...(report.warnings ?? []));
   }
   if (!report) throw new Error(`${file.name} is empty.`);
   if (FURTHER_PART.test(report.tables[0]?.table)) throw new Error(`${file.name} is not a complete backup: its end is missing.`);
-  return { ...report, changed_policies: changed, lacksMetrics };
+  return { ...report, changed_policies: changed, warnings, lacksMetrics };
 }

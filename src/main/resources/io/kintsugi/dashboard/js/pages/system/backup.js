@@ -33,7 +33,7 @@ function ConfirmRestoreDialog({ file, report }) {
     <${FormDialog} title="Restore this backup?" submitLabel="Restore" danger onSubmit=${restore}>
       <p class="full">The backup of <strong>${new Date(report.created_at).toLocaleString()}</strong> is intact. Restoring it cannot be undone:</p>
       <ul class="full system-consequences">
-        <li><strong>Alerts, rules, silences and channels are replaced.</strong> Those made since are deleted, and queued notifications are dropped.</li>
+        <li><strong>Alerts, rules, silences and channels are replaced.</strong> Channels and custom rules made since stay, and queued notifications are dropped.</li>
         ${policies.length
           ? html`<li><strong>These policies go back to their saved state:</strong> ${policies.join(', ')}.</li>`
           : html`<li>No policy changes; none differs from the backup.</li>`}
@@ -42,6 +42,7 @@ function ConfirmRestoreDialog({ file, report }) {
       </ul>
       ${policies.some((name) => name.startsWith('retention')) && html`
         <p class="full alert alert-danger">A restored expiry rule deletes the objects that it selects, from the next hourly sweep on.</p>`}
+      ${report.warnings.map((warning) => html`<p class="full alert alert-warning">${warning}</p>`)}
       ${report.skipped_schemas.length > 0 && html`
         <p class="full alert alert-warning">Not restored, because the service is unavailable: ${report.skipped_schemas.join(', ')}.</p>`}
       <${Field} name="confirmation" label=${html`Type <code>${CONFIRMATION}</code> to confirm`} required />
