@@ -147,6 +147,9 @@ class GrowIntoClusterIT {
     assertThat(changed.path("node").asText()).isEqualTo("n1");
     assertThat(rest.post("/api/v1/origins/disk-1/check", "").path("marker").asText())
         .isEqualTo("ours");
+    rest.patch("/api/v1/origins/extra", "{\"enabled\": false}");
+    assertThat(rest.post("/api/v1/origins/extra/replace", "").path("marker").asText())
+        .isEqualTo("ours");
     rest.post("/api/v1/origins/extra/drain", "{}");
     await()
         .atMost(TIMEOUT)

@@ -56,6 +56,7 @@ public final class OriginContract {
       new RpcMethod<>("origin.call.check-stall.v1", CheckOrigin.class, StallVerdict.class);
 
   /// Initializes a blank origin with a new incarnation. Its previous shards then count as missing.
+  /// Also enables the origin, and ends the drain and the health override of the old disk.
   public static final RpcMethod<ReplaceOrigin, OriginState> REPLACE_ORIGIN =
       new RpcMethod<>(
           "origin.call.replace-origin.v1", ReplaceOrigin.class, OriginState.class, 310_000);

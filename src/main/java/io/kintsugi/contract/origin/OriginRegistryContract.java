@@ -20,7 +20,7 @@ public final class OriginRegistryContract {
       new RpcMethod<>("origin.call.create-origin.v1", CreateOrigin.class, OriginView.class, 90_000);
 
   /// Changes an origin. New settings or credentials are probed first; for a shard origin they must
-  /// lead to its own marker.
+  /// lead to its own marker, unless it is out of service.
   public static final RpcMethod<ChangeOrigin, OriginView> CHANGE_ORIGIN =
       new RpcMethod<>("origin.call.change-origin.v1", ChangeOrigin.class, OriginView.class, 90_000);
 

@@ -75,6 +75,10 @@ final class AutoScanScheduler {
   boolean detectReplacement(OriginState origin) {
     var incarnation = origin.incarnation();
     if (incarnation == null) {
+      if (origin.flags().contains(OriginState.DISABLED)) {
+        // Another node may replace the disk before this one has seen its present incarnation.
+        incarnations.putIfAbsent(origin.id(), "");
+      }
       return false;
     }
     if (!DamageClassifier.hasValidMarker(origin)) {

@@ -1,14 +1,10 @@
 package io.kintsugi.storage.origin;
 
-import static io.kintsugi.contract.origin.OriginContract.CHECK_ORIGIN;
 import static io.kintsugi.contract.origin.OriginContract.LIST_ORIGINS;
 import static io.kintsugi.contract.origin.OriginContract.ORIGIN_CHANGED;
 import static io.kintsugi.contract.origin.OriginContract.PLACE_SHARDS;
-import static io.kintsugi.contract.origin.OriginContract.REPLACE_ORIGIN;
 import static io.kintsugi.contract.origin.OriginFileReadContract.FILE_ORIGIN_CHANGED;
 import static io.kintsugi.contract.origin.OriginFileReadContract.LIST_FILE_ORIGINS;
-import static io.kintsugi.contract.origin.OriginHealthContract.FORCE_HEALTH;
-import static io.kintsugi.contract.origin.OriginHealthContract.GET_ORIGIN_HEALTH;
 
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.placement.OriginRouter;
@@ -28,7 +24,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.driver.StorageDriver;
@@ -39,6 +34,7 @@ import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.config.S3DriverFactory;
 import io.kintsugi.storage.origin.placement.PoolManager;
 import io.kintsugi.storage.origin.registry.CredentialReloader;
+import io.kintsugi.storage.origin.registry.HostRequestRouter;
 import io.kintsugi.storage.origin.registry.OriginDirectory;
 import io.kintsugi.storage.origin.registry.OriginPreflightCheck;
 import io.kintsugi.storage.origin.registry.OriginRecorder;
@@ -149,6 +145,7 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
           var preflightCheck =
               new OriginPreflightCheck(env, context, originConfig.operationTimeout(), keys);
           registerHandlers(env, registry, pool);
+          new HostRequestRouter(env, registry, directory).registerHandlers();
           var restorer = new OriginRestorer(env, registry, directory);
           var recorder = new OriginRecorder(env, registry, restorer, originConfig.journal());
           recorder.start();
@@ -327,25 +324,5 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
     bus.handle(LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.shardStates())));
     bus.handle(LIST_FILE_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.fileStates())));
     bus.handle(PLACE_SHARDS, request -> Future.succeededFuture(pool.place(request)));
-    bus.handle(
-        CHECK_ORIGIN, request -> forwardToOrigin(env, CHECK_ORIGIN, request.originId(), request));
-    bus.handle(
-        GET_ORIGIN_HEALTH,
-        request -> forwardToOrigin(env, GET_ORIGIN_HEALTH, request.originId(), request));
-    bus.handle(
-        FORCE_HEALTH, request -> forwardToOrigin(env, FORCE_HEALTH, request.originId(), request));
-    bus.handle(
-        REPLACE_ORIGIN,
-        request -> forwardToOrigin(env, REPLACE_ORIGIN, request.originId(), request));
-  }
-
-  private <Q extends Record, A extends Record> Future<A> forwardToOrigin(
-      RuntimeEnvironment env, RpcMethod<Q, A> method, String originId, Q request) {
-    if (!states.containsKey(originId)) {
-      return Future.failedFuture(
-          KintsugiException.notFound(
-              "Origin " + originId + " does not exist", FailureReason.ORIGIN));
-    }
-    return env.bus().request(method.at(originId), request);
   }
 }

@@ -79,7 +79,8 @@ final class OriginClusterFixture implements AutoCloseable {
           CatalogRegistryContract.SAVE_DRAIN,
           CatalogRegistryContract.COUNT_USAGE,
           CatalogRegistryContract.DROP_ORIGIN,
-          CatalogRegistryContract.GET_HEALTH_OVERRIDE);
+          CatalogRegistryContract.GET_HEALTH_OVERRIDE,
+          CatalogRegistryContract.SAVE_HEALTH_OVERRIDE);
 
   private final Path root;
   private final Map<String, Node> nodes = new ConcurrentHashMap<>();

@@ -257,7 +257,7 @@ public final class OutageMonitor {
           }
           if (request.lost() && availability != null && availability.up()) {
             throw KintsugiException.conflict(
-                "Cannot mark origin " + id + " as lost: it is responding. Drain it instead.",
+                "Cannot mark origin %1$s as lost: it is responding. Drain it instead, with 'kintsugi origins drain %1$s'.".formatted(id),
                 FailureReason.ORIGIN);
           }
           return env.bus()

@@ -208,8 +208,7 @@ public final class OriginDefinitionRepository {
                             "segments",
                             Long.toString(segments),
                             "hint",
-                            "Drain the origin first, or use --force (REST: force=true) if its data"
-                                + " is lost."));
+                            "Drain the origin first with 'kintsugi origins drain %s --watch', or use --force (REST: force=true) if its data is lost.".formatted(id)));
               }
               var removed = new OriginReference(id);
               return drop(tx, removed)
@@ -230,7 +229,7 @@ public final class OriginDefinitionRepository {
                 .withDetails(
                     Map.of(
                         "hint",
-                        "Remove it from their sources first, or use --force (REST: force=true)."));
+                        "Remove it from their sources with 'kintsugi trees add' first, or use --force (REST: force=true)."));
           }
           return names;
         });

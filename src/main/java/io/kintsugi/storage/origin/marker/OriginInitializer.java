@@ -358,9 +358,15 @@ public final class OriginInitializer {
               new KintsugiException(
                   FailureCode.CONFLICT,
                   "Origin " + liveConfig.id() + " cannot be replaced: " + reason,
-                  Map.of("hint", hint)));
+                  Map.of("hint", attempt.cluster().fenceCode() == null ? withAlternatives(hint) : hint)));
       case Step.Finish _ -> Future.succeededFuture(attempt);
     };
+  }
+
+  private String withAlternatives(String hint) {
+    return ("%1$s For a new disk elsewhere, run 'kintsugi origins set %2$s path=PATH' first. If its"
+            + " data is lost, you can also run 'kintsugi origins remove %2$s --force'.")
+        .formatted(hint, liveConfig.id());
   }
 
   private Future<Attempt> saveNewIncarnation(

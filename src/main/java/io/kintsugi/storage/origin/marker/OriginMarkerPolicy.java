@@ -195,7 +195,7 @@ public final class OriginMarkerPolicy {
   /// [#nextStep] completes it.
   static Step firstReplacementStep(CatalogFacts facts, Observation observation) {
     if (facts.catalogFenced()) {
-      return new Step.Reject("the catalog is fenced", "Recover the catalog first.");
+      return new Step.Reject("the catalog is fenced", "Recover it first; see 'kintsugi system catalog'.");
     }
     var row = facts.row();
     if (observation instanceof Observation.MarkerMissing missing) {
@@ -219,11 +219,18 @@ public final class OriginMarkerPolicy {
         && markerState != MarkerState.OURS) {
       return new Step.Reject(
           reason == null ? markerState.label() : reason,
-          markerState == MarkerState.UNREADABLE
-              ? "Mount or repair the root directory first."
-              : "Only a blank origin can be replaced. Provide an empty directory.");
+          describeRemedy(markerState, observation));
     }
     return step;
+  }
+
+  private static String describeRemedy(MarkerState markerState, Observation observation) {
+    if (markerState != MarkerState.UNREADABLE) {
+      return "Only a blank origin can be replaced. Provide an empty directory.";
+    }
+    return observation instanceof Observation.MarkerFound
+        ? "If only the marker is damaged, delete " + OriginMarker.FILE_NAME + " first."
+        : "Mount the new disk and create the root directory on it first.";
   }
 
   private static Step foreign(String reason) {

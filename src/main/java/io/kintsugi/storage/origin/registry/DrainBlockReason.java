@@ -8,12 +8,17 @@ import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacle;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DrainObstacles;
 import io.kintsugi.contract.origin.CatalogRegistryContract.FindDrainObstacles;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OutageContract.OutageReport;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// Explains to the operator why a drain cannot finish, and which commands resolve that.
 @Pure
@@ -40,6 +45,29 @@ final class DrainBlockReason {
       }
     }
     return reasons;
+  }
+
+  /// Explains why the shards cannot leave a draining origin, or returns null if they are being
+  /// copied, or rebuilt from the other origins.
+  static @Nullable String describeSource(
+      OriginDefinition definition, OriginState origin, OutageReport outages) {
+    var id = origin.id();
+    var outage = outages.origins().stream().filter(each -> each.originId().equals(id)).findFirst();
+    if (outage.isPresent() && outage.get().state().isOut()) {
+      return origin.owned() ? null : outages.message();
+    }
+    var rebuild = ", or rebuild its shards with 'kintsugi origins mark-lost %s'.".formatted(id);
+    if (!definition.enabled()) {
+      return "The origin is disabled: run 'kintsugi origins set %s enabled=true'%s".formatted(id, rebuild);
+    }
+    if (!definition.readEnabled()) {
+      return "Reading is disabled: run 'kintsugi origins set %s read_enabled=true'.".formatted(id);
+    }
+    // An origin that is only forced to be unhealthy can still be read.
+    boolean unreadable = !origin.owned() || origin.consecutiveFailures() > 0;
+    return unreadable && origin.health() == HealthStatus.UNHEALTHY
+        ? "The origin cannot be read: bring it back" + rebuild
+        : null;
   }
 
   /// Saturates, because an unlimited origin reports a huge value.

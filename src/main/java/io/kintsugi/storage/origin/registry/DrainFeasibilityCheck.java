@@ -12,11 +12,14 @@ import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.OutageContract;
+import io.kintsugi.contract.origin.OutageContract.GetOutages;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -54,6 +57,7 @@ final class DrainFeasibilityCheck {
       return Future.succeededFuture(lastReasons);
     }
     return check(running)
+        .compose(reasons -> addSourceReasons(running, reasons))
         .onSuccess(reasons -> lastReasons = reasons)
         .timeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
         .otherwise(cause -> {
@@ -89,6 +93,26 @@ final class DrainFeasibilityCheck {
                   DrainBlockReason.describe(
                       findings.request(), findings.found(), policies.result()));
         });
+  }
+
+  private Future<Map<String, String>> addSourceReasons(
+      List<Drain> running, Map<String, String> poolReasons) {
+    return env.bus()
+        .request(OutageContract.GET_OUTAGES, new GetOutages(), TIMEOUT.toMillis() / 2)
+        .map(outages -> {
+          Map<String, String> reasons = new HashMap<>(poolReasons);
+          for (var drain : running) {
+            var entry = registry.require(drain.originId());
+            var reason =
+                DrainBlockReason.describeSource(
+                    entry.effectiveDefinition(), entry.effectiveState(), outages);
+            if (reason != null) {
+              reasons.merge(drain.originId(), reason, (pool, source) -> source + " " + pool);
+            }
+          }
+          return reasons;
+        })
+        .otherwise(poolReasons);
   }
 
   private CandidateOrigin toCandidate(PoolTopology topology, OriginState origin) {

@@ -401,7 +401,7 @@ public final class OriginDirectory {
                 registry
                     .openTrialDriver(definition, file.origins())
                     .compose(driver ->
-                        preflight.checkAndClose(definition, driver, registry.isMoved(definition))))
+                        preflight.checkAndClose(definition, driver, registry.transitionTo(definition))))
             .toList());
   }
 

@@ -53,6 +53,24 @@ public final class OriginPreflightCheck {
   private final Duration timeout;
   private final KeyRing keys;
 
+  /// How a definition relates to the present state of its origin.
+  ///
+  /// @param moved whether the origin has had another location
+  /// @param outOfService whether it belongs to this node, but is disabled or down
+  record Transition(boolean moved, boolean outOfService) {
+    /// An origin that is out of service loses nothing by being opened without its marker, and must
+    /// be opened before its disk can be replaced or recognized as another origin's.
+    boolean accepts(ShardOriginProbeResult probe) {
+      return outOfService
+          && switch (probe.observation()) {
+            case Observation.Failed _, Observation.OutOfDescriptors _ -> false;
+            case Observation.MarkerMissing(var content, _) ->
+                !moved || content == RootContent.EMPTY;
+            default -> !moved;
+          };
+    }
+  }
+
   public OriginPreflightCheck(
       RuntimeEnvironment env, Context context, Duration timeout, KeyRing keys) {
     this.env = env;
@@ -62,17 +80,26 @@ public final class OriginPreflightCheck {
   }
 
   /// Fails with UNAVAILABLE if the backend is unreachable, and CONFLICT if its contents are
-  /// unsuitable. Also stores the identity of a file origin's root, the only one that later probes
-  /// accept.
-  Future<Void> check(OriginDefinition definition, StorageDriver driver) {
+  /// unsuitable. Also registers the root of a file origin that is new or has moved.
+  Future<Void> check(OriginDefinition definition, StorageDriver driver, Transition transition) {
     driver.requestLoginRetry();
     Future<Void> checked =
         definition.holdsFiles()
             ? checkFileOrigin(definition, driver)
-                .compose(root -> env.bus().request(SAVE_FILE_ROOT, root))
-                .mapEmpty()
-            : checkShardOrigin(definition, driver);
+                .compose(root -> registerRoot(root, transition))
+            : checkShardOrigin(definition, driver, transition);
     return checked.recover(cause -> Future.failedFuture(withUntrustedHostKey(cause, driver)));
+  }
+
+  /// Keeps a known root, because the same path may now be a bare mount point. Its trees would then
+  /// look empty, and a client that synchronizes with them would delete its copies.
+  private Future<Void> registerRoot(FileRoot found, Transition transition) {
+    return env.bus()
+        .request(GET_FILE_ROOT, new GetFileRoot(found.originId()))
+        .compose(known ->
+            known.identity() == null || transition.moved()
+                ? env.bus().request(SAVE_FILE_ROOT, found).mapEmpty()
+                : Future.succeededFuture());
   }
 
   /// Adds what a client needs to ask the operator and to repeat the request with the key.
@@ -114,17 +141,16 @@ public final class OriginPreflightCheck {
         .mapEmpty();
   }
 
-  /// Like [#check], but leaves the catalog unchanged, and closes the driver.
-  ///
-  /// @param moved whether the origin had another location, so that its root must be the known one
-  Future<Void> checkAndClose(OriginDefinition definition, StorageDriver driver, boolean moved) {
+  /// Like [#check], but leaves the catalog unchanged, and closes the driver. A file origin that
+  /// has moved must have its known root.
+  Future<Void> checkAndClose(OriginDefinition definition, StorageDriver driver, Transition transition) {
     driver.requestLoginRetry();
     Future<?> checked =
         definition.holdsFiles()
             ? checkFileOrigin(definition, driver)
                 .compose(
-                    root -> moved ? requireKnownRoot(definition, root) : Future.succeededFuture())
-            : checkShardOrigin(definition, driver);
+                    root -> transition.moved() ? requireKnownRoot(definition, root) : Future.succeededFuture())
+            : checkShardOrigin(definition, driver, transition);
     return checked.andThen(_ -> closeQuietly(driver)).mapEmpty();
   }
 
@@ -154,7 +180,7 @@ public final class OriginPreflightCheck {
                 cause instanceof DriverException e ? e.error().describe() : cause.toString()));
   }
 
-  private Future<Void> checkShardOrigin(OriginDefinition definition, StorageDriver driver) {
+  private Future<Void> checkShardOrigin(OriginDefinition definition, StorageDriver driver, Transition transition) {
     var cluster = env.bus().request(CatalogOriginContract.GET_CLUSTER, new GetCluster());
     var rows = env.bus().request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
     var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
@@ -183,7 +209,9 @@ public final class OriginPreflightCheck {
                   Future.succeededFuture(
                       ShardOriginProbeResult.failed(KintsugiException.from(cause).text())))
               .compose(probe -> {
-                requireUsable(definition, facts, row, probe);
+                if (row == null || facts.catalogFenced() || !transition.accepts(probe)) {
+requireUsable(definition, facts, row, probe);
+}
                 return row == null
                     ? testWrite(definition, driver, executor, probe)
                     : Future.<Void>succeededFuture();
@@ -307,6 +335,13 @@ public final class OriginPreflightCheck {
               + ".");
     }
     var step = OriginMarkerPolicy.nextStep(facts, probe.observation());
+    if (step instanceof Step.Finish finish && finish.markerState() == MarkerState.BLANK) {
+      throw rejection(
+          definition,
+          FailureCode.CONFLICT,
+          "the marker is missing, so this is not the origin's disk",
+          "Check the location and its mount. Give a new disk a new id with 'kintsugi origins add'.");
+    }
     if (step instanceof Step.Finish(var markerState, var reason)
         && markerState != MarkerState.OURS) {
       throw rejection(
@@ -315,7 +350,7 @@ public final class OriginPreflightCheck {
           reason == null ? markerState.label() : reason,
           markerState == MarkerState.UNREADABLE
               ? "Check the connection and the credentials."
-              : "Use a new id and an empty location that no other origin uses.");
+              : "Run 'kintsugi origins add' with a new id and an empty location that no other origin uses.");
     }
   }
 

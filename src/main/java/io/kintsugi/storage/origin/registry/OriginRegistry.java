@@ -30,6 +30,7 @@ import io.kintsugi.storage.origin.config.OriginDefinitionMerger;
 import io.kintsugi.storage.origin.config.OriginLocationGuard;
 import io.kintsugi.storage.origin.config.OriginLocationGuard.Backend;
 import io.kintsugi.storage.origin.config.OriginLocationGuard.KnownOrigins;
+import io.kintsugi.storage.origin.registry.OriginPreflightCheck.Transition;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
@@ -298,7 +299,7 @@ public final class OriginRegistry {
   }
 
   /// Returns the definitions with a backend that this node has not used yet. Enabling a known
-  /// origin is always allowed, because a replaced disk can be adopted only while it is enabled.
+  /// origin is always allowed, because its own probes protect it from the wrong disk.
   List<OriginDefinition> findUntested(ConfiguredOrigins configured) {
     return configured.definitions().stream()
         .filter(definition -> definition.enabled() && isChanged(definition))
@@ -313,11 +314,15 @@ public final class OriginRegistry {
         .toList();
   }
 
-  /// Returns whether the definition gives a known origin another location.
-  boolean isMoved(OriginDefinition definition) {
+  /// Compares a definition with the present state of its origin.
+  Transition transitionTo(OriginDefinition definition) {
     var entry = entries.get(definition.id());
-    return entry != null
-        && !DriverFactory.location(entry.definition()).equals(DriverFactory.location(definition));
+    if (entry == null) {
+      return new Transition(/* moved= */ false, /* outOfService= */ false);
+    }
+    boolean moved =
+        !DriverFactory.location(entry.definition()).equals(DriverFactory.location(definition));
+    return new Transition(moved, entry.isHostedHere() && !entry.effectiveState().online());
   }
 
   /// Makes the entries match the configuration file. Stops the hosts that must be reopened, and
@@ -697,6 +702,18 @@ public final class OriginRegistry {
     if (!definition.enabled() || !entry.isHostedHere()) {
       return Future.succeededFuture();
     }
+    return open(entry)
+        .onFailure(cause -> {
+          var failure = KintsugiException.from(cause);
+          LOG.error("Failed to start origin origin={} error={}", definition.id(), failure.text());
+          entry.onDeployFailed(failure.text());
+          onStateChanged.run();
+        });
+  }
+
+  /// Opens a driver and deploys the host, even if the origin is disabled.
+  Future<Void> open(OriginRegistryEntry entry) {
+    var definition = entry.definition();
     return Future.succeededFuture()
         .compose(_ -> {
           if (entry.isProvisional()) {
@@ -705,13 +722,7 @@ public final class OriginRegistry {
           }
           return openDriver(definition, entry.credentials());
         })
-        .compose(driver -> deploy(entry, driver))
-        .onFailure(cause -> {
-          var failure = KintsugiException.from(cause);
-          LOG.error("Failed to start origin origin={} error={}", definition.id(), failure.text());
-          entry.onDeployFailed(failure.text());
-          onStateChanged.run();
-        });
+        .compose(driver -> deploy(entry, driver));
   }
 
   Future<Void> deploy(OriginRegistryEntry entry, StorageDriver driver) {

@@ -118,6 +118,11 @@ final class OriginRegistryEntry {
     return hostedHere ? isDeployed() : peerReport != null && peerReport.state() != null;
   }
 
+  /// Returns whether a node that is up owns the origin.
+  boolean isOwnerPresent() {
+    return hostedHere || peerReport != null;
+  }
+
   void assignToThisNode(String node, @Nullable String nodeZone) {
     owner = node;
     zone = nodeZone;

@@ -52,7 +52,7 @@ import org.slf4j.LoggerFactory;
 /// must open an origin are forwarded to its node.
 public final class RegistryRequestHandler {
   private static final Logger LOG = LoggerFactory.getLogger(RegistryRequestHandler.class);
-  private static final String NODE_PREFIX = "node:";
+  static final String NODE_PREFIX = "node:";
 
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
@@ -115,8 +115,8 @@ public final class RegistryRequestHandler {
     var failure = KintsugiException.from(cause);
     return failure.is(FailureCode.UNAVAILABLE) && !failure.is(FailureReason.ORIGIN)
         ? KintsugiException.unavailable(
-                "Node %s cannot handle the request: %s. Check that the node is running."
-                    .formatted(node, failure.text()),
+                "Node %s cannot handle the request: %s. Check that the node is running. If it is gone for good, run 'kintsugi nodes remove %s --force'."
+                    .formatted(node, failure.text(), node),
                 FailureReason.ORIGIN)
             .withCause(cause)
         : failure;
@@ -165,7 +165,7 @@ public final class RegistryRequestHandler {
   private Future<OriginView> createNew(OriginDefinition definition, CreateOrigin request) {
     var id = definition.id();
     if (registry.contains(id)) {
-      throw conflict("Origin " + id + " already exists", "Choose another id.");
+      throw conflict("Origin " + id + " already exists", "Choose another id, or change it with 'kintsugi origins set %s'.".formatted(id));
     }
     requireNoOverlap(definition);
     var findings = new ArrayList<OriginFinding>();
@@ -177,8 +177,8 @@ public final class RegistryRequestHandler {
                     .compose(_ -> registry.openDriver(definition, request.credentials()))
                     .compose(driver ->
                         preflightCheck
-                            .check(definition, driver)
-                            .compose(_ -> preflightCheck.survey(definition, driver))
+                            .check(definition, driver, registry.transitionTo(definition))
+.compose(_ -> preflightCheck.survey(definition, driver))
                             .onSuccess(findings::addAll)
                             .compose(_ -> registry.save(definition, request.credentials(), 0))
                             .onFailure(_ -> preflightCheck.closeQuietly(driver))
@@ -237,8 +237,9 @@ public final class RegistryRequestHandler {
       throw conflict(
           "Location %s overlaps %s"
               .formatted(DriverFactory.location(definition), OriginRegistry.describe(other)),
-          "Give each origin a separate location. A tree can use a subdirectory of an"
-              + " existing origin.");
+          other.holdsFiles()
+? "Give each origin a separate location. A tree can use a subdirectory of an existing origin."
+: "Give each origin a separate location. If this is its new disk, run 'kintsugi origins replace %s'.".formatted(other.id()));
     }
   }
 
@@ -326,8 +327,8 @@ public final class RegistryRequestHandler {
         .openDriver(definition, credentials)
         .compose(driver ->
             preflightCheck
-                .check(definition, driver)
-                .compose(_ -> registry.save(definition, credentials, entry.version()))
+                .check(definition, driver, registry.transitionTo(definition))
+.compose(_ -> registry.save(definition, credentials, entry.version()))
                 .onFailure(_ -> preflightCheck.closeQuietly(driver))
                 .compose(version ->
                     registry
@@ -350,7 +351,7 @@ public final class RegistryRequestHandler {
     if (entry.definition().holdsFiles() && (registry.isConfigured(id) || entry.version() == 0)) {
       throw conflict(
           "Cannot remove origin " + id + ": it is defined in the configuration file",
-          "Remove it from the file and reload, or disable it with enabled=false.");
+          "Remove it from the file and reload, or run 'kintsugi origins set %s enabled=false'.".formatted(id));
     }
     // The disk of a node that is down reports no incarnation.
     boolean initialized =
@@ -373,8 +374,7 @@ public final class RegistryRequestHandler {
                               "segments",
                               Long.toString(view.usage().segments()),
                               "hint",
-                              "Drain it first, or use --force (REST: force=true) if its data is"
-                                  + " lost."))));
+                              "Drain it first with 'kintsugi origins drain %s', or use --force (REST: force=true) if its data is lost.".formatted(id)))));
     }
     return removeFromCatalog(request);
   }
@@ -406,7 +406,7 @@ public final class RegistryRequestHandler {
                 conflict(
                         "Cannot remove origin %s: the journal is not yet on the remaining origins (%s)"
                             .formatted(id, KintsugiException.from(cause).text()),
-                        "Check that the remaining origins are writable, and try again.")
+                        "Make the remaining origins writable, or add one with 'kintsugi origins add', and try again.")
                     .withCause(cause)));
   }
 
@@ -442,8 +442,20 @@ public final class RegistryRequestHandler {
           if (!inCatalog) {
             registry.require(request.originId());
           }
-          return removeFromCatalog(request);
+          return removeFromCatalog(request)
+              .recover(cause -> Future.failedFuture(suggestRebuild(request.originId(), cause)));
         });
+  }
+
+  /// An origin without a definition cannot be drained.
+  private static Throwable suggestRebuild(String id, Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    return failure.detail("segments") == null
+        ? cause
+        : conflict(
+                failure.text(),
+                "Rebuild them with 'kintsugi origins mark-lost %s' first, or use --force (REST: force=true) if its data is lost.".formatted(id))
+            .withDetails(failure.details());
   }
 
   private Future<DrainView> drain(DrainOrigin request) {
@@ -472,7 +484,7 @@ public final class RegistryRequestHandler {
     if (entry.definition().holdsFiles()) {
       throw conflict(
           "Origin " + entry.definition().id() + " is a file origin and has no shards to move",
-          "Choose a shard origin.");
+          "Change the sources of its trees with 'kintsugi trees add'.");
     }
   }
 
@@ -481,7 +493,7 @@ public final class RegistryRequestHandler {
       DrainOrigin request, @Nullable Drain existing) {
     if (existing == null && request.action() != DrainAction.START) {
       throw conflict(
-          "Origin " + request.originId() + " is not being drained", "Start a drain first.");
+          "Origin " + request.originId() + " is not being drained", "Run 'kintsugi origins drain %s' first.".formatted(request.originId()));
     }
     return switch (request.action()) {
       case START, RESUME -> DrainState.RUNNING;
@@ -499,7 +511,11 @@ public final class RegistryRequestHandler {
 
   private Future<RebalanceView> rebalance(Rebalance request) {
     if (request.originId() != null) {
-      requireShardOrigin(registry.require(request.originId()));
+      var entry = registry.require(request.originId());
+      requireShardOrigin(entry);
+      if (request.action() == DrainAction.START) {
+        requireInPool(entry);
+      }
     }
     return env.bus()
         .request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false))
@@ -512,6 +528,21 @@ public final class RegistryRequestHandler {
                 () -> new RebalanceView(DrainState.NONE, null, null, 0, 0, new HashMap<>())));
   }
 
+  /// The rebalance would otherwise report success without having moved anything.
+  private static void requireInPool(OriginRegistryEntry entry) {
+    var id = entry.definition().id();
+    if (!entry.effectiveDefinition().enabled()) {
+      throw conflict(
+          "Cannot rebalance origin " + id + ": it is disabled",
+          "Run 'kintsugi origins set %s enabled=true' first.".formatted(id));
+    }
+    if (entry.isDraining()) {
+      throw conflict(
+          "Cannot rebalance origin " + id + ": it is draining or drained",
+          "Run 'kintsugi tasks cancel drain/%s' first.".formatted(id));
+    }
+  }
+
   /// Pausing and resuming keep the origin that the rebalance was started for.
   private static SaveDrain nextRebalance(Rebalance request, @Nullable Drain existing) {
     var id = CatalogRegistryContract.REBALANCE;
@@ -520,7 +551,7 @@ public final class RegistryRequestHandler {
       case CANCEL -> new SaveDrain(id, null, request.originId());
       case PAUSE, RESUME -> {
         if (existing == null || existing.state() == DrainState.DONE) {
-          throw conflict("No rebalance is in progress", "Start one first.");
+          throw conflict("No rebalance is in progress", "Run 'kintsugi origins rebalance' first.");
         }
         var state = request.action() == DrainAction.PAUSE ? DrainState.PAUSED : DrainState.RUNNING;
         yield new SaveDrain(id, state, existing.targetOriginId());

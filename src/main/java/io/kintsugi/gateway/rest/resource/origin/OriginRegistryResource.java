@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.rest.resource.origin;
 
-import io.kintsugi.common.health.UnconfiguredOriginLookup;
 import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -50,7 +49,8 @@ public final class OriginRegistryResource {
   }
 
   public List<RestRoute> routes() {
-    return List.of(
+    return OriginNotFoundExplainer.wrapAll(
+        env,
         RestRoute.post("/api/v1/origins", this::create)
             .withReader(OriginRegistryResource::readCreate),
         RestRoute.get("/api/v1/origins/{id}", this::get),
@@ -73,26 +73,11 @@ public final class OriginRegistryResource {
   private Future<OriginView> findOrigin(String id) {
     return env.bus()
         .request(OriginRegistryContract.LIST_VIEWS, new ListViews())
-        .compose(views ->
+        .map(views ->
             views.origins().stream()
                 .filter(view -> view.definition().id().equals(id))
                 .findFirst()
-                .map(Future::succeededFuture)
-                .orElseGet(() -> failNotFound(id)));
-  }
-
-  private Future<OriginView> failNotFound(String id) {
-    return UnconfiguredOriginLookup.list(env)
-        .compose(unconfigured -> {
-          var problem =
-              unconfigured.stream()
-                  .filter(origin -> origin.id().equals(id))
-                  .map(origin -> "is " + origin.reason())
-                  .findFirst()
-                  .orElse("not found");
-          return Future.failedFuture(
-              KintsugiException.notFound("Origin " + id + " " + problem, FailureReason.ORIGIN));
-        });
+                .orElseThrow(() -> KintsugiException.notFound("Origin " + id + " not found", FailureReason.ORIGIN)));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {

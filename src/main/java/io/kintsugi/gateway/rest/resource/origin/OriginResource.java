@@ -44,7 +44,8 @@ public final class OriginResource {
   }
 
   public List<RestRoute> routes() {
-    return List.of(
+    return OriginNotFoundExplainer.wrapAll(
+        env,
         RestRoute.get("/api/v1/origins", _ -> list()),
         RestRoute.post("/api/v1/origins/{id}/check", this::check),
         RestRoute.get("/api/v1/origins/{id}/health", health::get),

@@ -1,0 +1,145 @@
+package io.kintsugi.storage.origin.registry;
+
+import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.ReplaceOrigin;
+import io.kintsugi.contract.origin.OriginHealthContract;
+import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.GetOriginHealth;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Future;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+
+/// Passes the requests to check, override and replace an origin to its host. If the origin has no
+/// running host, the failure names the command that helps.
+public final class HostRequestRouter {
+  private final RuntimeEnvironment env;
+  private final OriginRegistry registry;
+  private final OriginDirectory directory;
+
+  public HostRequestRouter(
+      RuntimeEnvironment env, OriginRegistry registry, OriginDirectory directory) {
+    this.env = env;
+    this.registry = registry;
+    this.directory = directory;
+  }
+
+  public void registerHandlers() {
+    route(OriginContract.CHECK_ORIGIN, CheckOrigin::originId);
+    route(OriginHealthContract.GET_ORIGIN_HEALTH, GetOriginHealth::originId);
+    route(OriginHealthContract.FORCE_HEALTH, ForceHealth::originId);
+    env.bus().handle(OriginContract.REPLACE_ORIGIN, this::routeReplacement);
+    env.bus().handle(replacementOn(env.node()), this::replace);
+  }
+
+  private <Q extends Record, A extends Record> void route(
+      RpcMethod<Q, A> method, Function<Q, String> idOf) {
+    env.bus()
+        .handle(
+            method,
+            request -> {
+              var id = idOf.apply(request);
+              return send(registry.require(id), method.at(id), request);
+            });
+  }
+
+  private <Q extends Record, A extends Record> Future<A> send(
+      OriginRegistryEntry entry, RpcMethod<Q, A> method, Q request) {
+    return env.bus()
+        .request(method, request)
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          boolean unanswered =
+              failure.is(FailureCode.UNAVAILABLE) && !failure.is(FailureReason.ORIGIN);
+          return Future.failedFuture(
+              unanswered && !entry.isRunning() ? notRunning(entry).withCause(cause) : cause);
+        });
+  }
+
+  private static KintsugiException notRunning(OriginRegistryEntry entry) {
+    var state = entry.effectiveState();
+    String hint;
+    if (!entry.isOwnerPresent()) {
+      hint = "Start its node. If it is gone for good, run 'kintsugi origins remove %s --force'.";
+    } else if (state.flags().contains(OriginState.DISABLED)) {
+      hint = "Run 'kintsugi origins set %s enabled=true' first.";
+    } else {
+      hint = "Correct its settings, or try them again, with 'kintsugi origins set %s'.";
+    }
+    return KintsugiException.unavailable(
+            "Origin %s is not running: %s".formatted(state.id(), state.reason()),
+            FailureReason.ORIGIN)
+        .withDetails(Map.of("hint", hint.formatted(state.id())));
+  }
+
+  private static RpcMethod<ReplaceOrigin, OriginState> replacementOn(String node) {
+    return OriginContract.REPLACE_ORIGIN.at(RegistryRequestHandler.NODE_PREFIX + node);
+  }
+
+  /// Only its node can open a disabled origin.
+  private Future<OriginState> routeReplacement(ReplaceOrigin request) {
+    var entry = registry.require(request.originId());
+    var owner = entry.owner();
+    return owner == null || entry.isHostedHere() || entry.effectiveDefinition().enabled()
+        ? replace(request)
+        : send(entry, replacementOn(owner), request)
+            .compose(state -> directory.reload().otherwiseEmpty().map(state));
+  }
+
+  private Future<OriginState> replace(ReplaceOrigin request) {
+    var entry = registry.require(request.originId());
+    return entry.isHostedHere() && !entry.definition().enabled()
+        ? registry.runExclusive(request.originId(), () -> replaceAndEnable(entry))
+        : replaceOnHost(entry);
+  }
+
+  /// Stores the definition last, so that a refused replacement leaves the origin disabled.
+  private Future<OriginState> replaceAndEnable(OriginRegistryEntry entry) {
+    var enabled = entry.definition().toBuilder().enabled(true).build();
+    var credentials = entry.credentials();
+    return registry
+        .open(entry)
+        .compose(_ -> replaceOnHost(entry))
+        .compose(_ -> registry.save(enabled, credentials, entry.version()))
+        .recover(cause -> registry.undeploy(entry).transform(_ -> Future.<Long>failedFuture(cause)))
+        .compose(version -> entry.update(enabled, credentials, version))
+        .eventually(() -> registry.reload().otherwiseEmpty())
+        .andThen(_ -> directory.reportReconfiguration())
+        .map(_ -> entry.effectiveState());
+  }
+
+  private Future<OriginState> replaceOnHost(OriginRegistryEntry entry) {
+    var id = entry.definition().id();
+    // The registry may not have the state of a host that has just started.
+    return send(entry, OriginContract.CHECK_ORIGIN.at(id), new CheckOrigin(id))
+        .compose(before ->
+            send(entry, OriginContract.REPLACE_ORIGIN.at(id), new ReplaceOrigin(id))
+                .compose(after ->
+                    before.owned() && Objects.equals(before.incarnation(), after.incarnation())
+                        ? Future.succeededFuture(after)
+                        : returnToService(entry)));
+  }
+
+  /// A health override or a drain was meant for the old disk, and would keep the new one empty.
+  private Future<OriginState> returnToService(OriginRegistryEntry entry) {
+    var id = entry.definition().id();
+    var bus = env.bus();
+    var cancel = new DrainOrigin(id, DrainAction.CANCEL);
+    return bus.request(OriginHealthContract.FORCE_HEALTH.at(id), new ForceHealth(id, null, null))
+        .compose(_ ->
+            entry.isDraining()
+                ? bus.request(OriginRegistryContract.DRAIN_ORIGIN, cancel)
+                : Future.succeededFuture())
+        .compose(_ -> bus.request(OriginContract.CHECK_ORIGIN.at(id), new CheckOrigin(id)));
+  }
+}
