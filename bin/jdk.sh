@@ -1,9 +1,22 @@
-# Sourced by the other scripts. Both functions set JAVA_HOME to a Java 25 installation.
+# shellcheck shell=bash
+# Sourced by the other scripts. The find functions set JAVA_HOME to a Java 25 installation.
 
-# The JDK encodes file names according to the locale; non-ASCII names require UTF-8.
-if [ "$(locale charmap 2>/dev/null || true)" != UTF-8 ]; then
-  export LC_ALL=C.UTF-8
-fi
+# The JDK encodes file names according to the locale, so that must be UTF-8. It reports errno only as
+# the C library's text, so that must be English. One category that is not installed would make the
+# JDK ignore all others.
+use_neutral_locale() {
+  local candidate own=${LC_ALL:-${LC_CTYPE:-${LANG:-C}}}
+  export LANG=C
+  unset LANGUAGE "${!LC_@}" 2>/dev/null
+  export LC_CTYPE=C.UTF-8
+  for candidate in C.UTF-8 "$own" en_US.UTF-8; do
+    if [ "$(env LC_CTYPE="$candidate" locale charmap 2>/dev/null)" = UTF-8 ]; then
+      LC_CTYPE=$candidate
+      break
+    fi
+  done
+}
+use_neutral_locale
 
 # The argument is the tool that the installation must contain. Only JAVA25_HOME overrides the
 # runtime that a release includes.

@@ -25,8 +25,7 @@ services:
       - disk-c:/mnt/c
     read_only: true
     tmpfs:
-      # The OpenSSL library is unpacked here and must be executable.
-      - /tmp:exec,mode=1777
+      - /tmp:mode=1777
     shm_size: 256m
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]

@@ -8,6 +8,7 @@ import io.kintsugi.common.config.NodeMode;
 import io.kintsugi.common.config.NodeOptions;
 import io.kintsugi.common.config.ServeOptions;
 import io.kintsugi.common.config.StartupException;
+import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.common.sql.DataDirectoryLock;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -42,6 +43,7 @@ public final class Main {
   private Main() {}
 
   public static void main(String[] args) throws InterruptedException {
+    HostEnvironment.overrideDefaults();
     int exitCode = run(args);
     if (exitCode != 0) {
       System.exit(exitCode);

@@ -10,6 +10,7 @@ import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.config.VerticleDeploymentConfig;
 import io.kintsugi.common.filesystem.MountProbe;
+import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.common.sql.DataDirectoryLock;
 import io.kintsugi.common.sql.DatabaseChecker;
 import io.kintsugi.common.sql.PgConnectionConfig;
@@ -238,6 +239,6 @@ public final class ConfigChecker {
         ? Optional.empty()
         : Optional.of(
             "%s is not a directory that user %s can write to"
-                .formatted(existing, System.getProperty("user.name")));
+                .formatted(existing, HostEnvironment.user()));
   }
 }

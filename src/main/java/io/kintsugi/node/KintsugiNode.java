@@ -5,7 +5,6 @@ import io.kintsugi.common.config.NodeMode;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.config.VerticleDeploymentConfig;
-import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.common.sql.DatabaseSetupException;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.contract.metadata.JournalContract;
@@ -31,9 +30,6 @@ import io.kintsugi.node.cluster.StoreGuard;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -148,7 +144,10 @@ public final class KintsugiNode {
     Thread.ofPlatform().daemon().name("cipher-warm-up").start(KintsugiNode::prepareCipher);
     var key = new ClusterKeyCheck(config);
     key.checkDisks(cancelled);
-    prepareDataDirectory(config.dataDir(), replacer);
+    DataDirectoryPreparer.prepare(config.dataDir());
+    if (replacer != null) {
+      replacer.prepareStart();
+    }
     var database = new DatabaseLifecycle(config);
     KintsugiNode node = null;
     try {
@@ -184,21 +183,6 @@ public final class KintsugiNode {
               .formatted(config.verticlesFile(), CLUSTER_VERTICLES));
     }
     return offline ? verticles.restrictTo(OFFLINE_VERTICLES) : verticles;
-  }
-
-  private static void prepareDataDirectory(Path data, @Nullable DatabaseReplacer replacer) {
-    try {
-      if (!Files.isDirectory(data)) {
-        Files.createDirectories(data);
-        // Otherwise a power cut could lose the directory, and the cluster key with it.
-        OwnerOnlyFiles.fsync(data.toAbsolutePath().getParent());
-      }
-    } catch (IOException e) {
-      throw new StartupException("Cannot create data directory " + data + ": " + e.getMessage(), e);
-    }
-    if (replacer != null) {
-      replacer.prepareStart();
-    }
   }
 
   private void enableTls() {

@@ -3,6 +3,7 @@ package io.kintsugi.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.tool.install.NativeLibraryUnpacker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,6 +55,7 @@ final class ReleaseInstallation {
   private final Path directory;
   private final Path launcher;
   private final int uid;
+  private List<String> commandPrefix = List.of();
 
   ReleaseInstallation(Path directory) throws Exception {
     this(directory, NOBODY);
@@ -71,6 +73,16 @@ final class ReleaseInstallation {
     launcher = home.resolve("bin/kintsugi");
   }
 
+  /// Does what `bin/release` does after Maven has built the archive.
+  void unpackNativeLibraries() throws IOException {
+    NativeLibraryUnpacker.main(new String[] {launcher.resolveSibling("../lib").toString()});
+  }
+
+  /// Sets the arguments that precede every command, before the change of user.
+  void setCommandPrefix(List<String> prefix) {
+    commandPrefix = List.copyOf(prefix);
+  }
+
   static Path findArchive() throws IOException {
     try (var files = Files.list(Path.of("target").toAbsolutePath())) {
       return files
@@ -81,8 +93,9 @@ final class ReleaseInstallation {
   }
 
   private List<String> command(String program, String... args) {
+    var command = new ArrayList<>(commandPrefix);
     // A node cannot handle SIGHUP if it inherits it as ignored, as when the tests run under nohup.
-    var command = new ArrayList<>(List.of("env", "--default-signal=HUP"));
+    command.addAll(List.of("env", "--default-signal=HUP"));
     if ("root".equals(System.getProperty("user.name"))) {
       command.addAll(List.of("setpriv", "--reuid=" + uid, "--regid=" + uid, "--clear-groups"));
     } else if (uid != NOBODY) {

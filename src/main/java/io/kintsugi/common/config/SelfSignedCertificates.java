@@ -1,10 +1,10 @@
 package io.kintsugi.common.config;
 
+import io.kintsugi.common.host.HostEnvironment;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
 import java.net.SocketException;
-import java.net.UnknownHostException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -183,10 +183,10 @@ final class SelfSignedCertificates {
   private static Set<GeneralName> localNames() throws SocketException {
     var names = new LinkedHashSet<GeneralName>();
     List.of("localhost", "127.0.0.1", "::1").forEach(name -> names.add(toGeneralName(name)));
-    try {
-      names.add(toGeneralName(InetAddress.getLocalHost().getHostName()));
-    } catch (UnknownHostException e) {
-      LOG.debug("The host name does not resolve and is omitted from the certificate", e);
+    var hostName = HostEnvironment.hostName();
+    // The kernel accepts names that a certificate cannot hold.
+    if (hostName.matches("[\\w.-]+")) {
+      names.add(toGeneralName(hostName));
     }
     NetworkInterface.networkInterfaces()
         .flatMap(NetworkInterface::inetAddresses)

@@ -20,7 +20,25 @@ import org.jspecify.annotations.Nullable;
 /// Creates files and directories that only their owner can access. Writes are atomic: a crash
 /// leaves either the old or the new content.
 public final class OwnerOnlyFiles {
+  public static final int GROUP_AND_OTHERS = 0077;
+
   private OwnerOnlyFiles() {}
+
+  /// Clears bits of a file's mode. Returns false if none was set, or if the mode cannot be changed,
+  /// as for a missing file or a mounted secret.
+  public static boolean tryRevoke(Path path, int modeBits) {
+    try {
+      int mode = (Integer) Files.getAttribute(path, "unix:mode");
+      if ((mode & modeBits) == 0) {
+        return false;
+      }
+      Files.setAttribute(path, "unix:mode", mode & ~modeBits);
+      // Some file systems ignore the change.
+      return ((Integer) Files.getAttribute(path, "unix:mode") & modeBits) == 0;
+    } catch (IOException _) {
+      return false;
+    }
+  }
 
   public static void createDirectory(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {

@@ -3,6 +3,7 @@ package io.kintsugi.common.sql;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
+import io.kintsugi.common.host.HostEnvironment;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -91,7 +92,7 @@ public final class DataDirectoryLock implements AutoCloseable {
       message += ": permission denied";
       hint =
           "The directory, the disks and their contents must belong to user "
-              + System.getProperty("user.name")
+              + HostEnvironment.user()
               + ". Use chown -R.";
     }
     return new DatabaseSetupException(

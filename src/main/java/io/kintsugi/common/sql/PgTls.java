@@ -4,6 +4,7 @@ import io.kintsugi.common.config.SecretFile;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.config.TlsConfig;
+import io.kintsugi.common.host.HostEnvironment;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.net.ClientSSLOptions;
 import io.vertx.core.net.PemTrustOptions;
@@ -153,7 +154,7 @@ public record PgTls(
           DatabaseSetupException.Code.FILE_ERROR,
           String.valueOf(e.getMessage()),
           "Check %s in the database URI. User %s must be able to read the PEM files."
-              .formatted(parameters, System.getProperty("user.name")),
+              .formatted(parameters, HostEnvironment.user()),
           e);
     }
   }

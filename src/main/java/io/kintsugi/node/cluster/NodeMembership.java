@@ -7,6 +7,7 @@ import io.kintsugi.common.config.ClusterConfig;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.StartupWait;
+import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.common.sql.CompatibilityLevel;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.SchemaMigrator;
@@ -25,10 +26,7 @@ import io.vertx.core.eventbus.EventBusOptions;
 import io.vertx.core.http.ClientAuth;
 import io.vertx.core.net.OpenSSLEngineOptions;
 import io.vertx.core.net.PemTrustOptions;
-import java.io.IOException;
-import java.net.InetAddress;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.time.OffsetDateTime;
@@ -87,23 +85,11 @@ public final class NodeMembership {
     var cluster = config.cluster();
     return new NodeIdentity(
         config.node(),
-        hostName() + ":" + config.dataDir(),
+        HostEnvironment.hostName() + ":" + config.dataDir(),
         cluster == null ? null : cluster.endpoint(),
         version,
         CompatibilityLevel.CURRENT,
         certificates == null ? null : certificates.summarize());
-  }
-
-  /// Prefers the kernel's name, because the JDK resolves it and may wait for DNS.
-  private static String hostName() {
-    var file = Path.of("/proc/sys/kernel/hostname");
-    try {
-      return Files.exists(file)
-          ? Files.readString(file).strip()
-          : InetAddress.getLocalHost().getHostName();
-    } catch (IOException _) {
-      return "localhost";
-    }
   }
 
   private void withRegister(Consumer<NodeRegister> work) {

@@ -1,5 +1,6 @@
 package io.kintsugi.tool.cli;
 
+import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.core.BuildVersion;
 import io.kintsugi.tool.cli.command.CommandContext;
 import java.io.FileDescriptor;
@@ -32,6 +33,7 @@ public final class KintsugiCli extends CommandContext implements Callable<Intege
   }
 
   public static void main(String[] args) {
+    HostEnvironment.overrideDefaults();
     // Object keys are UTF-8 regardless of the locale.
     var out =
         new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8);

@@ -1,5 +1,6 @@
 package io.kintsugi.tool.recover;
 
+import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.format.OriginMarker;
 import io.kintsugi.metadata.journal.PoolMembership;
@@ -129,7 +130,7 @@ record DiskSurvey(List<Disk> disks) {
             .filter(disk -> disk.content() instanceof Content.Forbidden)
             .map(Disk::path)
             .collect(Collectors.joining(" "));
-    var user = System.getProperty("user.name");
+    var user = HostEnvironment.user();
     return paths.isEmpty()
         ? Optional.empty()
         : Optional.of(

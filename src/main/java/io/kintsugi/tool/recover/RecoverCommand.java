@@ -3,6 +3,7 @@ package io.kintsugi.tool.recover;
 import io.kintsugi.common.config.NodeCommands;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.RecoverOptions;
+import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.common.sql.DataDirectoryLock;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.kintsugi.node.cluster.StoreGuard;
@@ -22,6 +23,7 @@ public final class RecoverCommand {
   private RecoverCommand() {}
 
   public static void main(String[] args) throws InterruptedException {
+    HostEnvironment.overrideDefaults();
     var out = new FileOutputStream(FileDescriptor.out);
     var err = new FileOutputStream(FileDescriptor.err);
     System.exit(run(out, err, System.getenv(), args));

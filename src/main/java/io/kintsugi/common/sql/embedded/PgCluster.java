@@ -62,6 +62,7 @@ final class PgCluster {
       cluster.init(user);
     }
     cluster.requireMatchingVersion();
+    home.restorePermissions(account);
     return cluster;
   }
 

@@ -26,21 +26,38 @@ record PgHome(Path root) {
   private static final int MAX_LOG_BYTES = 8 * 1024 * 1024;
   private static final int MAX_TAIL_BYTES = 4 * 1024;
 
+  /// PostgreSQL truncates paths at 1,024 bytes, including the names of its own files.
+  private static final int MAX_PATH_BYTES = 900;
+
+  private static final int GROUP_AND_OTHERS_READ_WRITE = 0066;
+
   static PgHome open(Path dataDir) throws IOException {
     var data = dataDir.toRealPath();
-    // pg_ctl passes the path to a shell in double quotes.
-    if (data.toString().matches("(?s).*[\"$`\\\\'\\n\\r].*")) {
+    // The path is one line of postmaster.pid, and passes through a shell.
+    if (data.toString().matches("(?s).*[\\\\\\n\\r].*")
+        || data.toString().getBytes(StandardCharsets.UTF_8).length > MAX_PATH_BYTES) {
       throw new DatabaseSetupException(
           Code.FILE_ERROR,
           "The embedded PostgreSQL does not support the path " + data,
-          "Choose a data directory without quotes, '$', '`', backslashes and line breaks in its"
-              + " path.");
+          "Choose a data directory whose path has no backslashes or line breaks, and at most "
+              + MAX_PATH_BYTES
+              + " bytes.");
     }
     var root = data.resolve("postgres");
     OwnerOnlyFiles.createDirectory(root);
     FormatStamp.write(root);
     OwnerOnlyFiles.deleteByPrefix(root, "command-");
     return new PgHome(root.toRealPath());
+  }
+
+  /// Closes the directories to other users again, without which PostgreSQL refuses to start.
+  /// Kubernetes' `fsGroup` and the tools of a NAS open them.
+  void restorePermissions(PgOsAccount account) {
+    OwnerOnlyFiles.tryRevoke(databaseDir(), OwnerOnlyFiles.GROUP_AND_OTHERS);
+    OwnerOnlyFiles.tryRevoke(logFile(), OwnerOnlyFiles.GROUP_AND_OTHERS);
+    boolean needsTraversal = account instanceof PgOsAccount.OtherUser other && other.capability() == null;
+    OwnerOnlyFiles.tryRevoke(
+        root, needsTraversal ? GROUP_AND_OTHERS_READ_WRITE : OwnerOnlyFiles.GROUP_AND_OTHERS);
   }
 
   Path databaseDir() {

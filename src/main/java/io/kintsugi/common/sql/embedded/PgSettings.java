@@ -22,6 +22,9 @@ final class PgSettings {
   /// safe without them.
   private static final String TUNING = " -c wal_writer_delay=10s -c checkpoint_timeout=30min";
 
+  /// The default needs a writable `/dev/shm` with free space.
+  static final String SHARED_MEMORY = "dynamic_shared_memory_type=sysv";
+
   /// Fixed when the database is created.
   private static final Map<String, String> INITDB_SETTINGS =
       Map.of("data_checksums", "on", "server_encoding", "UTF8");
@@ -51,7 +54,7 @@ final class PgSettings {
         .map(setting -> "-c " + setting.getKey() + "='" + setting.getValue() + "'")
         .collect(
             Collectors.joining(
-                " ", "", TUNING + " -c TimeZone=UTC -c log_timezone=UTC -c port=" + port));
+                " ", "", TUNING + " -c " + SHARED_MEMORY + " -c TimeZone=UTC -c log_timezone=UTC -c port=" + port));
   }
 
   /// Describes every setting that differs from its required value.

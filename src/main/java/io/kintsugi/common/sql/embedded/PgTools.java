@@ -1,6 +1,7 @@
 package io.kintsugi.common.sql.embedded;
 
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
+import io.kintsugi.common.host.HostEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,9 +17,6 @@ record PgTools(PgBinaries binaries, Path workDir, PgOsAccount account) {
   private static final int VERSION_TIMEOUT_SECONDS = 10;
   private static final int START_WAIT_SECONDS = 50;
   private static final int SLACK_SECONDS = 20;
-
-  /// What the JVM reports for a user id that has no name.
-  private static final String UNKNOWN_USER_NAME = "?";
 
   enum ShutdownMode {
     /// Aborts sessions and writes a checkpoint.
@@ -53,15 +51,21 @@ record PgTools(PgBinaries binaries, Path workDir, PgOsAccount account) {
         START_WAIT_SECONDS + SLACK_SECONDS,
         "pg_ctl",
         "-D",
-        directory.toString(),
+        toShellPath(directory),
         "-l",
-        log.toString(),
+        toShellPath(log),
         "-w",
         "-t",
         Integer.toString(START_WAIT_SECONDS),
         "-o",
         PgSettings.options(port),
         "start");
+  }
+
+  /// `pg_ctl start` passes paths to a shell in double quotes, without escaping them. An absolute
+  /// path is preferred because it identifies the server in a process list.
+  private String toShellPath(Path path) {
+    return (path.toString().matches("(?s).*[\"$`\\\\].*") ? workDir.relativize(path) : path).toString();
   }
 
   ProcessRunner.Result stop(Path directory, ShutdownMode mode, int timeoutSeconds)
@@ -92,6 +96,8 @@ record PgTools(PgBinaries binaries, Path workDir, PgOsAccount account) {
         "-c",
         "exit_on_error=on",
         "-c",
+        PgSettings.SHARED_MEMORY,
+        "-c",
         "log_min_error_statement=panic",
         "-c",
         "log_statement=none",
@@ -107,7 +113,7 @@ record PgTools(PgBinaries binaries, Path workDir, PgOsAccount account) {
     var command = new ArrayList<String>();
     var users = Files.createTempFile(workDir, PgHome.TEMP_PREFIX, ".passwd");
     try {
-      if (UNKNOWN_USER_NAME.equals(System.getProperty("user.name"))) {
+      if (!HostEnvironment.hasUserName()) {
         Files.writeString(
             users, "kintsugi:x:" + OwnerOnlyFiles.ownerUid(users) + ":0::/:/bin/sh\n");
         command.addAll(List.of("env", "LD_PRELOAD=libnss_wrapper.so"));

@@ -1,5 +1,6 @@
 package io.kintsugi.monitoring.analytics.store;
 
+import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.contract.analytics.AnalyticsContract;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.analytics.AnalyticsContract.Aggregates;
@@ -12,7 +13,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
@@ -42,7 +42,8 @@ public final class SampleDatabase implements AutoCloseable {
     settings.setProperty("autoload_known_extensions", "false");
     settings.setProperty("jdbc_stream_results", "true");
     try {
-      root = (DuckDBConnection) DriverManager.getConnection("jdbc:duckdb:" + file, settings);
+      // The driver would take a semicolon in the path for the start of options.
+      root = DuckDBConnection.newConnection("jdbc:duckdb:" + file, false, null, settings);
     } finally {
       deleteExtractedLibraries(now);
     }
@@ -56,11 +57,11 @@ public final class SampleDatabase implements AutoCloseable {
     }
   }
 
-  /// The driver extracts its 70 MB library at every start and deletes it only at a clean exit. A
-  /// loaded library no longer needs its file, so this deletes the copy of this process, and those
-  /// of processes that were killed before they could.
+  /// Unless the build has unpacked the 70 MB library, the driver extracts it at every start and
+  /// deletes it only at a clean exit. A loaded library no longer needs its file, so this deletes
+  /// the copy of this process, and those of processes that were killed before they could.
   private static void deleteExtractedLibraries(Instant now) {
-    var directory = Path.of(System.getProperty("java.io.tmpdir"));
+    var directory = HostEnvironment.temporaryDirectory();
     var maps = Path.of("/proc/self/maps");
     try (var copies = Files.newDirectoryStream(directory, "libduckdb_java[0-9]*.so")) {
       var mapped = Files.exists(maps) ? Files.readString(maps, StandardCharsets.ISO_8859_1) : "";

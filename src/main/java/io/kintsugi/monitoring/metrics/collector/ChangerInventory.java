@@ -1,5 +1,6 @@
 package io.kintsugi.monitoring.metrics.collector;
 
+import io.kintsugi.common.host.HostEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,7 +33,7 @@ record ChangerInventory(long slots, long occupiedSlots, long loadedDrives) {
   }
 
   private static String status(String mtx, Path device) throws IOException, InterruptedException {
-    var file = Files.createTempFile("kintsugi-mtx-", ".txt");
+    var file = Files.createTempFile(HostEnvironment.temporaryDirectory(), "kintsugi-mtx-", ".txt");
     try {
       var builder =
           new ProcessBuilder(mtx, "-f", device.toString(), "status")

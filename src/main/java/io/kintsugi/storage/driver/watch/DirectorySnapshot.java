@@ -3,6 +3,7 @@ package io.kintsugi.storage.driver.watch;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.StorageDriver.Change;
@@ -48,7 +49,7 @@ final class DirectorySnapshot implements AutoCloseable {
   }
 
   static DirectorySnapshot create() throws IOException {
-    var path = Files.createTempFile("kintsugi-watch-", ".seen");
+    var path = Files.createTempFile(HostEnvironment.temporaryDirectory(), "kintsugi-watch-", ".seen");
     try {
       return new DirectorySnapshot(FileChannel.open(path, READ, WRITE));
     } finally {

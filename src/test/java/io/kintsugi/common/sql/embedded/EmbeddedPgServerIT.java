@@ -137,6 +137,8 @@ class EmbeddedPgServerIT {
     var server = start();
     write(server, "kept");
     server.startWatchdog();
+    // PostgreSQL would refuse to start with these permissions.
+    Files.setPosixFilePermissions(directory(), PosixFilePermissions.fromString("rwxrwx---"));
     kill(pid());
     await()
         .ignoreExceptions()
@@ -268,6 +270,14 @@ class EmbeddedPgServerIT {
     for (var name : List.of("a$b", "a\"b", "a;b", "a:b", "a\\b", "a`b")) {
       assertThatThrownBy(() -> PgBinaries.read(temp.resolve(name)))
           .hasMessageContaining("Move Kintsugi");
+    }
+  }
+
+  @Test
+  void refusesDataPathThatPostgresCannotHold() {
+    for (var name : List.of("a\nb", ("x".repeat(200) + "/").repeat(5))) {
+      assertThatThrownBy(() -> start(EmbeddedPgConfig.of(temp.resolve(name))))
+          .hasMessageContaining("does not support the path");
     }
   }
 
