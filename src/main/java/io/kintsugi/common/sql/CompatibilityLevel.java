@@ -4,7 +4,7 @@ package io.kintsugi.common.sql;
 /// levels differ by at most one can run side by side and replace each other (ADR 19).
 public final class CompatibilityLevel {
   /// The first migration of a release writes the same number to `database_identity.level`.
-  public static final int CURRENT = 1;
+  public static final int CURRENT = 2;
 
   private CompatibilityLevel() {}
 

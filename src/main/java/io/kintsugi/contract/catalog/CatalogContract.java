@@ -57,6 +57,8 @@ public final class CatalogContract {
 
   public static final RpcMethod<CheckQuota, QuotaChecked> CHECK_QUOTA =
       new RpcMethod<>("catalog.call.check-quota.v1", CheckQuota.class, QuotaChecked.class);
+  public static final RpcMethod<ChargeGarbage, EmptyResponse> CHARGE_GARBAGE =
+      new RpcMethod<>("catalog.call.charge-garbage.v1", ChargeGarbage.class, EmptyResponse.class);
   public static final RpcMethod<CommitObject, CommitResult> COMMIT_OBJECT =
       new RpcMethod<>("catalog.call.commit-object.v1", CommitObject.class, CommitResult.class);
   public static final RpcMethod<DeleteObjects, DeleteResult> DELETE_OBJECTS =
@@ -273,16 +275,26 @@ public final class CatalogContract {
   public record CloseSession(String sessionId) {}
 
   /// Fails with QUOTA_EXCEEDED if a write would not fit now. Nothing is reserved, so its commit can
-  /// still fail.
+  /// still fail. Waits while the quota's holder has too much garbage, and fails with UNAVAILABLE
+  /// if that lasts or if it writes large metadata too fast.
   ///
   /// @param uploadId null unless the write is part `partNumber` of an upload
+  /// @param extraEntries what the metadata of an object counts as; a part has that of its upload
   public record CheckQuota(
-      String bucket, String key, long sizeBytes, @Nullable String uploadId, int partNumber) {
-    /// Returns what the write adds if it overwrites nothing.
+      String bucket,
+      String key,
+      long sizeBytes,
+      @Nullable String uploadId,
+      int partNumber,
+      long extraEntries) {
+    /// Returns what the write adds if it overwrites nothing, without its extra entries.
     public BucketUsage usage() {
       return uploadId == null ? BucketUsage.ofVersion(sizeBytes) : BucketUsage.ofPart(sizeBytes);
     }
   }
+
+  /// Counts what a failed write has left on the origins as garbage of its bucket.
+  public record ChargeGarbage(String bucket, long sizeBytes) {}
 
   /// The quotas that a write fits into.
   ///

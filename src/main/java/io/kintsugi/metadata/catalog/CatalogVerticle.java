@@ -39,6 +39,8 @@ import io.kintsugi.metadata.catalog.object.KeyRepository;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
 import io.kintsugi.metadata.catalog.origin.CatalogOriginHandlers;
 import io.kintsugi.metadata.catalog.origin.OriginRepository;
+import io.kintsugi.metadata.catalog.quota.ExtraEntryRecount;
+import io.kintsugi.metadata.catalog.quota.MetadataRateLimiter;
 import io.kintsugi.metadata.catalog.recovery.CatalogRecoveryHandlers;
 import io.kintsugi.metadata.catalog.retention.CatalogRetentionHandlers;
 import io.kintsugi.metadata.catalog.scan.CatalogScanHandlers;
@@ -279,7 +281,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
             embedded ? connectionConfig : null,
             embedded || journalEnabled ? countDb : null);
     integrity.start();
-    var dispatcher = new CatalogDispatcher(env, fence, changeLog, new DatabaseSpaceGuard(env));
+    var dispatcher = new CatalogDispatcher(env, fence, changeLog, new DatabaseSpaceGuard(env), new MetadataRateLimiter(lookupDb, env));
     var origins = new OriginRepository(db, env, fence);
     var counters = new CounterUpdater(db);
     var cap = new RetentionCap(() -> settings().maxLockRetentionMillis());
@@ -317,6 +319,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     }
     // On a busy machine, loading the code above can outlast the timeout of the first connection.
     return RetryPolicy.run(env, RetryPolicy.DELAYS, origins::initializeCluster)
+        .onSuccess(_ -> ExtraEntryRecount.start(databases, env))
         .compose(_ -> env.bus().registered());
   }
 }

@@ -1,5 +1,8 @@
 package io.kintsugi.metadata.catalog;
 
+import static io.kintsugi.contract.catalog.CatalogAttributeContract.SET_BUCKET_DOCUMENT;
+import static io.kintsugi.contract.catalog.CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES;
+import static io.kintsugi.contract.catalog.CatalogContract.CHARGE_GARBAGE;
 import static io.kintsugi.contract.catalog.CatalogContract.CHECK_QUOTA;
 import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.CREATE_BUCKET;
@@ -10,12 +13,20 @@ import static io.kintsugi.contract.catalog.CatalogContract.LIST_USER_QUOTAS;
 import static io.kintsugi.contract.catalog.CatalogContract.LIST_VERSIONS;
 import static io.kintsugi.contract.catalog.CatalogContract.SET_USER_QUOTA;
 import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogGcContract.RETIRE_SEGMENTS;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.ABORT_UPLOAD;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMMIT_PART;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMPLETE_UPLOAD;
 import static io.kintsugi.contract.catalog.CatalogMultipartContract.CREATE_UPLOAD;
+import static io.kintsugi.contract.retention.RetentionContract.CHANGE_RETENTION_POLICY;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
+import io.kintsugi.contract.catalog.CatalogContract.ChargeGarbage;
 import io.kintsugi.contract.catalog.CatalogContract.CheckQuota;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -30,6 +41,8 @@ import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.SetUserQuota;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.UserQuota;
+import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
@@ -37,20 +50,28 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Executors;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -61,6 +82,7 @@ import org.junit.jupiter.api.Test;
 /// Tests usage counters and quotas with two catalogs on one database, as in a cluster (D2).
 class BucketQuotaIT {
   private static final String MD5 = "0cc175b9c0f1b6a831c399e269772661";
+  private static final String LARGE = "x".repeat(30_000);
   private static CatalogFixture catalog;
   private static CatalogFixture otherNode;
   private static int bucketCount;
@@ -160,7 +182,7 @@ class BucketQuotaIT {
 
   /// Also asserts that the early check predicts the result.
   private boolean put(String key, long sizeBytes) {
-    var check = new CheckQuota(bucket, key, sizeBytes, null, 0);
+    var check = new CheckQuota(bucket, key, sizeBytes, null, 0, 0);
     boolean predicted = fits(catalog.bus.request(CHECK_QUOTA, check));
     assertThat(fits(catalog.bus.request(COMMIT_OBJECT, object(key, sizeBytes))))
         .isEqualTo(predicted);
@@ -168,7 +190,7 @@ class BucketQuotaIT {
   }
 
   private boolean putPart(String key, String uploadId, int number, long sizeBytes) {
-    var check = new CheckQuota(bucket, key, sizeBytes, uploadId, number);
+    var check = new CheckQuota(bucket, key, sizeBytes, uploadId, number, 0);
     boolean predicted = fits(catalog.bus.request(CHECK_QUOTA, check));
     assertThat(fits(catalog.bus.request(COMMIT_PART, part(key, uploadId, number, sizeBytes))))
         .isEqualTo(predicted);
@@ -304,6 +326,176 @@ class BucketQuotaIT {
     assertThat(put("b", 0)).isFalse();
     assertThat(putPart("a", id, 2, 0)).isFalse();
     catalog.call(COMPLETE_UPLOAD, completion("a", id));
+  }
+
+  private static ObjectInfo withTag(String value) {
+    return CatalogFixture.info(0, MD5).withAttributes(Map.of("tag:t", value));
+  }
+
+  private Future<?> commit(String key, ObjectInfo info) {
+    var segments = segments(0);
+    var id = segments.getFirst().writeId();
+    return catalog.bus.request(COMMIT_OBJECT, new CommitObject(session, bucket, key, id, info, segments, WritePrecondition.NONE, 0, null));
+  }
+
+  private Future<?> tag(String key, String value) {
+    return catalog.bus.request(UPDATE_VERSION_ATTRIBUTES, new UpdateVersionAttributes(bucket, key, null, List.of(), Map.of("tag:t", value), false));
+  }
+
+  private static long countWhile(IntPredicate accepted) {
+    return IntStream.range(0, 40).takeWhile(accepted).count();
+  }
+
+  @Test
+  void largeMetadataCountsUntilItsObjectIsDeleted() {
+    setQuota(1_000_000L, null);
+    assertThat(countWhile(i -> fits(commit("k" + i, withTag(LARGE))))).isEqualTo(8);
+    assertThat(usage().bytes()).isZero();
+    assertThat(fits(catalog.bus.request(CHECK_QUOTA, new CheckQuota(bucket, "new", 0, null, 0, 116)))).isFalse();
+    catalog.call(CHECK_QUOTA, new CheckQuota(bucket, "k0", 0, null, 0, 116));
+    assertThat(fits(commit("k0", withTag(LARGE)))).as("an overwrite").isTrue();
+
+    assertThat(put("plain", 0)).isTrue();
+    assertThat(fits(tag("k0", ""))).isTrue();
+    assertThat(fits(tag("plain", LARGE))).as("the shards of k0 keep its tag").isFalse();
+    catalog.call(DELETE_OBJECTS, deletion("k0", null));
+    assertThat(fits(tag("plain", LARGE))).isTrue();
+    assertThat(fits(tag("plain", ""))).isTrue();
+    assertThat(fits(commit("k0", withTag(LARGE)))).isTrue();
+  }
+
+  @Test
+  void uploadsPartsAndMarkersCountWithTheirMetadata() {
+    setQuota(1_000_000L, null);
+    setVersioning("Enabled");
+    var key = "k".repeat(1000);
+    var id = catalog.call(CREATE_UPLOAD, new CreateUpload(bucket, key, withTag(LARGE))).uploadId();
+    assertThat(countWhile(i -> putPart(key, id, i + 1, 0))).isEqualTo(7);
+    catalog.call(COMPLETE_UPLOAD, completion(key, id));
+    catalog.call(DELETE_OBJECTS, deletionOfMissingKeys(key, 400));
+    assertThat(usage().markers()).isEqualTo(293);
+    assertThat(catalog.call(DELETE_OBJECTS, deletion(key, null)).keys().getFirst().failedCode()).isNull();
+  }
+
+  @Test
+  void commitsAndSqlMeasureEveryKindOfCharacterAlike() {
+    for (int c : new int[] {1, 8, 9, 10, 11, 12, 13, '"', '\\', '/', 0x7f, 0xe9, 0x2028, 0x1f600}) {
+      var text = Character.toString(c).repeat(256);
+      assertThat(fits(commit(text, withTag(text)))).isTrue();
+      assertThat(BucketUsageAudit.countMismatches(catalog)).as("code point %s", c).isZero();
+    }
+    var everySize = IntStream.range(512, 768).mapToObj(size -> commit("k".repeat(size), CatalogFixture.info(0, MD5))).toList();
+    assertThat(everySize).allMatch(BucketQuotaIT::fits);
+  }
+
+  @Test
+  void metadataIsRecountedAfterThePreviousReleaseHasRun() {
+    assertThat(fits(commit("a", withTag(LARGE)))).isTrue();
+    var expected = usage();
+    catalog.sql("INSERT INTO node (name, generation, location, version, started, last_seen, running, level)"
+            + " VALUES ('old', 1, '', '', now(), now(), false, 1)");
+    catalog.sql("UPDATE bucket_usage SET extra_entries = -5");
+    try (var _ = CatalogFixture.onSameDatabase(catalog)) {
+      Awaitility.await().until(() -> catalog.sql("SELECT count(*) FROM usage_recount") == 0);
+    }
+    assertThat(usage()).isEqualTo(expected);
+  }
+
+  private Future<?> setCors(String name, int sizeBytes) {
+    return catalog.bus.request(SET_BUCKET_DOCUMENT, new SetBucketDocument(name, BucketDocumentKind.CORS, "x".repeat(sizeBytes)));
+  }
+
+  private Future<?> setLifecycle(int ruleCount) {
+    var rules = IntStream.range(0, ruleCount)
+            .mapToObj(i -> new RetentionRule("r" + i, true, "p".repeat(900) + i, 86_400_000L, null, 0, false, null, null, null, false))
+            .toList();
+    return catalog.bus.request(CHANGE_RETENTION_POLICY, ChangeRetentionPolicy.ofBucket(bucket, rules));
+  }
+
+  @Test
+  void documentsOfOneOwnerShareALimit() {
+    catalog.call(SET_USER_QUOTA, new SetUserQuota("cy", 1_000_000L, null));
+    catalog.call(CREATE_BUCKET, creation("cy-1", "cy"));
+    bucket = catalog.call(CREATE_BUCKET, creation("cy-2", "cy")).name();
+    assertThat(fits(setCors("cy-1", 240_000))).isTrue();
+    assertThat(fits(setLifecycle(20))).isFalse();
+    assertThat(fits(setLifecycle(10))).isTrue();
+    assertThat(fits(setCors(bucket, 10_000))).isFalse();
+    assertThat(fits(setCors("cy-1", 100_000))).isTrue();
+    assertThat(fits(setCors(bucket, 10_000))).isTrue();
+  }
+
+  private void assertThrottledWithin(int requests, IntFunction<Future<?>> request) {
+    createBucket();
+    setQuota(1_000_000L, null);
+    put("a", 0);
+    assertThat(countWhile(i -> CatalogFixture.await(request.apply(i).map(true)
+                        .recover(cause -> KintsugiException.from(cause).is(FailureReason.SLOW_DOWN) ? Future.succeededFuture(false) : Future.failedFuture(cause)))))
+        .isBetween(2L, (long) requests);
+    assertThat(fits(setLifecycle(1))).as("a small change").isTrue();
+    assertThat(put("a", 1)).isTrue();
+    catalog.call(DELETE_OBJECTS, deletion("a", null));
+  }
+
+  @Test
+  void rewritingLargeMetadataIsThrottled() {
+    assertThrottledWithin(4, _ -> setLifecycle(200));
+    assertThrottledWithin(4, _ -> setCors(bucket, 200_000));
+    assertThrottledWithin(20, i -> tag("a", LARGE + i));
+    assertThrottledWithin(20, _ -> catalog.bus.request(CHECK_QUOTA, new CheckQuota(bucket, "a", 0, null, 0, 116)));
+    assertThrottledWithin(20, _ -> catalog.bus.request(CREATE_UPLOAD, new CreateUpload(bucket, "a", withTag(LARGE)))
+                .compose(upload -> catalog.bus.request(ABORT_UPLOAD, new AbortUpload(bucket, "a", upload.uploadId()))));
+  }
+
+  /// Asserts that a write waits, and goes on after a GC pass.
+  private void assertWriteWaitsForCollection() {
+    var waiting = catalog.bus.request(CHECK_QUOTA, new CheckQuota(bucket, "next", 0, null, 0, 0));
+    Awaitility.await().during(Duration.ofMillis(300)).until(() -> !waiting.isComplete());
+    long epoch = catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
+    catalog.call(RETIRE_SEGMENTS, new RetireSegments(epoch, 1000, false));
+    assertThat(fits(waiting)).isTrue();
+  }
+
+  @Test
+  void overwritesBeyondTheQuotaEndTheGracePeriodOfTheirBucketOnly() {
+    put("overwritten", 1);
+    put("overwritten", 1);
+    createBucket();
+    setQuota(50_000_000L, null);
+    for (int i = 0; i < 3; i++) {
+      assertThat(put("overwritten", 40_000_000)).isTrue();
+    }
+    catalog.call(DELETE_OBJECTS, deletion("overwritten", null));
+    catalog.sql("UPDATE segment SET deleted_at = deleted_at - interval '6 seconds' WHERE NOT live");
+    assertWriteWaitsForCollection();
+    assertThat(catalog.sql("SELECT sum(s.size_bytes) FROM segment s JOIN version ON version_id = owner_id"
+                    + " WHERE key = 'overwritten' AND retired")).isEqualTo(120_000_000);
+  }
+
+  @Test
+  void partsFailedWritesAndDeletedBucketsAddToTheGarbageOfTheirOwner() {
+    catalog.call(SET_USER_QUOTA, new SetUserQuota("di", 50_000_000L, null));
+    bucket = catalog.call(CREATE_BUCKET, creation("di-1", "di")).name();
+    var id = createUpload("a");
+    putPart("a", id, 1, 15_000_000);
+    putPart("a", id, 1, 15_000_000);
+    catalog.call(ABORT_UPLOAD, new AbortUpload(bucket, "a", id));
+    catalog.call(CHARGE_GARBAGE, new ChargeGarbage(bucket, 15_000_000));
+    putPart("a", createUpload("a"), 1, 15_000_000);
+    catalog.call(DELETE_BUCKET, new DeleteBucket(bucket));
+    bucket = catalog.call(CREATE_BUCKET, creation("di-2", "di")).name();
+    assertWriteWaitsForCollection();
+  }
+
+  @Test
+  void completedUploadIsNotGarbage() {
+    setQuota(50_000_000L, null);
+    put("a", 40_000_000);
+    catalog.call(DELETE_OBJECTS, deletion("a", null));
+    var id = createUpload("a");
+    putPart("a", id, 1, 40_000_000);
+    catalog.call(COMPLETE_UPLOAD, completion("a", id));
+    assertThat(put("b", 1)).isTrue();
   }
 
   private static CreateBucket creation(String name, String owner) {
@@ -452,7 +644,7 @@ class BucketQuotaIT {
   }
 
   private void runRandomOperation(CatalogFixture node, Random random) {
-    var key = "key-" + random.nextInt(8);
+    var key = "key-" + "k".repeat(120 * random.nextInt(8)) + ".";
     switch (random.nextInt(10)) {
       case 0, 1, 2, 3 -> {
         var request = object(key, random.nextInt(200));

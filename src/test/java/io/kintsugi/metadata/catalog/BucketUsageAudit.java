@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.catalog;
 
+import io.kintsugi.common.transfer.MetadataEntries;
+
 /// Compares the usage counters with what listings would return. It starts from the keys and open
 /// uploads, unlike the statements that maintain the counters.
 public final class BucketUsageAudit {
@@ -27,9 +29,20 @@ public final class BucketUsageAudit {
        WHERE bucket_id NOT IN (SELECT bucket_id FROM bucket)
       """;
 
+  /// Is separate, because the schema of the previous release lacks these columns.
+  private static final String EXTRA_ENTRY_MISMATCHES =
+      """
+      SELECT 'bucket ' || bucket_id || ' lacks ' || sum(entries) || ' extra entries' FROM (
+        SELECT bucket_id, %1$s AS entries FROM version v WHERE deleted_seq IS NULL
+        UNION ALL SELECT bucket_id, %2$s FROM upload u WHERE state = 'open'
+        UNION ALL SELECT bucket_id, %2$s FROM upload u JOIN part USING (upload_id)
+        UNION ALL SELECT bucket_id, -extra_entries FROM bucket_usage) extra
+       WHERE NOT EXISTS (SELECT FROM usage_recount) GROUP BY bucket_id HAVING sum(entries) <> 0
+      """.formatted(MetadataEntries.ofVersionRow("v"), MetadataEntries.ofUploadRow("u"));
+
   private BucketUsageAudit() {}
 
   static long countMismatches(CatalogFixture catalog) {
-    return catalog.sql("SELECT count(*) FROM (" + MISMATCHES + ") m");
+    return catalog.sql("SELECT count(*) FROM (" + MISMATCHES + " UNION ALL " + EXTRA_ENTRY_MISMATCHES + ") m");
   }
 }

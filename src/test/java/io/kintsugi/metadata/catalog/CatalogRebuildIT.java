@@ -309,7 +309,7 @@ class CatalogRebuildIT {
 
     private void updateAttributes() {
       var plain = commitRequest(WritePrecondition.NONE);
-      var info = plain.info().withAttributes(Map.of("owner", "ann", "tag:a", "1"));
+      var info = plain.info().withAttributes(Map.of("owner", "ann", "tag:a", "1".repeat(900)));
       catalog.call(
           COMMIT_OBJECT,
           new CommitObject(
@@ -647,6 +647,7 @@ class CatalogRebuildIT {
             .as("quotas and usage")
             .isEqualTo(buckets);
         CounterAudit.assertReportsMatchRecount(catalog);
+        assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
         catalog.bus.handle(
             JournalContract.SYNC, _ -> Future.succeededFuture(new JournalSynced(last)));
         catalog.createBucket("after");

@@ -8,6 +8,21 @@ import org.jspecify.annotations.Nullable;
 public record BucketQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {
   public static final BucketQuota NONE = new BucketQuota(null, null);
 
+  /// The metadata that counts as one entry. It is a quarter of [#BYTES_PER_ENTRY], because the
+  /// catalog, the journal and every shard have a copy.
+  public static final int METADATA_BYTES_PER_ENTRY = 256;
+
+  private static final long BYTES_PER_ENTRY = 1024;
+  private static final long MIN_ENTRIES = 1000;
+
+  /// Returns the limit on [BucketUsage#entries] that follows from the limit on bytes.
+  public long maxEntries() {
+    return maxBytes == null
+        ? Long.MAX_VALUE
+        : Math.max(
+            Math.max(MIN_ENTRIES, maxBytes / BYTES_PER_ENTRY), maxObjects == null ? 0 : maxObjects);
+  }
+
   public boolean hasLimit() {
     return maxBytes != null || maxObjects != null;
   }

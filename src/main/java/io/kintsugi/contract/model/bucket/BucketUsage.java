@@ -1,5 +1,8 @@
 package io.kintsugi.contract.model.bucket;
 
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
+
 /// What a bucket holds, or a change to it. Sizes are those that clients see, without parity and
 /// encryption overhead.
 ///
@@ -9,11 +12,23 @@ package io.kintsugi.contract.model.bucket;
 /// @param markers delete markers
 /// @param uploads incomplete multipart uploads
 /// @param parts the parts of those uploads
+/// @param extraEntries the further entries that all of these count as, if their metadata is large
 public record BucketUsage(
-    long objects, long bytes, long partBytes, long markers, long uploads, long parts) {
+    long objects,
+    long bytes,
+    long partBytes,
+    long markers,
+    long uploads,
+    long parts,
+    @JsonSetter(nulls = Nulls.AS_EMPTY) long extraEntries) {
   public static final BucketUsage ZERO = new BucketUsage(0, 0, 0, 0, 0, 0);
   public static final BucketUsage MARKER = new BucketUsage(0, 0, 0, 1, 0, 0);
   public static final BucketUsage UPLOAD = new BucketUsage(0, 0, 0, 0, 1, 0);
+
+  public BucketUsage(
+      long objects, long bytes, long partBytes, long markers, long uploads, long parts) {
+    this(objects, bytes, partBytes, markers, uploads, parts, 0);
+  }
 
   public static BucketUsage ofVersion(long sizeBytes) {
     return new BucketUsage(1, sizeBytes, 0, 0, 0, 0);
@@ -28,9 +43,13 @@ public record BucketUsage(
     return objects + markers + uploads;
   }
 
-  /// Returns the number of things that take space even if they are empty.
-  long entries() {
-    return countedObjects() + parts;
+  /// Measures the metadata, which takes space even if the objects are empty.
+  public long entries() {
+    return countedObjects() + parts + extraEntries;
+  }
+
+  public BucketUsage withExtraEntries(long entries) {
+    return new BucketUsage(objects, bytes, partBytes, markers, uploads, parts, entries);
   }
 
   public BucketUsage plus(BucketUsage other) {
@@ -48,6 +67,7 @@ public record BucketUsage(
         partBytes + sign * other.partBytes,
         markers + sign * other.markers,
         uploads + sign * other.uploads,
-        parts + sign * other.parts);
+        parts + sign * other.parts,
+        extraEntries + sign * other.extraEntries);
   }
 }

@@ -3,19 +3,12 @@ package io.kintsugi.contract.model.bucket;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import java.util.Map;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// A quota that applies to a bucket, its own or its owner's, and what counts towards it.
 ///
 /// @param holder names whose quota it is, such as `bucket photos` or `user ann`
 public record QuotaUsage(String holder, BucketQuota quota, BucketUsage used) {
-  /// Empty objects, parts and delete markers take space too, so a limit on bytes also limits their
-  /// number.
-  private static final long BYTES_PER_ENTRY = 1024;
-
-  private static final long MIN_ENTRIES = 1000;
-
   /// Returns a QUOTA_EXCEEDED failure, or null if the growth is allowed. A limit applies only if
   /// its counter grows, so a bucket above its quota can still shrink.
   public @Nullable KintsugiException check(BucketUsage growth) {
@@ -36,12 +29,12 @@ public record QuotaUsage(String holder, BucketQuota quota, BucketUsage used) {
     if (maxBytes == null) {
       return null;
     }
-    long maxEntries =
-        Math.max(
-            Math.max(MIN_ENTRIES, maxBytes / BYTES_PER_ENTRY),
-            Objects.requireNonNullElse(maxObjects, 0L));
-    return exceeds(maxEntries, used.entries(), growth.entries())
-        ? exceeded("entries", maxEntries, used.entries(), advice)
+    return exceeds(quota.maxEntries(), used.entries(), growth.entries())
+        ? exceeded(
+            "entries",
+            quota.maxEntries(),
+            used.entries(),
+            "An object with a long key or large metadata counts as several entries. " + advice)
         : null;
   }
 

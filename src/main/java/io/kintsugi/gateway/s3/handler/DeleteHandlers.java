@@ -143,7 +143,7 @@ public final class DeleteHandlers {
             switch (code) {
               case FORBIDDEN -> "Access Denied because object protected by object lock.";
               case QUOTA_EXCEEDED ->
-                  "Another delete marker would exceed the quota on objects. Delete versions or markers by their id.";
+                  "Another delete marker would exceed the quota. Delete versions or markers by their id, or retry later.";
               default -> "The object was not deleted.";
             }));
   }

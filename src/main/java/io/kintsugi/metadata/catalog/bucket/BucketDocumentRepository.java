@@ -25,6 +25,7 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
+import io.kintsugi.metadata.catalog.quota.DocumentQuota;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -180,6 +181,7 @@ public final class BucketDocumentRepository {
     var change = new BucketDocumentSet(request.bucket(), request.kind().storedName(), content);
     return db.inTransaction(tx ->
             lockOwner(tx, name, request.kind())
+.compose(_ -> DocumentQuota.requireRoom(tx, name, change.kind(), content))
                 .compose(_ ->
                     applyIfUnchanged(
                         tx,

@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -35,6 +36,8 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.object.MultipartUploadRepository;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
+import io.kintsugi.metadata.catalog.quota.DocumentQuota;
+import io.kintsugi.metadata.catalog.quota.GarbageQuota;
 import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -110,7 +113,8 @@ public final class BucketRepository {
             .map(rows -> requireInserted(rows, request.name()))
             .compose(row ->
                 BucketDocumentRepository.awaitNameReleased(tx, request.name())
-                    .compose(_ -> BucketDocumentRepository.insertAll(tx, request.name(), documents))
+                    .compose(_ -> DocumentQuota.requireRoom(tx, request.name(), "", String.join("", documents.values())))
+.compose(_ -> BucketDocumentRepository.insertAll(tx, request.name(), documents))
                     .compose(_ -> logChange(tx, row, ChangeKind.BUCKET_CREATED, documents)))
             .compose(row -> UserQuotaRepository.requireWithinBucketLimit(tx, request).map(row))
             .map(BucketRepository::toBucket));
@@ -259,7 +263,8 @@ public final class BucketRepository {
     return Database.run(
             tx,
             "DELETE FROM bucket b WHERE b.bucket_id = $1"
-                + " AND NOT EXISTS (SELECT FROM object o WHERE o.bucket_id = b.bucket_id)",
+                + " AND NOT EXISTS (SELECT FROM object o WHERE o.bucket_id = b.bucket_id)"
++ " RETURNING owner, (SELECT part_bytes FROM bucket_usage WHERE bucket_id = $1)",
             bucketId)
         .compose(rows -> {
           if (rows.rowCount() == 0) {
@@ -275,9 +280,19 @@ public final class BucketRepository {
                 return sequencer.append(tx);
               })
               .compose(_ -> RetentionPolicyRepository.delete(tx, request.name()))
-              .compose(_ -> BucketUsageCounters.delete(tx, bucketId))
+              .compose(_ -> chargeAbortedParts(tx, bucketId, rows.iterator().next()))
+.compose(_ -> BucketUsageCounters.delete(tx, bucketId))
               .map(_ -> new EmptyResponse());
         });
+  }
+
+  /// The counters cannot do this, because they no longer find the bucket's owner.
+  private static Future<?> chargeAbortedParts(SqlConnection tx, int bucketId, Row deleted) {
+    var owner = deleted.getString("owner");
+    var partBytes = deleted.getLong("part_bytes");
+    return owner == null || partBytes == null
+        ? Future.succeededFuture()
+        : GarbageQuota.add(tx, bucketId, owner, BucketUsage.ofPart(partBytes));
   }
 
   static Bucket toBucket(Row row) {

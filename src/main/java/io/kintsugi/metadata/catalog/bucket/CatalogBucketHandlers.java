@@ -9,6 +9,9 @@ import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.StoredBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
@@ -46,14 +49,17 @@ public final class CatalogBucketHandlers {
   private static void registerBuckets(CatalogDispatcher dispatcher, BucketRepository buckets) {
     dispatcher.handle(CatalogContract.GET_BUCKET, CHECK_FENCE, buckets::get);
     dispatcher.handle(CatalogContract.LIST_BUCKETS, CHECK_FENCE, buckets::list);
-    dispatcher.handle(CatalogContract.CREATE_BUCKET, JOURNAL_SYNC, buckets::create);
+    var rate = dispatcher.metadataRate();
+    var create = rate.byUser(CreateBucket::owner, buckets::create);
+    // A change of the quota is how an administrator ends the throttling.
+    var update = rate.<UpdateBucket, Bucket>byBucket(request -> request.quota() == null ? request.name() : null, buckets::update);
+    dispatcher.handle(CatalogContract.CREATE_BUCKET, JOURNAL_SYNC, request -> create.apply(request).onSuccess(_ -> rate.invalidate(request.name())));
     dispatcher.handle(
         CatalogContract.UPDATE_BUCKET,
         JOURNAL_SYNC,
         request ->
-            buckets
-                .update(request)
-                .onSuccess(bucket -> {
+            update.apply(request).onSuccess(bucket -> {
+rate.invalidate(bucket.name());
                   if (request.layout() != null || request.strategy() != null) {
                     dispatcher.env().bus().publish(CatalogContract.LAYOUT_CHANGED, bucket);
                   }
@@ -83,7 +89,8 @@ public final class CatalogBucketHandlers {
     dispatcher.handle(
         CatalogAttributeContract.SET_BUCKET_DOCUMENT,
         JOURNAL_SYNC,
-        request -> dispatcher.invalidateDocuments(request.bucket(), documents.set(request)));
+        // Deleting a document is never refused.
+dispatcher.metadataRate().byBucket(request -> request.content() == null ? null : request.bucket(), request -> dispatcher.invalidateDocuments(request.bucket(), documents.set(request))));
   }
 
   /// Adding the block here covers every way in which a bucket or tree is created or recovered.

@@ -32,11 +32,14 @@ final class UserQuotaRepository {
       """
           .formatted(MAX_BUCKETS);
 
+  /// Empty buckets take space too. Without a limit of their own, each needs 16 KiB of the quota.
   private static final String COUNT_BUCKETS =
-      "SELECT buckets, "
-          + MAX_BUCKETS
-          + " FROM (SELECT count(*) AS buckets FROM bucket WHERE owner = $1"
-          + " AND NOT starts_with(name, '.')) owned LEFT JOIN user_quota q ON q.name = $1";
+      """
+      SELECT buckets, coalesce(%s, CASE WHEN max_bytes IS NOT NULL THEN greatest(%s, max_bytes / 16384) END)
+        FROM (SELECT count(*) AS buckets FROM bucket WHERE owner = $1 AND NOT starts_with(name, '.')) owned
+        LEFT JOIN user_quota q ON q.name = $1
+      """
+          .formatted(MAX_BUCKETS, UserQuota.DEFAULT_MAX_BUCKETS);
 
   private static final String SET =
       """

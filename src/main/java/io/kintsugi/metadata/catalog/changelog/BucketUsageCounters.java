@@ -3,11 +3,14 @@ package io.kintsugi.metadata.catalog.changelog;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.INT;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
 
+import io.kintsugi.common.transfer.MetadataEntries;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.bucket.QuotaUsage;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.quota.ExtraEntryRecount;
+import io.kintsugi.metadata.catalog.quota.GarbageQuota;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
@@ -28,14 +31,14 @@ import org.jspecify.annotations.Nullable;
 public final class BucketUsageCounters {
   /// Selects the quota and usage of the row of `bucket` that is in scope.
   public static final String COLUMNS =
-      "quota_bytes, quota_objects, (SELECT ARRAY[objects, bytes, part_bytes, markers, uploads, parts]"
-          + " FROM bucket_usage c WHERE c.bucket_id = bucket.bucket_id) AS usage";
+      "quota_bytes, quota_objects, (SELECT ARRAY[objects, bytes, part_bytes, markers, uploads, parts,"
+          + " extra_entries] FROM bucket_usage c WHERE c.bucket_id = bucket.bucket_id) AS usage";
 
   /// Selects the total usage of that bucket's owner followed by the limit on it, if there is one.
   public static final String OWNER_QUOTA =
       """
       (SELECT (SELECT ARRAY[sum(objects), sum(bytes), sum(part_bytes), sum(markers), sum(uploads),
-                            sum(parts), q.max_bytes]::bigint[]
+                            sum(parts), sum(extra_entries), q.max_bytes]::bigint[]
                  FROM bucket owned JOIN bucket_usage USING (bucket_id) WHERE owned.owner = q.name)
          FROM user_quota q WHERE q.name = bucket.owner AND q.max_bytes IS NOT NULL) AS owner_quota
       """;
@@ -47,34 +50,35 @@ public final class BucketUsageCounters {
       "coalesce(quota_bytes, quota_objects,"
           + " (SELECT max_bytes FROM user_quota q WHERE q.name = bucket.owner)) IS NOT NULL";
 
-  /// Subtracts the versions `$1` and adds `$2` to `$8`. Returns the buckets with a quota that
+  /// Subtracts the versions `$1` and adds `$2` to `$9`. Returns the buckets with a quota that
   /// changed. The subqueries of [#QUOTAS] do not see the update, so they yield the previous usage.
   private static final String APPLY =
       """
       WITH delta AS (
         SELECT bucket_id, sum(a) AS objects, sum(b) AS bytes, sum(c) AS part_bytes,
-               sum(d) AS markers, sum(e) AS uploads, sum(f) AS parts
+               sum(d) AS markers, sum(e) AS uploads, sum(f) AS parts, sum(g) AS extra
           FROM (SELECT * FROM unnest($2::int[], $3::bigint[], $4::bigint[], $5::bigint[],
-                                     $6::bigint[], $7::bigint[], $8::bigint[])
+                                     $6::bigint[], $7::bigint[], $8::bigint[], $9::bigint[])
                 UNION ALL
-                SELECT v.bucket_id, v.marker::int - 1, -v.size_bytes, 0, -(v.marker::int), 0, 0
+                SELECT v.bucket_id, v.marker::int - 1, -v.size_bytes, 0, -(v.marker::int), 0, 0, -%s
                   FROM unnest($1::uuid[]) AS u(id), LATERAL (
                     SELECT * FROM version WHERE version_id = u.id OFFSET 0) v)
-               AS item(bucket_id, a, b, c, d, e, f)
+               AS item(bucket_id, a, b, c, d, e, f, g)
          GROUP BY bucket_id
       ), updated AS (
         INSERT INTO bucket_usage AS c SELECT * FROM delta
-         WHERE (objects, bytes, part_bytes, markers, uploads, parts) <> (0, 0, 0, 0, 0, 0)
+         WHERE (objects, bytes, part_bytes, markers, uploads, parts, extra) <> (0, 0, 0, 0, 0, 0, 0)
         ON CONFLICT (bucket_id) DO UPDATE SET objects = c.objects + excluded.objects,
           bytes = c.bytes + excluded.bytes, part_bytes = c.part_bytes + excluded.part_bytes,
           markers = c.markers + excluded.markers, uploads = c.uploads + excluded.uploads,
-          parts = c.parts + excluded.parts
+          parts = c.parts + excluded.parts, extra_entries = c.extra_entries + excluded.extra_entries
       )
-      SELECT ARRAY[objects, bytes, part_bytes, markers, uploads, parts]::bigint[] AS growth, b.*
+      SELECT ARRAY[objects, bytes, part_bytes, markers, uploads, parts, extra]::bigint[] AS growth,
+             d.bucket_id, b.*
         FROM delta d, LATERAL (
           SELECT %s FROM bucket WHERE bucket_id = d.bucket_id AND %s OFFSET 0) b
       """
-          .formatted(QUOTAS, HAS_QUOTA);
+          .formatted(MetadataEntries.ofVersionRow("v"), QUOTAS, HAS_QUOTA);
 
   private static final String RECOUNT =
       """
@@ -91,6 +95,10 @@ public final class BucketUsageCounters {
       """;
 
   private final Map<Integer, BucketUsage> deltas = new HashMap<>();
+  
+  /// What the transaction has stored anew. Whatever the growth lacks of that has become garbage.
+  private final Map<Integer, BucketUsage> written = new HashMap<>();
+
   private final List<UUID> deletedVersions = new ArrayList<>();
   private BucketUsage exempt = BucketUsage.ZERO;
 
@@ -98,6 +106,11 @@ public final class BucketUsageCounters {
 
   void add(int bucketId, BucketUsage delta) {
     deltas.merge(bucketId, delta, BucketUsage::plus);
+  }
+
+  void addWritten(int bucketId, BucketUsage added) {
+    add(bucketId, added);
+    written.merge(bucketId, added, BucketUsage::plus);
   }
 
   void exempt(BucketUsage growth) {
@@ -114,9 +127,9 @@ public final class BucketUsageCounters {
     if (deltas.isEmpty() && deletedVersions.isEmpty()) {
       return Future.succeededFuture();
     }
-    var params = new UnnestParameters(INT, LONG, LONG, LONG, LONG, LONG, LONG);
+    var params = new UnnestParameters(INT, LONG, LONG, LONG, LONG, LONG, LONG, LONG);
     deltas.forEach((id, d) ->
-        params.add(id, d.objects(), d.bytes(), d.partBytes(), d.markers(), d.uploads(), d.parts()));
+        params.add(id, d.objects(), d.bytes(), d.partBytes(), d.markers(), d.uploads(), d.parts(), d.extraEntries()));
     return Database.run(tx, APPLY, params.values((Object) deletedVersions.toArray(UUID[]::new)))
         .compose(rows -> {
           // Buckets with the same owner share a quota.
@@ -126,8 +139,14 @@ public final class BucketUsageCounters {
             toQuotas(row).forEach(quota -> growths.merge(quota, growth, BucketUsage::plus));
           }
           growths.forEach(BucketUsageCounters::requireRoom);
-          return Future.succeededFuture();
+          return Future.all(rows.stream().map(row -> recordGarbage(tx, row)).toList()).mapEmpty();
         });
+  }
+
+  private Future<?> recordGarbage(SqlConnection tx, Row row) {
+    int bucketId = row.getInteger("bucket_id");
+    var discarded = written.getOrDefault(bucketId, BucketUsage.ZERO).minus(toUsage(row, "growth"));
+    return GarbageQuota.add(tx, bucketId, row.getString("owner"), discarded);
   }
 
   public static void requireRoom(QuotaUsage quota, BucketUsage growth) {
@@ -145,9 +164,10 @@ public final class BucketUsageCounters {
   /// Computes all counters from the versions and uploads, which a rebuild restores without them.
   public static Future<?> recount(SqlConnection tx) {
     return Future.all(
+        Database.run(tx, "SELECT FROM usage_recount FOR UPDATE"),
         Database.run(tx, "SELECT FROM change_sequence FOR UPDATE"),
         Database.run(tx, "DELETE FROM bucket_usage"),
-        Database.run(tx, RECOUNT));
+        Database.run(tx, RECOUNT)).compose(_ -> ExtraEntryRecount.recount(tx));
   }
 
   /// Reads a row with [#COLUMNS].
@@ -164,7 +184,7 @@ public final class BucketUsageCounters {
     var counts = row.getArrayOfLongs(column);
     return counts == null || counts[0] == null
         ? BucketUsage.ZERO
-        : new BucketUsage(counts[0], counts[1], counts[2], counts[3], counts[4], counts[5]);
+        : new BucketUsage(counts[0], counts[1], counts[2], counts[3], counts[4], counts[5], counts[6]);
   }
 
   /// Returns null unless the row has [#OWNER_QUOTA] and the owner has a limit.

@@ -7,6 +7,7 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
 
+import io.kintsugi.common.transfer.MetadataEntries;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
@@ -84,7 +85,12 @@ public final class ChangeSequencer {
       int segments,
       List<Long> partSizes,
       boolean marker,
-      boolean nullVersion) {}
+      boolean nullVersion) {
+    public BucketUsage usage() {
+      return (marker ? BucketUsage.MARKER : BucketUsage.ofVersion(info.sizeBytes()))
+          .withExtraEntries(MetadataEntries.of(key, info));
+    }
+  }
 
   /// Adds a change and returns its 1-based position. Versions added or deleted next get its
   /// sequence number.
@@ -96,9 +102,11 @@ public final class ChangeSequencer {
   public void addVersion(NewVersion newVersion) {
     dataWritten |= !newVersion.marker();
     var info = newVersion.info();
-    usage.add(
-        newVersion.bucketId(),
-        newVersion.marker() ? BucketUsage.MARKER : BucketUsage.ofVersion(info.sizeBytes()));
+    if (newVersion.partSizes().isEmpty()) {
+      usage.addWritten(newVersion.bucketId(), newVersion.usage());
+    } else {
+      usage.add(newVersion.bucketId(), newVersion.usage());
+    }
     newVersions.add(
         newVersion.versionId(),
         newVersion.bucketId(),
@@ -124,18 +132,18 @@ public final class ChangeSequencer {
     usage.subtractVersion(versionId);
   }
 
-  /// Counts a part or upload that the transaction has added.
+  /// Counts a part, an upload or attributes that the transaction has added.
   public void addUsage(int bucketId, BucketUsage added) {
-    usage.add(bucketId, added);
+    usage.addWritten(bucketId, added);
   }
 
   public void subtractUsage(int bucketId, BucketUsage removed) {
     usage.add(bucketId, BucketUsage.ZERO.minus(removed));
   }
 
-  /// Lets one delete marker exceed the quotas. The transaction must change only one bucket.
-  public void exemptMarker() {
-    usage.exempt(BucketUsage.MARKER);
+  /// Lets this growth exceed the quotas. The transaction must change only one bucket.
+  public void exempt(BucketUsage growth) {
+    usage.exempt(growth);
   }
 
   /// Marks the catalog as containing data, for changes that add segments but no version.

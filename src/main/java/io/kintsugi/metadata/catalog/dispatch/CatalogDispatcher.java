@@ -9,6 +9,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
+import io.kintsugi.metadata.catalog.quota.MetadataRateLimiter;
 import io.vertx.core.Future;
 import java.util.Set;
 import java.util.function.Function;
@@ -19,7 +20,8 @@ public record CatalogDispatcher(
     RuntimeEnvironment env,
     CatalogFence fence,
     ChangeLogRepository changeLog,
-    DatabaseSpaceGuard space) {
+    DatabaseSpaceGuard space,
+    MetadataRateLimiter metadataRate) {
   /// The calls that begin to add rows for a client. Writes of object data check for room
   /// themselves.
   private static final Set<String> NEED_ROOM =

@@ -20,6 +20,7 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.object.WriteSessionRepository;
+import io.kintsugi.metadata.catalog.quota.GarbageQuota;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -36,6 +37,9 @@ public final class GarbageShardRepository {
 
   /// Long enough for a read that has just looked up an object to open its shards.
   private static final long URGENT_GRACE_MILLIS = 5_000;
+
+  /// How long removed delete markers and aborted uploads keep their rows, which no quota counts.
+  private static final long MAX_TOMBSTONE_MILLIS = 600_000;
 
   private static final String LOCK_RETIRABLE =
       """
@@ -152,10 +156,11 @@ public final class GarbageShardRepository {
         .compose(_ -> db.inTransaction(tx -> purgeObsoleteOrigins(tx)))
         .compose(_ ->
             db.inTransaction(
-                tx -> TombstonePurger.purgeMarkersAndUploads(tx, orphanGraceMillis.getAsLong())))
+                tx -> TombstonePurger.purgeMarkersAndUploads(tx, Math.min(orphanGraceMillis.getAsLong(), MAX_TOMBSTONE_MILLIS))))
         .compose(moreTombstones ->
             db.inTransaction(TaskHistoryPurger::purge)
                 .map(moreHistory -> moreTombstones || moreHistory))
+        .compose(more -> GarbageQuota.expedite(db, effectiveGraceMillis(false), effectiveGraceMillis(true)).map(moreGarbage -> more || moreGarbage))
         .compose(more ->
             db.inTransaction(tx ->
                     LeaseRepository.requireEpoch(tx, GC_LEASE, request.epoch())

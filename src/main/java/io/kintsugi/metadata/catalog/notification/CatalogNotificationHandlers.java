@@ -8,6 +8,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.notification.CatalogNotificationContract;
 import io.kintsugi.contract.notification.CatalogNotificationContract.CollectedEvents;
 import io.kintsugi.contract.notification.CatalogNotificationContract.NotificationsChanged;
+import io.kintsugi.contract.notification.CatalogNotificationContract.SetBucketRules;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
@@ -35,7 +36,7 @@ public final class CatalogNotificationHandlers {
         CHECK_FENCE,
         setting(dispatcher, request -> collector.collect().compose(_ -> targets.delete(request))));
     dispatcher.handle(
-        CatalogNotificationContract.SET_BUCKET_RULES, CHECK_FENCE, setting(dispatcher, rules::set));
+        CatalogNotificationContract.SET_BUCKET_RULES, CHECK_FENCE, dispatcher.metadataRate().byBucket(SetBucketRules::bucket, setting(dispatcher, rules::set)));
     dispatcher.handle(
         CatalogNotificationContract.COLLECT_EVENTS,
         CHECK_FENCE,

@@ -19,6 +19,7 @@ import io.kintsugi.core.UntrustedText;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.quota.DocumentQuota;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -175,10 +176,20 @@ final class NotificationRuleRepository {
           if (!owner.getBoolean(0)) {
             throw CatalogErrors.bucketNotFound(bucket);
           }
-          return EventCollector.lock(tx)
+          return DocumentQuota.requireRoom(tx, bucket, DocumentQuota.NOTIFICATION, textOf(request))
+.compose(_ -> EventCollector.lock(tx))
               .compose(_ -> Database.run(tx, FIND, bucket))
               .compose(stored -> write(tx, request, owner, stored));
         });
+  }
+
+  private static String textOf(SetBucketRules request) {
+    var text = new StringBuilder();
+    for (var rule : request.rules()) {
+      text.append(rule.id()).append(rule.arn()).append(rule.filter().prefix()).append(rule.filter().suffix());
+      rule.filter().events().forEach(text::append);
+    }
+    return text.toString();
   }
 
   /// A rule that is unchanged stays that of whoever set it. The owner can thus edit a configuration

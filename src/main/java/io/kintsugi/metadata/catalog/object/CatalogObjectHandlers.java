@@ -5,15 +5,18 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.metadata.catalog.quota.GarbageQuota;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /// Registers the methods for write sessions, objects and multipart uploads.
@@ -61,7 +64,8 @@ public final class CatalogObjectHandlers {
         JOURNAL_ASYNC,
         request -> sessions.discard(request).onSuccess(_ -> announceGarbage(dispatcher)));
     dispatcher.handle(
-        CatalogContract.CHECK_QUOTA, CHECK_FENCE, new QuotaCheckQuery(databases.lookups())::check);
+        CatalogContract.CHECK_QUOTA, CHECK_FENCE, new QuotaCheckQuery(databases.lookups(), env, dispatcher.metadataRate())::check);
+    dispatcher.handle(CatalogContract.CHARGE_GARBAGE, CHECK_FENCE, request -> GarbageQuota.addFailedWrite(databases.general(), request));
     var commits = new CommitBatcher(databases.commits(), commitQueue, env, cap);
     dispatcher.handle(
         CatalogContract.COMMIT_OBJECT,
@@ -96,7 +100,7 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(
         CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
         JOURNAL_SYNC,
-        new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap)::update);
+        dispatcher.metadataRate().byBucket(UpdateVersionAttributes::bucket, new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap)::update));
   }
 
   private static void registerUploads(
@@ -121,7 +125,7 @@ public final class CatalogObjectHandlers {
           int queue = Math.floorMod(partCount.getAndIncrement(), CONCURRENT_PART_COMMITS);
           return partQueues.submit(Integer.toString(queue), () -> uploads.commitPart(part));
         });
-    dispatcher.handle(CatalogMultipartContract.CREATE_UPLOAD, JOURNAL_SYNC, uploads::create);
+    dispatcher.handle(CatalogMultipartContract.CREATE_UPLOAD, JOURNAL_SYNC, dispatcher.metadataRate().byBucket(CreateUpload::bucket, uploads::create));
     dispatcher.handle(
         CatalogMultipartContract.COMPLETE_UPLOAD,
         JOURNAL_SYNC,

@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -57,20 +58,21 @@ public final class DeletePlan {
   private final Set<UUID> lockedDespiteBypass = new HashSet<>();
   private final Map<UUID, String> sourceIds = new HashMap<>();
   private final List<DeletedKey> results = new ArrayList<>();
-  private final QuotaAdmission quotas;
+  private final Predicate<BucketUsage> admitMarker;
   private final ChangeSequencer sequencer = new ChangeSequencer();
 
   /// Starts an empty plan.
   ///
   /// @param expiry whether a lifecycle rule deletes the keys, which their bucket events tell
+  /// @param admitMarker decides whether a delete marker that hides nothing fits into the quotas
   DeletePlan(
       String bucketName,
       LockedBucket bucket,
       Instant now,
       Supplier<UUID> idGenerator,
       boolean expiry,
-      QuotaAdmission quotas) {
-    this.quotas = quotas;
+      Predicate<BucketUsage> admitMarker) {
+    this.admitMarker = admitMarker;
     this.expiry = expiry;
     this.bucketName = bucketName;
     this.bucket = bucket;
@@ -213,14 +215,14 @@ public final class DeletePlan {
           bucket
               .versioning()
               .transition(unlessDeleted(state.head), unlessDeleted(state.noncurrentNull));
+      marker = newDeleteMarker(request.key(), transition.nullVersion());
       if (existed || !transition.deleted().isEmpty()) {
-        sequencer.exemptMarker();
-      } else if (quotas.admit(bucketName, BucketUsage.MARKER) != null) {
+        sequencer.exempt(marker.usage());
+      } else if (!admitMarker.test(marker.usage())) {
         results.add(
             new DeletedKey(request.key(), false, FailureCode.QUOTA_EXCEEDED.name(), null, null));
         return;
       }
-      marker = newDeleteMarker(request.key(), transition.nullVersion());
       state.marker = marker;
       sequencer.addChange(
           ChangeKind.DELETE_MARKER_ADDED,

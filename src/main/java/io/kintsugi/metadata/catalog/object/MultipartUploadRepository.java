@@ -5,6 +5,7 @@ import static io.kintsugi.contract.tree.TreeWriteContract.STAGING_BUCKET;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.common.key.Utf8Order;
+import io.kintsugi.common.transfer.MetadataEntries;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
@@ -44,6 +45,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// Stores multipart uploads and their parts until they are completed or aborted.
 public final class MultipartUploadRepository {
@@ -80,9 +82,17 @@ public final class MultipartUploadRepository {
           + " LEFT JOIN object o USING (bucket_id, key, version_id)"
           + " WHERE u.upload_id = $1 AND starts_with(b.name, $2) AND u.key = $3";
 
-  private static final String RETURNING_PARTS =
-      " RETURNING part_id, size_bytes,"
-          + " (SELECT bucket_id FROM upload u WHERE u.upload_id = p.upload_id)";
+  /// Measures the metadata once per upload, not once per part.
+  private static final String DELETE_PARTS =
+      """
+      WITH owner AS MATERIALIZED (
+        SELECT upload_id, bucket_id, %s FROM upload u WHERE upload_id = ANY($1::uuid[]))
+      DELETE FROM part p USING owner
+       WHERE p.upload_id = owner.upload_id AND ($2::int IS NULL OR number = $2)
+      RETURNING part_id, size_bytes, bucket_id, extra_entries
+      """;
+
+  private static final String EXTRA_ENTRIES = MetadataEntries.ofUploadRow("u") + " AS extra_entries";
 
   private static final int MAX_PAGE_SIZE = 1000;
   private static final String LAST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
@@ -147,7 +157,7 @@ public final class MultipartUploadRepository {
                     ChangeSequencer.toSortedJson(info.attributes()))
                 .onSuccess(rows -> {
                   if (rows.rowCount() > 0) {
-                    sequencer.addUsage(bucket.id(), BucketUsage.UPLOAD);
+                    sequencer.addUsage(bucket.id(), BucketUsage.UPLOAD.withExtraEntries(MetadataEntries.of(request.key(), info)));
                   }
                 });
           })
@@ -281,7 +291,7 @@ public final class MultipartUploadRepository {
                     if (!markedForDeletion.result().isEmpty()) {
                       throw PackDeletionFence.packMarkedForDeletion();
                     }
-                    return writePart(tx, request, uploadId, partId, upload.getInteger("bucket_id"));
+                    return writePart(tx, request, uploadId, partId, upload);
                   });
             })
         .onSuccess(_ -> CrashPoint.PART_COMMITTED.hit());
@@ -308,7 +318,8 @@ public final class MultipartUploadRepository {
   }
 
   private static Future<Part> writePart(
-      SqlConnection tx, CommitPart request, UUID uploadId, UUID partId, int bucketId) {
+      SqlConnection tx, CommitPart request, UUID uploadId, UUID partId, Row upload) {
+    int bucketId = upload.getInteger("bucket_id");
     var segments = new SegmentRowMapper();
     segments.add(partId, request.segments());
     var missed = new MissedShardEnqueuer();
@@ -322,7 +333,7 @@ public final class MultipartUploadRepository {
                 .compose(_ -> {
                   sequencer.addChange(
                       ChangeKind.PART_COMMITTED, StoredObjectMapper.toStored(request));
-                  sequencer.addUsage(bucketId, BucketUsage.ofPart(request.sizeBytes()));
+                  sequencer.addUsage(bucketId, BucketUsage.ofPart(request.sizeBytes()).withExtraEntries(extraEntriesOf(upload)));
                   sequencer.markDataWritten();
                   return sequencer.append(tx);
                 })
@@ -336,7 +347,7 @@ public final class MultipartUploadRepository {
   /// mark each other's segments dead by mistake.
   private static Future<List<UUID>> deletePreviousPart(
       SqlConnection tx, ChangeSequencer sequencer, UUID uploadId, int number) {
-    return deleteParts(tx, sequencer, "upload_id = $1 AND number = $2", uploadId, number);
+    return deleteParts(tx, sequencer, List.of(uploadId), number);
   }
 
   /// Retries the transaction if a concurrent writer inserted the part first.
@@ -392,8 +403,8 @@ public final class MultipartUploadRepository {
     var sequencer = new ChangeSequencer();
     var sql =
         "UPDATE upload u SET state = 'aborted' FROM bucket b WHERE b.bucket_id = u.bucket_id"
-            + " AND state = 'open' AND %s RETURNING upload_id, key, b.bucket_id, name"
-                .formatted(where);
+            + " AND state = 'open' AND %s RETURNING upload_id, key, b.bucket_id, name, %s"
+.formatted(where, EXTRA_ENTRIES);
     return Database.run(tx, sql, values)
         .compose(rows ->
             rows.size() == 0
@@ -407,8 +418,8 @@ public final class MultipartUploadRepository {
   public static Future<Void> abortAll(
       SqlConnection tx, ChangeSequencer sequencer, int bucketId, String bucket) {
     var sql =
-        "UPDATE upload SET state = 'aborted' WHERE bucket_id = $1 AND state = 'open'"
-            + " RETURNING upload_id, key, bucket_id, $2::text AS name";
+        "UPDATE upload u SET state = 'aborted' WHERE bucket_id = $1 AND state = 'open'"
+            + " RETURNING upload_id, key, bucket_id, $2::text AS name, " + EXTRA_ENTRIES;
     return Database.run(tx, sql, bucketId, bucket)
         .compose(rows -> discardAborted(tx, sequencer, rows));
   }
@@ -419,31 +430,34 @@ public final class MultipartUploadRepository {
     for (var row : rows) {
       var id = row.getUUID("upload_id");
       ids.add(id);
-      sequencer.subtractUsage(row.getInteger("bucket_id"), BucketUsage.UPLOAD);
+      sequencer.subtractUsage(row.getInteger("bucket_id"), BucketUsage.UPLOAD.withExtraEntries(row.getLong("extra_entries")));
       sequencer.addChange(
           ChangeKind.UPLOAD_ABORTED,
           new UploadAborted(row.getString("name"), row.getString("key"), SqlIds.hex(id)));
     }
     return deleteParts(
-            tx, sequencer, "upload_id = ANY($1::uuid[])", (Object) ids.toArray(UUID[]::new))
-        .compose(parts -> DeadSegmentMarker.markDead(tx, parts));
+            tx, sequencer, ids, null).compose(parts -> DeadSegmentMarker.markDead(tx, parts));
   }
 
   static Future<List<UUID>> removeParts(
       SqlConnection tx, ChangeSequencer sequencer, UUID uploadId) {
-    return deleteParts(tx, sequencer, "upload_id = $1", uploadId);
+    return deleteParts(tx, sequencer, List.of(uploadId), null);
   }
 
-  /// Deletes the parts that meet an SQL condition, subtracts them from their bucket's usage and
+  /// Deletes one or all parts of the uploads, subtracts them from their bucket's usage and
   /// returns their ids.
   private static Future<List<UUID>> deleteParts(
-      SqlConnection tx, ChangeSequencer sequencer, String condition, Object... values) {
-    return Database.run(tx, "DELETE FROM part p WHERE " + condition + RETURNING_PARTS, values)
+      SqlConnection tx, ChangeSequencer sequencer, List<UUID> uploads, @Nullable Integer number) {
+    return Database.run(tx, DELETE_PARTS.formatted(EXTRA_ENTRIES), uploads.toArray(UUID[]::new), number)
         .map(rows -> {
           rows.forEach(row ->
-              sequencer.subtractUsage(row.getInteger(2), BucketUsage.ofPart(row.getLong(1))));
+              sequencer.subtractUsage(row.getInteger(2), BucketUsage.ofPart(row.getLong(1)).withExtraEntries(row.getLong(3))));
           return SqlRows.uuids(rows);
         });
+  }
+
+  static long extraEntriesOf(Row upload) {
+    return MetadataEntries.of(upload.getString("key"), toUpload(upload).info());
   }
 
   static UUID parseId(String uploadId) {

@@ -17,6 +17,7 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.TransactionConflictException;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.metadata.catalog.quota.MetadataRateLimiter;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
@@ -80,6 +81,7 @@ public final class ObjectDeleter {
   private final Database db;
   private final RuntimeEnvironment env;
   private final ObjectLockClock lockClock;
+  private final MetadataRateLimiter markerRate;
   private final RequestBatcher<QueuedKey, DeletedKey> batcher =
       new RequestBatcher<>(this::runBatch);
 
@@ -91,6 +93,7 @@ public final class ObjectDeleter {
     this.db = db;
     this.env = env;
     lockClock = new ObjectLockClock(env.clock(), env::nanos);
+    markerRate = new MetadataRateLimiter(db, env);
   }
 
   /// Concurrent requests for one key each share a transaction.
@@ -165,7 +168,7 @@ public final class ObjectDeleter {
         .compose(_ -> {
           var now = ObjectRowMapper.truncateToMicros(env.clock().instant());
           var plan =
-              new DeletePlan(request.bucket(), bucket, now, this::newMarkerId, expiry, quotas);
+              new DeletePlan(request.bucket(), bucket, now, this::newMarkerId, expiry, marker -> quotas.admitMarker(request.bucket(), marker, markerRate));
           heads
               .result()
               .forEach(

@@ -2,9 +2,11 @@ package io.kintsugi.metadata.catalog.object;
 
 import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.common.sql.MisdirectedRowException;
+import io.kintsugi.common.transfer.MetadataEntries;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
 import io.kintsugi.contract.model.bucket.BucketEventType;
+import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -20,6 +22,7 @@ import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -27,6 +30,15 @@ import org.jspecify.annotations.Nullable;
 
 /// Changes the attributes of an object version under the lock of its key.
 public final class VersionAttributeUpdater {
+  /// Returns the growth in entries. The subquery does not see the update.
+  private static final String UPDATE =
+      """
+      UPDATE version v SET attributes = $2::text::jsonb,
+             initial_attribute_bytes = coalesce(initial_attribute_bytes, octet_length(attributes::text))
+       WHERE version_id = $1 RETURNING %s - (SELECT %s FROM version o WHERE version_id = $1)
+      """
+          .formatted(MetadataEntries.ofVersionRow("v"), MetadataEntries.ofVersionRow("o"));
+
   private final Database db;
   private final RetentionCap retentionCap;
   private final ObjectLockClock lockClock;
@@ -94,7 +106,15 @@ public final class VersionAttributeUpdater {
         new AttributesSet(
             head.bucket(), head.key(), head.versionId(), attributes, toEvent(request, head));
     return apply(tx, change)
-        .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.VERSION_ATTRIBUTES_SET, change))
+        .compose(rows -> {
+          var sequencer = new ChangeSequencer();
+          sequencer.addChange(ChangeKind.VERSION_ATTRIBUTES_SET, change);
+          long growth = rows.iterator().next().getLong(0);
+          if (growth != 0) {
+            sequencer.addUsage(bucket.id(), BucketUsage.ZERO.withExtraEntries(growth));
+          }
+          return sequencer.append(tx);
+        })
         .map(head);
   }
 
@@ -123,10 +143,10 @@ public final class VersionAttributeUpdater {
         : BucketEventType.PUT_ACL;
   }
 
-  public static Future<?> apply(SqlConnection tx, AttributesSet change) {
+  public static Future<RowSet<Row>> apply(SqlConnection tx, AttributesSet change) {
     return Database.run(
         tx,
-        "UPDATE version SET attributes = $2::text::jsonb WHERE version_id = $1",
+        UPDATE,
         SqlIds.uuid(change.versionId()),
         ChangeSequencer.toSortedJson(change.attributes()));
   }

@@ -7,6 +7,7 @@ import io.kintsugi.common.throttle.TenantTaskQueue;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
@@ -59,12 +60,12 @@ public final class CatalogRetentionHandlers {
     dispatcher.handle(
         RetentionContract.CHANGE_RETENTION_POLICY,
         JOURNAL_SYNC,
-        request ->
+        dispatcher.metadataRate().byBucket(ChangeRetentionPolicy::bucket, request ->
             request.bucket() == null
                 ? policies.change(request)
                 : dispatcher.invalidateDocuments(
                     request.bucket(),
-                    inTurn(env, queue, request.bucket(), () -> policies.change(request))));
+                    inTurn(env, queue, request.bucket(), () -> policies.change(request)))));
   }
 
   /// Keeps the requests for one owner's rules, which can be large, to one database connection.

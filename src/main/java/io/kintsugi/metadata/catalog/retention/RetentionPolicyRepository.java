@@ -17,6 +17,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
+import io.kintsugi.metadata.catalog.quota.DocumentQuota;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -95,7 +96,8 @@ public final class RetentionPolicyRepository {
     return env.compute(() -> StoredPolicyCodec.encode(policy))
         .compose(json ->
             requireRoom(tx, bucket, json.getBytes(StandardCharsets.UTF_8).length)
-                .compose(_ -> Database.run(tx, SAVE, rowName(bucket), json, policy.version())))
+                .compose(_ -> bucket == null ? Future.succeededFuture() : DocumentQuota.requireRoom(tx, bucket, DocumentQuota.LIFECYCLE, json))
+.compose(_ -> Database.run(tx, SAVE, rowName(bucket), json, policy.version())))
         .compose(_ -> JournaledTables.append(tx));
   }
 

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param upload the upload and part number, or null for an object
 /// @param dataKey the key that encrypts the body, or null
+/// @param extraEntries what the key and metadata count as in a quota
 public record WriteJob(
     String bucket,
     String key,
@@ -19,7 +20,8 @@ public record WriteJob(
     @Nullable Upload upload,
     Instant created,
     long startNanos,
-    @Nullable DataKey dataKey) {
+    @Nullable DataKey dataKey,
+    long extraEntries) {
   boolean isPart() {
     return upload != null;
   }

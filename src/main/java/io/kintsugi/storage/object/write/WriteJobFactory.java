@@ -2,6 +2,7 @@ package io.kintsugi.storage.object.write;
 
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.common.transfer.MetadataEntries;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
 import io.kintsugi.contract.model.object.CustomerKey;
@@ -102,7 +103,7 @@ public final class WriteJobFactory {
               info.contentType(), VersionAttributes.toFooterHeaders(info), info.metadata());
       var created = env.clock().instant().truncatedTo(ChronoUnit.MILLIS);
       return Future.succeededFuture(
-          new WriteJob(bucket, key, sizeBytes, attributes, upload, created, env.nanos(), dataKey));
+          new WriteJob(bucket, key, sizeBytes, attributes, upload, created, env.nanos(), dataKey, MetadataEntries.of(key, info)));
     } catch (IllegalArgumentException e) {
       return Future.failedFuture(
           KintsugiException.invalid(String.valueOf(e.getMessage())).withCause(e));

@@ -1,5 +1,7 @@
 package io.kintsugi.storage.object.write;
 
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
 import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.shard.WriteSessionManager;
@@ -8,7 +10,9 @@ import io.kintsugi.common.transfer.TransferMemoryLimiter;
 import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.ChargeGarbage;
 import io.kintsugi.contract.catalog.CatalogContract.CheckQuota;
+import io.kintsugi.contract.catalog.CatalogGcContract.WrittenShard;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -16,6 +20,7 @@ import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.storage.object.encryption.CipherStream;
 import io.kintsugi.storage.object.support.BucketConfigCache;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -28,12 +33,18 @@ public final class WritePipeline {
 
   private static final int OVERHEAD_BYTES = 16 * 1024;
 
+  private static final Duration QUOTA_CHECK_PERIOD = Duration.ofSeconds(1);
+  private static final int MAX_CHECKED_BUCKETS = 1_000;
+
   private final SegmentWriterContext context;
   private final WriteSessionManager sessions;
   private final BucketConfigCache buckets;
   private final TransferMemoryLimiter memoryLimiter;
   private final QuotaReservations quotaReservations;
   private final DatabaseSpaceGuard databaseSpace;
+
+  /// The buckets whose garbage was within their quotas a moment ago.
+  private final Cache<String, Boolean> checkedBuckets;
 
   public WritePipeline(
       SegmentWriterContext context,
@@ -47,6 +58,7 @@ public final class WritePipeline {
     this.memoryLimiter = memoryLimiter;
     this.quotaReservations = quotaReservations;
     databaseSpace = new DatabaseSpaceGuard(context.env());
+    checkedBuckets = Caffeine.newBuilder().ticker(context.env()::nanos).executor(Runnable::run).expireAfterWrite(QUOTA_CHECK_PERIOD).maximumSize(MAX_CHECKED_BUCKETS).build();
   }
 
   /// Supplies the data of a write and commits it.
@@ -80,17 +92,17 @@ public final class WritePipeline {
 
   private <A> Future<A> write(WriteJob job, Body<A> body, WriteSession.Reservation reservation) {
     CrashPoint.WRITE_STARTED.hit();
-    return buckets
-        .get(job.bucket())
+    var found = buckets.get(job.bucket());
+    return found
         .compose(bucket -> withinQuota(job, bucket, () -> send(job, body, bucket, reservation)))
         .onFailure(_ -> {
           reservation.release();
-          discardShards(reservation, List.of());
+          discardFailedWrite(job, found.result(), reservation);
         })
         .compose(result ->
             body.commit(result, reservation)
                 .onSuccess(_ -> discardShards(reservation, result.segments()))
-                .onFailure(_ -> discardShards(reservation, List.of())));
+                .onFailure(_ -> discardFailedWrite(job, found.result(), reservation)));
   }
 
   /// Even a committed write leaves shards behind if it had to move to other origins.
@@ -98,11 +110,26 @@ public final class WritePipeline {
     sessions.discard(reservation, reservation.takeShardsOutside(committed));
   }
 
+  private void discardFailedWrite(WriteJob job, @Nullable Bucket bucket, WriteSession.Reservation reservation) {
+    var shards = reservation.takeShardsOutside(List.of());
+    sessions.discard(reservation, shards);
+    if (!shards.isEmpty() && bucket != null && hasQuota(bucket)) {
+      long writtenBytes = shards.stream().mapToLong(WrittenShard::sizeBytes).sum();
+      var charge = new ChargeGarbage(job.bucket(), Math.min(writtenBytes, job.sizeBytes() + OVERHEAD_BYTES));
+      checkedBuckets.invalidate(job.bucket());
+      var _ = context.env().bus().request(CatalogContract.CHARGE_GARBAGE, charge);
+    }
+  }
+
+  private static boolean hasQuota(Bucket bucket) {
+    return bucket.quota().hasLimit() || bucket.ownerQuota() != null;
+  }
+
   /// Refuses a write that cannot fit before its body is read, and reserves its size during the
-  /// transfer; the commit has the last word. A small write that fits into the cached usage is not
-  /// worth a query, and reaches the origins only when it is complete.
+  /// transfer; the commit has the last word. Small objects with little metadata that fit into the
+  /// cached usage share one query per second, and reach the origins only when they are complete.
   private <T> Future<T> withinQuota(WriteJob job, Bucket bucket, Supplier<Future<T>> transfer) {
-    if (!bucket.quota().hasLimit() && bucket.ownerQuota() == null) {
+    if (!hasQuota(bucket)) {
       return transfer.get();
     }
     var upload = job.upload();
@@ -112,10 +139,11 @@ public final class WritePipeline {
             job.key(),
             job.sizeBytes(),
             upload == null ? null : upload.id(),
-            upload == null ? 0 : upload.part());
+            upload == null ? 0 : upload.part(), job.extraEntries());
     var cached = bucket.quota().appliedTo(job.bucket(), bucket.usage(), bucket.ownerQuota());
-    if (job.storedBytes() <= context.config().maxPackedBytes()
-        && cached.stream().allMatch(quota -> quota.check(request.usage()) == null)) {
+    boolean smallAndFits = job.storedBytes() <= context.config().maxPackedBytes()
+        && cached.stream().allMatch(quota -> quota.check(request.usage()) == null);
+    if (smallAndFits && upload == null && job.extraEntries() == 0 && checkedBuckets.getIfPresent(job.bucket()) != null) {
       return transfer.get();
     }
     return context
@@ -124,7 +152,8 @@ public final class WritePipeline {
         .request(CatalogContract.CHECK_QUOTA, request)
         .map(quotaReservations::open)
         .compose(room -> {
-          room.resize(job.sizeBytes());
+          checkedBuckets.put(job.bucket(), true);
+          room.resize(smallAndFits ? 0 : job.sizeBytes());
           return Future.succeededFuture().compose(_ -> transfer.get()).andThen(_ -> room.release());
         });
   }
