@@ -158,7 +158,8 @@ final class MinioSource {
             CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
             new GetBucketDocuments(bucket, List.of(BucketDocumentKind.POLICY)))
         .onSuccess(stored ->
-            stored.documents().values().forEach(policy -> expectPolicy(bucket, policy)))
+            Optional.ofNullable(stored.documents().get(BucketDocumentKind.POLICY))
+                .ifPresent(policy -> expectPolicy(bucket, policy)))
         .recover(cause ->
             ImportFailures.isMissing(cause)
                 ? Future.succeededFuture()
