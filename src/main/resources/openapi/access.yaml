@@ -329,6 +329,7 @@ components:
         has_password: {type: [boolean, "null"], description: Null if it was not looked up}
         declared: {type: boolean, description: "Whether this node's configuration declares the user"}
         declared_policies: {$ref: "#/components/schemas/Names"}
+        obtained: {$ref: "#/components/schemas/ObtainedCredentials"}
         created_at: {type: string, format: date-time}
         quota:
           type: object
@@ -384,6 +385,8 @@ components:
         created_at: {type: string, format: date-time}
         expires_at: {type: [string, "null"], format: date-time}
         expired: {type: boolean}
+        created_by: {type: string, description: "The credential or import that created it, in a list and if known"}
+        obtained: {$ref: "#/components/schemas/ObtainedCredentials"}
       required: [id, user, description, permissions, grants, created_at, expires_at, expired]
       additionalProperties: false
 
@@ -428,8 +431,23 @@ components:
         created_at: {type: string, format: date-time}
         expires_at: {type: [string, "null"], format: date-time}
         expired: {type: boolean}
+        created_by: {type: string, description: "The credential or import that created it, in a list and if known"}
+        obtained: {$ref: "#/components/schemas/ObtainedCredentials"}
       required: [access_key, user, description, grants, created_at, expires_at, expired]
       additionalProperties: false
+
+    ObtainedCredentials:
+      type: array
+      description: After a revocation, what was obtained with the credential or by the user, directly or not
+      items:
+        type: object
+        properties:
+          kind: {type: string, enum: [token, s3-key, password]}
+          id: {type: string}
+          user: {type: string}
+          disabled: {type: boolean}
+        required: [kind, id, user, disabled]
+        additionalProperties: false
 
     RemovedS3Key:
       anyOf: [{$ref: "#/components/schemas/S3Key"}, {$ref: "#/components/schemas/TemporaryKeyRevocation"}]

@@ -153,5 +153,6 @@ components:
         user: {type: string}
         has_password: {type: boolean}
         changed_at: {type: [string, "null"], format: date-time}
+        obtained: {$ref: "#/components/schemas/ObtainedCredentials"}
       required: [user, has_password, changed_at]
       additionalProperties: false

@@ -170,8 +170,7 @@ record VerticleSettingsFactory(
         database.address(),
         config.clusterKeyFile(),
         config.mode() != NodeMode.DEV,
-        config.hasS3Key(),
-        config.secrets().adminToken(),
+        s3(config).accessKey(), config.secrets().adminToken(),
         config.oidc());
   }
 

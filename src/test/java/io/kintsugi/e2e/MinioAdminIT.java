@@ -4,6 +4,7 @@ import static io.kintsugi.e2e.RunningMinio.ROOT;
 import static io.kintsugi.e2e.RunningMinio.connect;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import java.net.URI;
@@ -194,6 +195,16 @@ class MinioAdminIT {
   }
 
   @Test
+void uploadRunsNoAdminCall() throws Exception {
+ assertThat(refusal(ROOT, "mc mb s/minio")).contains("reserved");
+ try (var root = connect(node.s3Url(), ROOT)) {
+  var body = "{\"group\": \"planted\", \"members\": [\"app\"]}".getBytes(UTF_8);
+  assertThatThrownBy(() -> root.put("minio", "admin/v3/update-group-members", body)).hasMessageContaining("404");
+ }
+ assertThat(mc("mc admin group list s")).doesNotContain("planted");
+}
+
+@Test
   void wrongPortNamesTheRightOne() throws Exception {
     assertThat(RunningMinio.shell(work, node.httpUrl(), ROOT, "mc ls s").output())
         .contains(node.s3Url());
@@ -237,7 +248,8 @@ class MinioAdminIT {
                           .executeAsyncScript(
                               "import('/ui/js/api.js').then((api) => api.send('GET', '/api/v1/session/keys')).catch((e) => e.status).then(arguments[0])")));
     }
-    var token =
+    assertThat(RunningMinio.cli(node, "keys remove Dave").err()).containsPattern("s3-key +KS\\w+ +dave +disabled");
+var token =
         RunningMinio.cli(node, "--json tokens add --user app").json().path("token").asText();
     assertThat(
             mc(

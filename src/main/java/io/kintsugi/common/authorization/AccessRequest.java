@@ -1,5 +1,6 @@
 package io.kintsugi.common.authorization;
 
+import java.util.Locale;
 import io.kintsugi.contract.access.Principal;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +38,13 @@ public record AccessRequest(
     return principal.isAnonymous() ? null : principal.user();
   }
 
-  /// Returns the resource as a policy names it, without the ARN prefix.
+  /// Returns the value of `aws:username`, or null for an anonymous caller.
+@Nullable String userVariable() { return principal.isAnonymous() ? null : principal.nameInPolicies(); }
+
+/// Returns [#userVariable] for a comparison with folded keys.
+@Nullable String foldedUserVariable() { return principal.isAnonymous() ? null : principal.nameInPolicies().toLowerCase(Locale.ROOT); }
+
+/// Returns the resource as a policy names it, without the ARN prefix.
   String resource() {
     return key == null ? bucket : bucket + "/" + key;
   }

@@ -1,5 +1,7 @@
 package io.kintsugi.common.authorization;
 
+import java.util.Set;
+import java.util.stream.Stream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 
@@ -52,7 +54,13 @@ public final class BucketPolicy {
     return source.get().isPublic();
   }
 
-  PolicyStatement.Match allows(AccessRequest request, @Nullable Map<String, String> tags) {
+  /// Returns those of the users whom an Allow statement selects by their name.
+public List<String> findAdmitted(Set<String> users) {
+ return allowStatements().stream().flatMap(statement -> Stream.concat(statement.principals().stream(), statement.conditions().stream().flatMap(condition -> condition.namedUsers().stream())))
+  .filter(users::contains).toList();
+}
+
+PolicyStatement.Match allows(AccessRequest request, @Nullable Map<String, String> tags) {
     return matchAny(allowStatements(), request, tags, null);
   }
 

@@ -280,7 +280,7 @@ public final class BucketPolicyParser {
     return WildcardPattern.compile(path, true, variables);
   }
 
-  private static String pathOf(String resource) {
+  static String pathOf(String resource) {
     return resource.equals("*") ? resource : resource.substring(RESOURCE_PREFIX.length());
   }
 

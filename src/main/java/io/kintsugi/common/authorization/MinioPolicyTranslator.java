@@ -1,5 +1,6 @@
 package io.kintsugi.common.authorization;
 
+import java.util.NavigableSet;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -55,7 +56,9 @@ public final class MinioPolicyTranslator {
           "(admin|kms|sts|s3tables):.*|s3:(ForceDeleteBucket|ResetBucketReplicationState"
               + "|PutObjectFanOut)");
 
-  /// Group 1 is the bucket.
+  private static final Pattern USER_VARIABLE = Pattern.compile("aws:user(name|id)", Pattern.CASE_INSENSITIVE);
+
+/// Group 1 is the bucket.
   private static final Pattern ALL_OBJECTS = Pattern.compile("(arn:aws:s3:::[^/]+)/\\**");
 
   /// A bucket pattern that, unlike `*-logs`, matches no objects besides those of its buckets.
@@ -128,7 +131,24 @@ public final class MinioPolicyTranslator {
             && !policy.hasNonNull("Statement"));
   }
 
-  /// Returns the original of [#translateFully], or the document if that has been edited since.
+  /// Returns whether a policy depends on the name of the caller.
+public static boolean usesUserName(String document) { return USER_VARIABLE.matcher(document).find(); }
+
+/// Returns whether a translated or built-in policy may allow something in one of the buckets.
+/// Ignores conditions and Deny statements.
+public static boolean mayAllowIn(String document, NavigableSet<String> buckets) {
+ return elements(BucketPolicyParser.readJson(document).path("Statement")).stream()
+  .filter(statement -> statement.path("Effect").asText().equals("Allow"))
+  .flatMap(statement -> statement.has("Resource") ? texts(statement.get("Resource")).stream() : Stream.of("*"))
+  .map(resource -> BucketPolicyParser.pathOf(resource).split("/", 2)[0])
+  .anyMatch(pattern -> {
+    var start = pattern.split("[*?$]", 2)[0];
+    var next = buckets.ceiling(start);
+    return next != null && (start.equals(pattern) ? next.equals(start) : next.startsWith(start));
+  });
+}
+
+/// Returns the original of [#translateFully], or the document if that has been edited since.
   public static String sourceOf(String document) {
     var id = BucketPolicyParser.readJson(document).path("Id").asText();
     var source = id.startsWith(SOURCE_PREFIX) ? id.substring(SOURCE_PREFIX.length()) : "";
@@ -234,10 +254,7 @@ public final class MinioPolicyTranslator {
         if (listRestricts && !FOREIGN_ACTION.matcher(name).matches()) {
           return null;
         }
-        if (!allow && !negated && name.matches("admin:(\\*|CreateServiceAccount)")) {
-          notes.add(
-              "Its Deny of " + name + " was left out, so users can create keys in the dashboard.");
-        }
+        if (!allow && !negated) { noteSelfService(name); }
         if (allow && !negated) {
           notes.add(
               name.startsWith("admin:")
@@ -268,7 +285,15 @@ public final class MinioPolicyTranslator {
     return result;
   }
 
-  /// Returns false if the statement must be left out.
+  /// MinIO lets every user do these two things, unless a policy denies them.
+private void noteSelfService(String deniedAction) {
+ var pattern = WildcardPattern.compile(quote(deniedAction), true, false);
+ var start = "Its Deny of " + quote(deniedAction) + " was left out, so users can ";
+ if (pattern.matches("admin:CreateServiceAccount", null, new PolicyEvaluation())) { notes.add(start + "create keys in the dashboard."); }
+ if (pattern.matches("admin:CreateUser", null, new PolicyEvaluation())) { notes.add(start + "change their dashboard password."); }
+}
+
+/// Returns false if the statement must be left out.
   private boolean putResources(ObjectNode result, String field, Set<String> source, boolean allow) {
     boolean listRestricts = allow == field.equals("NotResource");
     var resources = new TreeSet<String>();

@@ -1,5 +1,6 @@
 package io.kintsugi.common.authorization;
 
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
@@ -51,7 +52,11 @@ final class PolicyCondition {
   private final List<WildcardPattern> prefixes;
 
   private final List<WildcardPattern> foldedPrefixes;
-  private final boolean ignoresCase;
+  
+/// The users whom a test of the name for equality stands for, in any spelling.
+private final List<String> namedUsers;
+
+private final boolean ignoresCase;
   private final boolean testsPresence;
   private final boolean negated;
   private final boolean needsAllValues;
@@ -85,13 +90,19 @@ final class PolicyCondition {
         this.key.equals(ConditionKeys.PREFIX) && name.startsWith("String") && !negated
             ? expected
             : List.<String>of();
-    boolean wildcards = name.equals("StringLike");
+    namedUsers = isAboutUser() && !negated && name.startsWith("String")
+ ? expected.stream().filter(AccessSyntax::isCredentialId).map(AccessSyntax::toUserName).toList() : List.of();
+boolean wildcards = name.equals("StringLike");
     prefixes = patterns(listed, value -> value, wildcards, variables);
     foldedPrefixes = patterns(listed, TreeKeyAliases::fold, wildcards, variables);
     limitsCallers = !negated && !resultIfAbsent && namesFixedCallers(positiveName, values);
   }
 
-  List<WildcardPattern> prefixes() {
+  private boolean isAboutUser() { return key.equals(ConditionKeys.USER_NAME) || key.equals(ConditionKeys.USER_ID); }
+
+List<String> namedUsers() { return namedUsers; }
+
+List<WildcardPattern> prefixes() {
     return prefixes;
   }
 
@@ -126,7 +137,8 @@ final class PolicyCondition {
         var patterns = patterns(expected, toCase, operator.equals("StringLike"), variables);
         yield (value, user, evaluation) -> {
           var text = toCase.apply(value);
-          return patterns.stream().anyMatch(pattern -> pattern.matches(text, user, evaluation));
+          var name = user == null ? null : toCase.apply(user);
+return patterns.stream().anyMatch(pattern -> pattern.matches(text, name, evaluation));
         };
       }
       case "Bool" -> compareAs(PolicyCondition::parseBoolean, Boolean::equals, expected);
@@ -240,9 +252,14 @@ final class PolicyCondition {
     if (negated) {
       return false;
     }
-    var user = request.user();
-    var evaluation = request.evaluation();
-    for (var value : request.conditionValues().equivalents(key)) {
+    var user = request.userVariable();
+var evaluation = request.evaluation();
+var account = request.user();
+if (account != null && isAboutUser()) {
+ evaluation.spend(namedUsers.size());
+ return namedUsers.contains(account) || isMet(List.of(account), user, evaluation);
+}
+for (var value : request.conditionValues().equivalents(key)) {
       if (isMet(List.of(value), user, evaluation)) {
         return true;
       }
@@ -260,11 +277,11 @@ final class PolicyCondition {
 
   /// Returns whether the listing shows keys under one of the condition's prefixes.
   private boolean reaches(ConditionValues.Listing listing, AccessRequest request, boolean inTree) {
-    var user = request.user();
+    var user = request.foldedUserVariable();
     var evaluation = request.evaluation();
     var delimiter = listing.delimiter();
     if (prefixes.stream()
-        .anyMatch(pattern -> extendsTo(pattern, listing.prefix(), delimiter, request))) {
+        .anyMatch(pattern -> extendsTo(pattern, listing.prefix(), delimiter, request.userVariable(), request))) {
       return true;
     }
     if (prefixes.isEmpty() || !(inTree || ignoresCase)) {
@@ -278,14 +295,14 @@ final class PolicyCondition {
     return foldedPrefixes.stream()
         .anyMatch(pattern ->
             pattern.matches(prefix, user, evaluation)
-                || extendsTo(pattern, prefix, caseless, request)
+                || extendsTo(pattern, prefix, caseless, user, request)
                 || (unknown != null && pattern.mayMatchUnder(unknown, user, evaluation)));
   }
 
   /// A listing with a shorter prefix includes the pattern's keys, unless its delimiter groups them.
   private static boolean extendsTo(
-      WildcardPattern pattern, String prefix, String delimiter, AccessRequest request) {
-    var start = pattern.literalStart(request.user(), request.evaluation());
+      WildcardPattern pattern, String prefix, String delimiter, @Nullable String user, AccessRequest request) {
+    var start = pattern.literalStart(user, request.evaluation());
     if (start == null || start.length() <= prefix.length() || !start.startsWith(prefix)) {
       return false;
     }

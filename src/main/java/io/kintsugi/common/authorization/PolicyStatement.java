@@ -67,7 +67,7 @@ record PolicyStatement(
       return false;
     }
     var prefix = request.resource();
-    var user = request.user();
+    var user = request.userVariable();
     var evaluation = request.evaluation();
     boolean reached =
         notResource
@@ -86,8 +86,8 @@ record PolicyStatement(
     return mayMatchUnder(request)
         && (notResource
             || resources.stream()
-                .filter(r -> r.mayMatchUnder(folder, request.user(), request.evaluation()))
-                .map(r -> r.literalStart(request.user(), request.evaluation()))
+                .filter(r -> r.mayMatchUnder(folder, request.userVariable(), request.evaluation()))
+                .map(r -> r.literalStart(request.userVariable(), request.evaluation()))
                 .anyMatch(start -> start != null && start.indexOf('/', folder.length()) < 0));
   }
 
@@ -96,7 +96,7 @@ record PolicyStatement(
     return covers(request.user(), request.action()) && coversResource(request)
         ? conditions.stream()
             .flatMap(condition -> condition.prefixes().stream())
-            .flatMap(p -> Stream.ofNullable(p.literalStart(request.user(), request.evaluation())))
+            .flatMap(p -> Stream.ofNullable(p.literalStart(request.userVariable(), request.evaluation())))
         : Stream.empty();
   }
 
@@ -110,7 +110,7 @@ record PolicyStatement(
   }
 
   private boolean coversResource(AccessRequest request) {
-    return matchesAny(resources, request.resource(), request) != notResource;
+    return matchesAny(resources, request.resource(), request.userVariable(), request) != notResource;
   }
 
   private boolean coversAlias(AccessRequest request, @Nullable TreeKeyAliases aliases) {
@@ -119,7 +119,7 @@ record PolicyStatement(
     }
     var bucket = request.bucket() + "/";
     for (var key : aliases.foldedKeys()) {
-      if (matchesAny(foldedResources, bucket + key, request)) {
+      if (matchesAny(foldedResources, bucket + key, request.foldedUserVariable(), request)) {
         return true;
       }
     }
@@ -127,17 +127,17 @@ record PolicyStatement(
     if (unknown != null && notResource && !allow) {
       return resources.stream()
           .noneMatch(
-              r -> r.matchesAllUnder(bucket + unknown, request.user(), request.evaluation()));
+              r -> r.matchesAllUnder(bucket + unknown, request.userVariable(), request.evaluation()));
     }
     return unknown != null
         && foldedResources.stream()
-            .anyMatch(r -> r.mayMatchUnder(bucket + unknown, request.user(), request.evaluation()));
+            .anyMatch(r -> r.mayMatchUnder(bucket + unknown, request.foldedUserVariable(), request.evaluation()));
   }
 
   private static boolean matchesAny(
-      List<WildcardPattern> patterns, String resource, AccessRequest request) {
+      List<WildcardPattern> patterns, String resource, @Nullable String user, AccessRequest request) {
     for (var pattern : patterns) {
-      if (pattern.matches(resource, request.user(), request.evaluation())) {
+      if (pattern.matches(resource, user, request.evaluation())) {
         return true;
       }
     }
@@ -150,7 +150,7 @@ record PolicyStatement(
       @Nullable Map<String, String> tags,
       boolean inTree) {
     var key = condition.key();
-    var user = request.user();
+    var user = request.userVariable();
     if (condition.usesExistingTag()) {
       var name = key.substring(ConditionKeys.EXISTING_TAG_PREFIX.length());
       return condition.isMet(
@@ -181,7 +181,7 @@ record PolicyStatement(
         .anyMatch(condition ->
             ConditionKeys.isPrecondition(condition.key())
                 || (condition.key().equals(ConditionKeys.COPY_SOURCE)
-                    && !condition.isMet(List.of(), request.user(), request.evaluation())));
+                    && !condition.isMet(List.of(), request.userVariable(), request.evaluation())));
   }
 
   boolean isPublic() {

@@ -92,7 +92,11 @@ public final class AccessContract {
   public static final RpcMethod<RemoveCredential, Credential> REMOVE_CREDENTIAL =
       new RpcMethod<>("access.call.remove-credential.v1", RemoveCredential.class, Credential.class);
 
-  /// Issues the administrator's first credentials that the node's configuration does not supply,
+  /// Lists what was obtained with a credential, directly or not, even if that no longer exists.
+public static final RpcMethod<ListObtained, ObtainedList> LIST_OBTAINED =
+ new RpcMethod<>("access.call.list-obtained.v1", ListObtained.class, ObtainedList.class);
+
+/// Issues the administrator's first credentials that the node's configuration does not supply,
   /// once per store, or a temporary token while the catalog is fenced. Addressed to a node.
   public static final RpcMethod<CreateInitialCredentials, InitialCredentials>
       CREATE_INITIAL_CREDENTIALS =
@@ -198,7 +202,8 @@ public final class AccessContract {
   /// @param id the token id or the S3 access key
   /// @param permissions always empty for an S3 key
   /// @param policy the JSON of a policy that narrows the rights of this credential
-  public record Credential(
+  /// @param createdBy the id of the credential or import that created it, if that is known
+public record Credential(
       String id,
       CredentialKind kind,
       String user,
@@ -208,7 +213,7 @@ public final class AccessContract {
       Instant created,
       @Nullable Instant expires,
       @Nullable String policy,
-      boolean disabled) {
+      boolean disabled, @Nullable String createdBy) {
     public Credential {
       permissions = List.copyOf(permissions);
       grants = Map.copyOf(grants);
@@ -216,12 +221,12 @@ public final class AccessContract {
 
     public Credential withDisabled(boolean value) {
       return new Credential(
-          id, kind, user, description, permissions, grants, created, expires, policy, value);
+          id, kind, user, description, permissions, grants, created, expires, policy, value, createdBy);
     }
 
     public Credential withOwner(String owner, Map<String, GrantLevel> levels) {
       return new Credential(
-          id, kind, owner, description, permissions, levels, created, expires, policy, disabled);
+          id, kind, owner, description, permissions, levels, created, expires, policy, disabled, createdBy);
     }
 
     /// Returns whether this is the key that its user is [named after](AccessSyntax#toUserName).
@@ -242,7 +247,8 @@ public final class AccessContract {
   /// @param expires null for a credential that does not expire
   /// @param policy the JSON of a policy that narrows the credential's rights
   /// @param chosen null to generate the access key and the secret
-  public record CreateCredential(
+  /// @param maxOfUser if set, the call fails with CONFLICT once the user has this many of the kind
+public record CreateCredential(
       CredentialKind kind,
       String user,
       String description,
@@ -250,14 +256,39 @@ public final class AccessContract {
       Map<String, GrantLevel> grants,
       @Nullable Instant expires,
       @Nullable String policy,
-      @Nullable ChosenKey chosen) {
+      @Nullable ChosenKey chosen, @Nullable Creator creator, @Nullable Integer maxOfUser) {
     public CreateCredential {
       permissions = permissions == null ? null : List.copyOf(permissions);
       grants = Map.copyOf(grants);
     }
+
+public CreateCredential(CredentialKind kind, String user, String description, @Nullable List<Permission> permissions, Map<String, GrantLevel> grants, @Nullable Instant expires, @Nullable String policy, @Nullable ChosenKey chosen) {
+this(kind, user, description, permissions, grants, expires, policy, chosen, null, null); }
   }
 
-  /// The parts of a new S3 key that its creator chooses. A null part is generated.
+  /// The caller who creates a credential. The call fails with AUTH_ERROR if it has been revoked
+/// since its request was authenticated.
+///
+/// @param session the caller's browser session, if it has one
+public record Creator(String user, String credentialId, @Nullable BrowserSessionRef session) {}
+
+/// Names the start of a chain of credentials.
+///
+/// @param source the id of a credential, or `user:NAME` for all those of a user
+public record ListObtained(String source) {
+ public static ListObtained ofUser(String name) { return new ListObtained("user:" + name); }
+}
+
+/// A token, key or password that was obtained with another credential.
+///
+/// @param kind null for a password
+public record ObtainedCredential(String id, @Nullable CredentialKind kind, String user, boolean disabled) {}
+
+public record ObtainedList(List<ObtainedCredential> credentials) {
+ public ObtainedList { credentials = List.copyOf(credentials); }
+}
+
+/// The parts of a new S3 key that its creator chooses. A null part is generated.
   public record ChosenKey(@Nullable String accessKey, @Nullable String secretKey) {
     @Override
     public String toString() {
@@ -288,7 +319,11 @@ public final class AccessContract {
     }
   }
 
-  public record RemoveCredential(CredentialKind kind, String id) {}
+  /// Revokes a credential.
+///
+/// @param keepsLogin true to fail with CONFLICT if the user's password would end with it
+public record RemoveCredential(CredentialKind kind, String id, @Nullable Boolean keepsLogin) {
+public RemoveCredential(CredentialKind kind, String id) { this(kind, id, null); } }
 
   public record CreateInitialCredentials() {}
 

@@ -1,5 +1,6 @@
 package io.kintsugi.contract.access;
 
+import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
@@ -22,13 +23,14 @@ public final class IamImportContract {
   /// @param rootUser the name of MinIO's root user, whose service accounts are otherwise skipped
   /// @param bucketPolicies the policies here by bucket, if the notes are to list each decision that
   ///   differs from MinIO's
-  public record ImportIam(
+  /// @param limits null if an administrator has supplied the archive, and so vouches for it
+public record ImportIam(
       String archive,
       @Nullable String rootUser,
       boolean dryRun,
-      @Nullable Map<String, String> bucketPolicies) {
+      @Nullable Map<String, String> bucketPolicies, @Nullable Creator creator, @Nullable SourceLimits limits) {
     public ImportIam(String archive, @Nullable String rootUser, boolean dryRun) {
-      this(archive, rootUser, dryRun, null);
+      this(archive, rootUser, dryRun, null, null, null);
     }
 
     @Override
@@ -37,7 +39,15 @@ public final class IamImportContract {
     }
   }
 
-  public enum IamItemKind implements LabeledEnum {
+  /// What an archive may create that a source server has sent.
+///
+/// @param mayAdd false to create nothing
+/// @param otherBuckets the buckets and trees outside the import, which no new key may reach
+/// @param namedUsers the names to which those buckets give rights, which no new user may take
+public record SourceLimits(boolean mayAdd, List<String> otherBuckets, List<String> namedUsers) {
+public SourceLimits { otherBuckets = List.copyOf(otherBuckets); namedUsers = List.copyOf(namedUsers); } }
+
+public enum IamItemKind implements LabeledEnum {
     POLICY,
     GROUP,
     USER,
@@ -63,9 +73,12 @@ public final class IamImportContract {
     }
   }
 
-  public record IamImportReport(List<IamItem> items) {
+  /// The result of an import.
+///
+/// @param keysOfSource the working keys that the same source has created, now or earlier
+public record IamImportReport(List<IamItem> items, @Nullable List<String> keysOfSource) {
     public IamImportReport {
-      items = List.copyOf(items);
+      items = List.copyOf(items); keysOfSource = keysOfSource == null ? null : List.copyOf(keysOfSource);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.kintsugi.contract.access;
 
+import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.User;
@@ -212,12 +213,12 @@ public final class IdentityContract {
 
   /// A null secret keeps the present one.
   public record ReplaceKey(
-      ChosenKey key, String description, @Nullable String policy, @Nullable Instant expires) {}
+      ChosenKey key, String description, @Nullable String policy, @Nullable Instant expires, @Nullable Creator creator) {}
 
   /// A user and the key that it is named after.
   ///
   /// @param reusesName whether the caller has checked that nothing refers to a removed user's name
-  public record PutKeyUser(ChosenKey key, boolean disabled, boolean reusesName) {}
+  public record PutKeyUser(ChosenKey key, boolean disabled, boolean reusesName, @Nullable Creator creator) {}
 
   private IdentityContract() {}
 }

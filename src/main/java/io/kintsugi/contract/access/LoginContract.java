@@ -1,5 +1,6 @@
 package io.kintsugi.contract.access;
 
+import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.AccessContract.BrowserSession;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
@@ -111,7 +112,7 @@ public final class LoginContract {
   public record SignedIn(Principal principal, BrowserSession session) {}
 
   /// A null password removes the user's password.
-  public record SetPassword(String user, @Nullable String password) {
+  public record SetPassword(String user, @Nullable String password, @Nullable Creator creator) {
     @Override
     public String toString() {
       return "SetPassword[]";

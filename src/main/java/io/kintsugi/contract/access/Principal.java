@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 /// @param expires null if the credential does not expire
 /// @param unconfirmed whether the credential comes from a fenced database and may have been revoked
 /// @param policies null if no access policy applies
+/// @param spelling the access key that the user is named after, if it differs from the name
 public record Principal(
     String user,
     String credentialId,
@@ -21,7 +22,7 @@ public record Principal(
     Map<String, GrantLevel> grants,
     @Nullable Instant expires,
     boolean unconfirmed,
-    @Nullable CallerPolicies policies) {
+    @Nullable CallerPolicies policies, @Nullable String spelling) {
   /// The regular expression for the name of a user.
   public static final String USER_NAME_SYNTAX = "[a-z0-9][a-z0-9._@-]{0,63}";
 
@@ -59,15 +60,22 @@ public record Principal(
       List<Permission> permissions,
       Map<String, GrantLevel> grants,
       @Nullable Instant expires) {
-    this(user, credentialId, permissions, grants, expires, false, null);
+    this(user, credentialId, permissions, grants, expires, false, null, null);
   }
 
   public Principal withUnconfirmed(boolean value) {
-    return new Principal(user, credentialId, permissions, grants, expires, value, policies);
+    return new Principal(user, credentialId, permissions, grants, expires, value, policies, spelling);
   }
 
-  public Principal withPermissions(List<Permission> value) {
-    return new Principal(user, credentialId, value, grants, expires, unconfirmed, policies);
+  public Principal withSpelling(@Nullable String value) {
+ return new Principal(user, credentialId, permissions, grants, expires, unconfirmed, policies, user.equals(value) ? null : value);
+}
+
+/// Returns the value of `aws:username`: the name under which the user was created.
+public String nameInPolicies() { return spelling == null ? user : spelling; }
+
+public Principal withPermissions(List<Permission> value) {
+    return new Principal(user, credentialId, value, grants, expires, unconfirmed, policies, spelling);
   }
 
   /// Replaces the policies of the user and the user's groups.
@@ -88,7 +96,7 @@ public record Principal(
   }
 
   private Principal withPolicies(CallerPolicies value) {
-    return new Principal(user, credentialId, permissions, grants, expires, unconfirmed, value);
+    return new Principal(user, credentialId, permissions, grants, expires, unconfirmed, value, spelling);
   }
 
   public CallerPolicies policiesOrNone() {
@@ -100,7 +108,7 @@ public record Principal(
   }
 
   public Principal withCredentialId(String value) {
-    return new Principal(user, value, permissions, grants, expires, unconfirmed, policies);
+    return new Principal(user, value, permissions, grants, expires, unconfirmed, policies, spelling);
   }
 
   /// Returns the built-in user with all rights.

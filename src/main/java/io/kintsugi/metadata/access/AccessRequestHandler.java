@@ -30,6 +30,7 @@ final class AccessRequestHandler {
   private final IdentityRepository identities;
   private final CredentialRepository credentials;
   private final CredentialIssuer issuer;
+private final KeyWriter writer;
   private final CredentialResolver resolver;
   private final TemporaryKeyRevocations revocations;
 
@@ -38,14 +39,14 @@ final class AccessRequestHandler {
       UserRepository users,
       IdentityRepository identities,
       CredentialRepository credentials,
-      CredentialIssuer issuer,
+      CredentialIssuer issuer, KeyWriter writer,
       CredentialResolver resolver,
       TemporaryKeyRevocations revocations) {
     this.bus = bus;
     this.users = users;
     this.identities = identities;
     this.credentials = credentials;
-    this.issuer = issuer;
+    this.issuer = issuer; this.writer = writer;
     this.resolver = resolver;
     this.revocations = revocations;
   }
@@ -61,8 +62,7 @@ final class AccessRequestHandler {
           return issuer.generate(request, rights.permissions());
         })
         .compose(issued ->
-            credentials
-                .insert(issuer.protect(issued))
+            writer.insert(issuer.protect(issued), request)
                 .compose(inserted ->
                     inserted ? Future.succeededFuture(issued) : explainRefusal(request.user())));
   }
@@ -93,15 +93,7 @@ final class AccessRequestHandler {
     return credentials.setGrants(request).compose(this::announceChange);
   }
 
-  /// The temporary keys of an S3 key must not return if it is created again with the same secret.
-  Future<Credential> removeCredential(RemoveCredential request) {
-    return credentials
-        .remove(request)
-        .compose(removed ->
-            removed.kind() == CredentialKind.S3_KEY
-                ? revoke(new RevokeTemporaryKeys(null, removed.id()), removed)
-                : announceChange(removed));
-  }
+  
 
   Future<EmptyResponse> revokeTemporaryKeys(RevokeTemporaryKeys request) {
     return requireSubject(request).compose(_ -> revoke(request, new EmptyResponse()));
@@ -116,7 +108,7 @@ final class AccessRequestHandler {
           : users.get(user);
     }
     var key = requireNonNull(request.accessKey());
-    return AccessSyntax.isTemporaryAccessKey(key)
+    return AccessSyntax.isTemporaryAccessKey(key) || issuer.isConfiguredKey(key)
         ? Future.succeededFuture()
         : credentials
             .find(CredentialKind.S3_KEY, key)

@@ -40,13 +40,13 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
   ///
   /// @param keyFile holds the cluster key, which encrypts S3 secrets
   /// @param serving false in development mode, which issues no initial credentials
-  /// @param hasS3Key whether an S3 key is configured, so that no initial one is needed
+  /// @param s3AccessKey that of the configured S3 key, or empty if there is none
   /// @param adminToken a token of the built-in user, which is never stored
   public record Settings(
       PgConnectionConfig database,
       Path keyFile,
       boolean serving,
-      boolean hasS3Key,
+      String s3AccessKey,
       @Nullable Secret adminToken,
       @Nullable OidcSettings oidc) {}
 
@@ -86,21 +86,23 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
     var identities = new IdentityRepository(db);
     var audit = new AuditRepository(db);
     var issuer = new CredentialIssuer(keys, env.clock());
-    var journal = new JournaledWriter(bus);
+    issuer.setConfiguredKey(settings().s3AccessKey());
+var journal = new JournaledWriter(bus);
     var fencedAccess = new FencedAccess(env::nanos, issuer::newToken);
     var initial = new InitialCredentialIssuer(credentials, issuer, fencedAccess, journal);
     boolean serving = settings().serving();
-    boolean needsS3Key = serving && !settings().hasS3Key();
+    boolean needsS3Key = serving && settings().s3AccessKey().isEmpty();
     var index = new CredentialIndex(env, credentials);
     var resolver =
         new CredentialResolver(
             credentials, identities, index, issuer, fencedAccess, settings().adminToken());
     var revocations = new TemporaryKeyRevocations(env, db);
-    var handler =
-        new AccessRequestHandler(
-            bus, users, identities, credentials, issuer, resolver, revocations);
+    
     var sessionCodec = new BrowserSessionCodec(keys, env.clock());
     var passwords = new PasswordRepository(db, keys, issuer);
+var lineage = new CredentialLineage(db, passwords, sessionCodec, revocations);
+var keyWriter = new KeyWriter(db, issuer, passwords, lineage);
+var handler = new AccessRequestHandler(bus, users, identities, credentials, issuer, keyWriter, resolver, revocations);
     var sealed = new SealedRecords(keys);
     var oidc =
         settings().oidc() == null ? null : new OidcClient(vertx, env, settings().oidc(), sealed);
@@ -130,7 +132,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           bus.handle(LoginContract.FIND_EXTERNAL_PRINCIPAL, logins::findForS3);
           handleLogins(
               bus,
-              new PasswordHandler(vertx, env, passwords, users, logins, sessionCodec),
+              new PasswordHandler(vertx, env, passwords, lineage, users, logins, sessionCodec),
               new ExternalLoginHandler(oidc, db, logins, sessionCodec),
               new TemporaryKeyCodec(sealed, issuer, revocations, fencedAccess));
           bus.handle(
@@ -147,10 +149,10 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           bus.handle(
               AccessContract.REFRESH_CREDENTIAL_INDEX,
               _ -> index.refresh().map(new EmptyResponse()));
-          bus.handle(AccessContract.LIST_CREDENTIALS, credentials::list);
+          bus.handle(AccessContract.LIST_CREDENTIALS, credentials::list); bus.handle(AccessContract.LIST_OBTAINED, lineage::list);
           bus.handle(AccessContract.SET_GRANTS, journal.journaled(handler::setGrants));
           bus.handle(
-              AccessContract.REMOVE_CREDENTIAL, journal.journaled(handler::removeCredential));
+              AccessContract.REMOVE_CREDENTIAL, journal.journaled(handler.announced(keyWriter::remove)));
           bus.handle(
               AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()),
               _ ->
@@ -158,7 +160,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
                       .issue(serving && !resolver.hasConfiguredToken(), needsS3Key)
                       .eventually(resolver::copyInitialToken)
                       .eventually(index::refreshAllNodes));
-          var importer = new IamImporter(vertx, db, issuer, passwords, env.clock());
+          var importer = new IamImporter(vertx, db, issuer, passwords, lineage, env.clock(), env.node());
           bus.handle(
               IamImportContract.IMPORT_IAM,
               request ->
@@ -167,7 +169,6 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
                       : journal
                           .write(() -> importer.run(request))
                           .eventually(index::refreshAllNodes));
-          var keyWriter = new KeyWriter(db, issuer, passwords);
           var putUser = journal.journaled(handler.announced(keyWriter::putUser));
           bus.handle(
               IdentityContract.PUT_KEY_USER,
@@ -175,11 +176,11 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           bus.handle(
               IdentityContract.REPLACE_KEY,
               journal.journaled(handler.announced(keyWriter::replace)));
-          var declared = new DeclaredUserWriter(db, issuer);
+          var declared = new DeclaredUserWriter(db, issuer, lineage);
           bus.handle(
               IdentityContract.DECLARE_USERS.at(env.node()),
               request -> declare(request, declared, journal, index, bus));
-          handleIdentities(bus, journal, handler, identities, credentials);
+          handleIdentities(bus, journal, handler, identities, keyWriter);
           bus.handle(
               AccessContract.ADMIT_AUDIT_ENTRY, new AuditLimiter(env, audit::replace)::admit);
           bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
@@ -202,7 +203,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> index.refresh());
           bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> index.refresh());
           onReload(next -> {
-            resolver.setConfiguredToken(next.adminToken());
+            resolver.setConfiguredToken(next.adminToken()); issuer.setConfiguredKey(next.s3AccessKey());
             return Future.succeededFuture();
           });
           new PeriodicJob(
@@ -241,8 +242,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
       JournaledWriter journal,
       AccessRequestHandler handler,
       IdentityRepository identities,
-      CredentialRepository credentials) {
-    bus.handle(IdentityContract.GET_ACCESS_POLICY, identities::getPolicy);
+      KeyWriter keyWriter) { bus.handle(IdentityContract.GET_ACCESS_POLICY, identities::getPolicy);
     bus.handle(IdentityContract.LIST_ACCESS_POLICIES, _ -> identities.listPolicies());
     bus.handle(IdentityContract.LIST_GROUPS, _ -> identities.listGroups());
     bus.handle(IdentityContract.REMOVE_ACCESS_POLICY, journal.journaled(identities::removePolicy));
@@ -261,7 +261,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
         journal.journaled(handler.announced(identities::removeGroup)));
     bus.handle(
         IdentityContract.SET_KEY_DISABLED,
-        journal.journaled(handler.announced(credentials::setDisabled)));
+        journal.journaled(handler.announced(keyWriter::setDisabled)));
   }
 
   /// Gateways drop their cached credentials at each change, since a fence restricts them and a

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.access;
 
+import io.kintsugi.core.KintsugiException;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 
@@ -32,13 +33,25 @@ final class CredentialIssuer {
   private final SecureRandom random = new SecureRandom();
   private final KeyRing keys;
   private final InstantSource clock;
+private String configuredKey = "";
 
   CredentialIssuer(KeyRing keys, InstantSource clock) {
     this.keys = keys;
     this.clock = clock;
   }
 
-  /// Generates a credential with the rights that the request asks for. Does not store it.
+  /// @param accessKey that of the node's configuration, or empty
+void setConfiguredKey(String accessKey) { configuredKey = accessKey; }
+
+boolean isConfiguredKey(String accessKey) { return accessKey.equals(configuredKey); }
+
+/// The configured key would hide a stored one, which would start to work once that is changed.
+void requireNotConfigured(String accessKey) {
+ if (isConfiguredKey(accessKey)) { throw KintsugiException.conflict("Cannot create the key: its access key is that of KINTSUGI_S3_ACCESS_KEY. Choose another."); } }
+
+static boolean isTokenId(String id) { return id.matches("token-[a-z0-9]{12}"); }
+
+/// Generates a credential with the rights that the request asks for. Does not store it.
   ///
   /// @param userPermissions the permissions of the credential's user
   IssuedCredential generate(CreateCredential request, List<Permission> userPermissions) {
@@ -60,7 +73,7 @@ final class CredentialIssuer {
             now.truncatedTo(ChronoUnit.MILLIS),
             expires == null ? null : expires.truncatedTo(ChronoUnit.MILLIS),
             request.policy(),
-            false);
+            false, null);
     return new IssuedCredential(
         credential,
         token

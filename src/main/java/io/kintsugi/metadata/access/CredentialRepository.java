@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 final class CredentialRepository {
   private static final String INSERT =
       "INSERT INTO credential (id, kind, user_name, description, secret, permissions, grants,"
-          + " created, expires, policy, disabled) SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11";
+          + " created, expires, policy, disabled, lineage)" + " SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, '{}'";
 
   /// What a client presents: the hash of a token, or an access key.
   private static final String NAME = "CASE kind WHEN 'token' THEN secret ELSE id END";
@@ -54,8 +54,7 @@ final class CredentialRepository {
   }
 
   /// Returns false if the user does not exist or the id is taken.
-  Future<Boolean> insert(StoredCredential stored) {
-    return db.query(
+  static Future<Boolean> tryInsert(IdentityTransaction tx, StoredCredential stored) { return tx.query(
             "WITH owner AS (SELECT FROM app_user WHERE name = $3 FOR KEY SHARE) "
                 + INSERT
                 + " FROM owner ON CONFLICT DO NOTHING",
@@ -180,28 +179,14 @@ final class CredentialRepository {
         .map(rows -> first(rows).orElseThrow(() -> notFound(request.kind())).credential());
   }
 
-  Future<Credential> setDisabled(SetKeyDisabled request) {
-    var kind = CredentialKind.S3_KEY;
-    return db.query(
-            "UPDATE credential SET disabled = $3 WHERE id = $1 AND kind = $2 RETURNING *",
-            requireId(kind, request.accessKey()),
-            kind.label(),
-            request.disabled())
-        .map(rows -> first(rows).orElseThrow(() -> notFound(kind)).credential());
-  }
+  /// Fails with NOT_FOUND unless the credential exists.
+static Future<StoredCredential> getForUpdate(IdentityTransaction tx, CredentialKind kind, String id) {
+ return findForUpdate(tx, requireId(kind, id)).map(found -> found.filter(each -> each.credential().kind() == kind).orElseThrow(() -> notFound(kind))); }
 
-  Future<Credential> remove(RemoveCredential request) {
-    return db.query(
-            "WITH ended AS (DELETE FROM credential WHERE id = $1 AND kind = $2 RETURNING *),"
-                + " revoked AS ("
-                + REMEMBER_REVOKED
-                + ") SELECT * FROM ended",
-            requireId(request.kind(), request.id()),
-            request.kind().label())
-        .map(rows -> first(rows).orElseThrow(() -> notFound(request.kind())).credential());
-  }
+static Future<?> remove(IdentityTransaction tx, String id) {
+ return tx.query("WITH ended AS (DELETE FROM credential WHERE id = $1 RETURNING *) " + REMEMBER_REVOKED, id); }
 
-  Future<?> removeExpiredBefore(Instant cutoff) {
+Future<?> removeExpiredBefore(Instant cutoff) {
     return db.query("DELETE FROM credential WHERE expires < $1", cutoff.atOffset(ZoneOffset.UTC));
   }
 
@@ -233,7 +218,7 @@ final class CredentialRepository {
     for (var grant : row.getJsonObject("grants")) {
       grants.put(grant.getKey(), LabeledEnum.parse(GrantLevel.class, (String) grant.getValue()));
     }
-    var expires = row.getOffsetDateTime("expires");
+    var expires = row.getOffsetDateTime("expires"); var lineage = CredentialLineage.read(row);
     return new Credential(
         row.getString("id"),
         LabeledEnum.parse(CredentialKind.class, row.getString("kind")),
@@ -244,7 +229,7 @@ final class CredentialRepository {
         row.getOffsetDateTime("created").toInstant(),
         expires == null ? null : expires.toInstant(),
         row.getString("policy"),
-        row.getBoolean("disabled"));
+        row.getBoolean("disabled"), lineage.isEmpty() ? null : lineage.getLast());
   }
 
   private static JsonObject toJson(Map<String, GrantLevel> grants) {

@@ -147,7 +147,7 @@ final class CredentialResolver {
     }
   }
 
-  private static KintsugiException unknown() {
+  static KintsugiException unknown() {
     return KintsugiException.of(
         FailureCode.AUTH_ERROR, "The credential is not valid or has been revoked");
   }

@@ -29,10 +29,11 @@ final class DeclaredUserWriter {
 
   private final FeatureDatabase db;
   private final CredentialIssuer issuer;
+private final CredentialLineage lineage;
 
-  DeclaredUserWriter(FeatureDatabase db, CredentialIssuer issuer) {
+  DeclaredUserWriter(FeatureDatabase db, CredentialIssuer issuer, CredentialLineage lineage) {
     this.db = db;
-    this.issuer = issuer;
+    this.issuer = issuer; this.lineage = lineage;
   }
 
   /// Returns what has changed, which is nothing if the same has been declared before.
@@ -91,7 +92,7 @@ final class DeclaredUserWriter {
           var change =
               new ChangeUser(
                   name, null, new NameChanges(user.policies(), dropped), NameChanges.NONE);
-          return (found ? Future.succeededFuture() : tx.insertUser(name))
+          return (found ? Future.succeededFuture() : tx.insertUser(name, name))
               .compose(_ -> IdentityRepository.changeUser(tx, change))
               .compose(_ ->
                   tx.query(
@@ -144,14 +145,15 @@ final class DeclaredUserWriter {
                   return Future.succeededFuture();
                 }
                 changes.add("accessKey=" + key.accessKey() + " user=" + user);
-                return (stored == null
-                        ? CredentialRepository.insert(tx, declared)
-                        : CredentialRepository.update(
-                            tx,
-                            new StoredCredential(
-                                stored.credential().withOwner(user, key.grants()),
-                                declared.protectedSecret())))
-                    .mapEmpty();
+                if (stored == null) {
+ issuer.requireNotConfigured(key.accessKey());
+ return CredentialRepository.insert(tx, declared).mapEmpty();
+}
+var old = stored.credential();
+boolean sameUser = old.user().equals(user);
+var next = new StoredCredential(old.withOwner(user, key.grants()), declared.protectedSecret());
+Future<?> ended = inUse && sameUser ? Future.succeededFuture() : lineage.endSecret(tx, old, sameUser);
+return ended.compose(_ -> CredentialRepository.update(tx, next)).mapEmpty();
               });
         });
   }

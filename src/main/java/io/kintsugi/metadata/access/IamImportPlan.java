@@ -1,5 +1,9 @@
 package io.kintsugi.metadata.access;
 
+import io.kintsugi.contract.access.IamImportContract.SourceLimits;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.NavigableSet;
 import static java.util.Objects.requireNonNull;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -45,13 +49,15 @@ import org.jspecify.annotations.Nullable;
 /// so whatever depends on a skipped item is skipped too: a group on its policies, a user on
 /// policies and groups, and a service account on its user. A user of the same name counts as the
 /// same only if it also has the same key, since the import would otherwise take it over.
+///
+/// A source server is not trusted. What exceeds its [SourceLimits] is skipped and left to an
+/// administrator.
 final class IamImportPlan {
   private static final String RENAMED_POLICY_PREFIX = "minio-";
   private static final String DIFFERENT = "A different one of this name exists.";
   private static final String REMOVED = "One of this name was removed here.";
   private static final int MAX_DESCRIPTION_LENGTH = 200;
-  private static final Pattern USES_NAME =
-      Pattern.compile("aws:user(name|id)", Pattern.CASE_INSENSITIVE);
+  private static final String CONFIRM = " If you trust it, add it with `kintsugi import iam`.";
 
   /// Ends the planning of one item.
   private static final class Skipped extends RuntimeException {
@@ -86,6 +92,10 @@ final class IamImportPlan {
   private final @Nullable String rootUser;
   private final @Nullable MinioDecisionComparison comparison;
   private final Instant now;
+private final @Nullable SourceLimits limits;
+private final NavigableSet<String> otherBuckets = new TreeSet<>();
+private final Set<String> policiesForOtherBuckets = new HashSet<>();
+private final Set<String> keysOfSource = new TreeSet<>();
 
   /// Blocks for as long as the translation of all policies takes.
   IamImportPlan(
@@ -101,12 +111,18 @@ final class IamImportPlan {
     var bucketPolicies = request.bucketPolicies();
     comparison = bucketPolicies == null ? null : new MinioDecisionComparison(bucketPolicies);
     this.now = now;
+limits = request.limits();
+if (limits != null) {
+ otherBuckets.addAll(limits.otherBuckets());
+ var source = requireNonNull(request.creator()).credentialId();
+ existing.credentials().forEach((id, key) -> { if (source.equals(key.credential().createdBy()) && worksHere(id)) { keysOfSource.add(id); } });
+}
     BuiltInPolicies.DOCUMENTS.forEach((name, document) -> {
       policyNames.put(name, name);
       translations.put(name, new MinioPolicyTranslator.Translation(document, List.of()));
     });
     archive.groups().forEach(this::addMemberships);
-    planAll(IamItemKind.POLICY, archive.policies(), this::planPolicy);
+    planAll(IamItemKind.POLICY, archive.policies(), this::planPolicy); translations.forEach((name, policy) -> { if (MinioPolicyTranslator.mayAllowIn(policy.document(), otherBuckets)) { policiesForOtherBuckets.add(name); } });
     planAll(IamItemKind.GROUP, archive.groups(), this::planGroup);
     planAll(IamItemKind.USER, archive.users(), this::planUser);
     planAll(IamItemKind.KEY, archive.serviceAccounts(), this::planServiceAccount);
@@ -119,17 +135,13 @@ final class IamImportPlan {
         .forEach(external::add);
     var note = List.of("The archive has no such user or group; it belongs to LDAP or OpenID.");
     external.forEach(name -> report(IamItemKind.MAPPING, name, IamItemOutcome.SKIPPED, note));
-    if (comparison != null) {
-      var onlyHere =
-          List.of("It works only here. If it was removed from MinIO, revoke it here too.");
-      new TreeSet<>(existing.credentials().keySet())
-          .stream()
-              .filter(id ->
-                  worksHere(id)
-                      && !archive.users().containsKey(id)
-                      && !archive.serviceAccounts().containsKey(id))
-              .forEach(id -> report(IamItemKind.KEY, id, IamItemOutcome.UNCHANGED, onlyHere));
-    }
+    var onlyHere = List.of("It works only here. If it was removed from MinIO, revoke it here too.");
+for (var id : comparison == null ? keysOfSource : new TreeSet<>(existing.credentials().keySet())) {
+ if (worksHere(id) && !archive.users().containsKey(id) && !archive.serviceAccounts().containsKey(id)) {
+  report(IamItemKind.KEY, id, keysOfSource.contains(id) ? IamItemOutcome.SKIPPED : IamItemOutcome.UNCHANGED, onlyHere);
+ }
+}
+if (!request.dryRun()) { keysOfSource.addAll(newKeys.keySet()); }
   }
 
   private boolean worksHere(String accessKey) {
@@ -144,23 +156,24 @@ final class IamImportPlan {
   }
 
   IamImportReport report() {
-    return new IamImportReport(items);
-  }
+    return new IamImportReport(items, List.copyOf(keysOfSource)); }
+
+List<String> newAccessKeys() { return List.copyOf(newKeys.keySet()); }
 
   Future<Void> apply(IdentityTransaction tx, PasswordRepository passwords) {
     var steps = new ArrayList<Supplier<Future<?>>>();
     newPolicies.forEach((name, document) -> steps.add(() -> tx.putPolicy(name, document)));
     newGroups.forEach((name, group) ->
         steps.add(() -> tx.putGroup(name, group.disabled(), List.of(), group.policies())));
-    newUsers.forEach((name, identity) ->
-        steps.add(() -> tx.insertUser(name).compose(_ -> tx.putIdentity(name, identity))));
-    newKeys.values().forEach(key -> steps.add(() -> CredentialRepository.insert(tx, key)));
     userNames.forEach((accessKey, name) -> {
-      if (newUsers.containsKey(name)) {
-        steps.add(() -> passwords.followKey(tx, name, accessKey));
-      }
-    });
-    return SequentialFutures.forEach(steps, Supplier::get);
+var identity = newUsers.get(name);
+if (identity != null) {
+ steps.add(() -> tx.insertUser(name, accessKey));
+ steps.add(() -> tx.putIdentity(name, identity));
+ steps.add(() -> passwords.followKey(tx, name, accessKey));
+} });
+newKeys.values().forEach(key -> steps.add(() -> CredentialRepository.insert(tx, key)));
+return SequentialFutures.forEach(steps, Supplier::get);
   }
 
   private void addMemberships(String group, JsonNode source) {
@@ -243,7 +256,7 @@ final class IamImportPlan {
       require(current.equals(wanted), DIFFERENT);
       return IamItemOutcome.UNCHANGED;
     }
-    require(!existing.wasRemoved(kind, name), REMOVED);
+    require(!existing.wasRemoved(kind, name), REMOVED); require(limits == null || limits.mayAdd(), "It does not exist here, and only the first pass of an import adds users and keys." + CONFIRM);
     require(created.putIfAbsent(name, wanted) == null, "Another one in the archive has this name.");
     return IamItemOutcome.CREATED;
   }
@@ -314,12 +327,7 @@ final class IamImportPlan {
     }
     require(
         groupNames.size() <= IdentityTransaction.MAX_GROUPS_PER_USER, "It has too many groups.");
-    require(
-        name.equals(accessKey)
-            || documentsOf(effective).stream().noneMatch(USES_NAME.asPredicate()),
-        "It would be named "
-            + name
-            + ", which changes the meaning of aws:username in its policies.");
+    
     noteRenaming(accessKey, name, notes);
     var identity = new UserIdentity(disabled, List.copyOf(groupNames), policies);
     var key = newKey(accessKey, source, name, Map.of(), null, null, false);
@@ -328,7 +336,8 @@ final class IamImportPlan {
     if (current == null) {
       require(!existing.credentials().containsKey(accessKey), "Its access key is in use.");
       require(!existing.wasRemoved("key", accessKey), "Its access key was revoked here.");
-      outcome = decide("user", name, null, identity, newUsers);
+      requireMayCreate(accessKey, !Collections.disjoint(effective, policiesForOtherBuckets) || isNamedOutside(name));
+outcome = decide("user", name, null, identity, newUsers);
       newKeys.put(accessKey, issuer.protect(key));
     } else {
       require(current.identity().equals(identity) && exists(key), DIFFERENT);
@@ -336,18 +345,24 @@ final class IamImportPlan {
     }
     userNames.put(accessKey, name);
     policiesByUser.put(name, effective);
-    noteDifferences(key.credential().withDisabled(disabled), notes);
+    noteDifferences(key.credential().withDisabled(disabled), accessKey, notes);
     return outcome;
   }
 
-  private List<String> documentsOf(Set<String> policies) {
+  private boolean isNamedOutside(String user) { return limits != null && limits.namedUsers().contains(user); }
+
+private void requireMayCreate(String accessKey, boolean reachesOtherBuckets) {
+require(!issuer.isConfiguredKey(accessKey), "Its access key is that of the root user here.");
+require(!reachesOtherBuckets, "It would reach buckets outside this import." + CONFIRM); }
+
+private List<String> documentsOf(Set<String> policies) {
     return policies.stream()
         .map(name -> requireNonNull(translations.get(name)).document())
         .toList();
   }
 
   /// Adds how the rights of a key differ from those that it has in MinIO.
-  private void noteDifferences(Credential key, List<String> notes) {
+  private void noteDifferences(Credential key, String spelling, List<String> notes) {
     if (comparison == null || key.disabled()) {
       return;
     }
@@ -358,7 +373,7 @@ final class IamImportPlan {
           .forEach(note -> notes.add("Policy " + name + ": " + note));
     }
     notes.addAll(
-        comparison.describe(key.toPrincipal().withAttachedPolicies(documentsOf(policies))));
+        comparison.describe(key.toPrincipal().withSpelling(spelling).withAttachedPolicies(documentsOf(policies))));
   }
 
   private IamItemOutcome planServiceAccount(String accessKey, JsonNode source, List<String> notes) {
@@ -371,19 +386,22 @@ final class IamImportPlan {
     var user = ofUser ? imported(userNames, "user", parent) : Principal.ADMIN_USER;
     var policy = narrowingPolicy(source, notes);
     require(
-        policy == null || user.equals(parent) || !USES_NAME.matcher(policy).find(),
+        policy == null || ofUser || user.equals(parent) || !MinioPolicyTranslator.usesUserName(policy),
         "Its user is named " + user + ", which changes the meaning of aws:username in its policy.");
     var expires = expiry(source.path("expiration"));
     require(expires == null || expires.isAfter(now), "It has expired.");
     var grants =
         ofUser ? Map.<String, GrantLevel>of() : Map.of(Principal.ALL_BUCKETS, GrantLevel.OWNER);
     var key = newKey(accessKey, source, user, grants, expires, policy, !isEnabled(source));
-    noteDifferences(key.credential(), notes);
+    noteDifferences(key.credential(), ofUser ? parent : user, notes);
     if (existing.credentials().containsKey(accessKey)) {
       require(exists(key), DIFFERENT);
       return IamItemOutcome.UNCHANGED;
     }
-    return decide("key", accessKey, null, issuer.protect(key), newKeys);
+    require(!key.credential().namesItsUser(), "Its access key is a spelling of its user's name.");
+boolean parentReaches = ofUser ? !Collections.disjoint(requireNonNull(policiesByUser.get(user)), policiesForOtherBuckets) || isNamedOutside(user) : !otherBuckets.isEmpty();
+requireMayCreate(accessKey, parentReaches && (policy == null || MinioPolicyTranslator.mayAllowIn(policy, otherBuckets)));
+return decide("key", accessKey, null, issuer.protect(key), newKeys);
   }
 
   /// An absent or entirely empty policy means that the account has the rights of its parent.

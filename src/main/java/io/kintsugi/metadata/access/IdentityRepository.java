@@ -40,6 +40,7 @@ final class IdentityRepository {
            suspended AS (SELECT unnest(policies) AS name FROM joined
                          EXCEPT SELECT name FROM attached)
       SELECT EXISTS (SELECT FROM account) AS found,
+             (SELECT %s FROM account) AS spelling,
              EXISTS (SELECT FROM account WHERE disabled) AS disabled,
              EXISTS (SELECT FROM named LEFT JOIN identity_group g USING (name)
                       WHERE g.disabled IS NULL) AS lacks_group,
@@ -51,7 +52,7 @@ final class IdentityRepository {
              ARRAY(SELECT name FROM suspended ORDER BY name) AS suspended_names,
              ARRAY(SELECT document FROM suspended s LEFT JOIN identity_policy USING (name)
                     ORDER BY s.name) AS suspended_documents
-      """;
+      """.formatted(UserRepository.SPELLING);
 
   private static final String SELECT_GROUPS =
       """
@@ -103,7 +104,7 @@ final class IdentityRepository {
         documents,
         readDocuments(row, "suspended_names", "suspended_documents").stream()
             .flatMap(document -> BucketPolicyParser.keepDenyStatements(document).stream())
-            .toList());
+            .toList(), row.getString("spelling"));
   }
 
   private static List<String> readDocuments(Row row, String namesColumn, String documentsColumn) {

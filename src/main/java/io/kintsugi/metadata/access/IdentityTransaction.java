@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// A transaction that changes groups, access policies or what is attached to users.
+/// A transaction that changes credentials, groups, access policies or what is attached to users.
 ///
 /// These transactions run one at a time in the whole cluster, which takes the place of foreign keys
 /// for the names in arrays.
@@ -46,9 +46,9 @@ record IdentityTransaction(SqlConnection connection) {
                         "A user or key of the same name was created meanwhile. Try again.")));
   }
 
-  Future<?> insertUser(String name) {
-    return insert("INSERT INTO app_user (name, permissions) VALUES ($1, '{}')", name);
-  }
+  /// @param spelling the name as its creator wrote it, which policies see
+Future<?> insertUser(String name, String spelling) {
+return insert("INSERT INTO app_user (name, permissions, spelling) VALUES ($1, '{}', $2)", name, spelling); }
 
   Future<?> setPermissions(String user, List<Permission> permissions) {
     return query(

@@ -29,10 +29,11 @@ import java.util.function.Function;
 /// Checks, sets and removes passwords. Hashes are computed on one thread of their own, so that they
 /// delay neither an event loop nor the compute pool.
 final class PasswordHandler {
-  private record Verified(Principal principal, String passwordId) {}
+  private record Verified(Principal principal, StoredPassword password) {}
 
   private final MessageBus bus;
   private final PasswordRepository passwords;
+private final CredentialLineage lineage;
   private final UserRepository users;
   private final LoginResolver logins;
   private final BrowserSessionCodec sessions;
@@ -43,11 +44,11 @@ final class PasswordHandler {
   PasswordHandler(
       Vertx vertx,
       RuntimeEnvironment env,
-      PasswordRepository passwords,
+      PasswordRepository passwords, CredentialLineage lineage,
       UserRepository users,
       LoginResolver logins,
       BrowserSessionCodec sessions) {
-    this.passwords = passwords;
+    this.passwords = passwords; this.lineage = lineage;
     this.users = users;
     this.logins = logins;
     this.sessions = sessions;
@@ -58,7 +59,7 @@ final class PasswordHandler {
   }
 
   Future<SignedIn> signIn(PasswordLogin login) {
-    return verify(login).map(verified -> open(login, verified.principal(), verified.passwordId()));
+    return verify(login).map(verified -> open(login, verified.principal(), verified.password().id()));
   }
 
   Future<SignedIn> change(ChangePassword request) {
@@ -68,7 +69,7 @@ final class PasswordHandler {
         .compose(verified ->
             store(
                     request.newPassword(),
-                    hash -> passwords.replace(login.user(), verified.passwordId(), hash))
+                    hash -> passwords.replace(login.user(), verified.password(), hash))
                 .map(stored -> stored.orElseThrow(PasswordHandler::wrongPassword))
                 .map(stored -> open(login, verified.principal(), stored.id())));
   }
@@ -84,7 +85,7 @@ final class PasswordHandler {
     }
     AccessValidator.requireUserName("name", user);
     PasswordHash.requireValid("password", password);
-    return store(password, hash -> passwords.set(user, hash))
+    return store(password, hash -> lineage.setPassword(user, hash, request.creator()))
         .map(stored -> stored.orElseThrow(() -> UserRepository.notFound(user)))
         .map(stored -> new PasswordStatus(user, stored.changed()));
   }
@@ -123,12 +124,12 @@ final class PasswordHandler {
           return hashing
               .executeBlocking(() -> PasswordHash.matches(login.password(), hash), false)
               .compose(matches -> {
-                var id = stored.orElseThrow(PasswordHandler::wrongPassword).id();
+                var password = stored.orElseThrow(PasswordHandler::wrongPassword);
                 var refusal = wrongPassword().withDetails(Map.of(LoginContract.KNOWN_USER, user));
                 return Boolean.TRUE.equals(matches)
                     ? logins
                         .findUser(user)
-                        .map(found -> new Verified(found.orElseThrow(() -> refusal), id))
+                        .map(found -> new Verified(found.orElseThrow(() -> refusal), password))
                     : Future.failedFuture(refusal);
               });
         });

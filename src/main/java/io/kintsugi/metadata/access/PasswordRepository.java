@@ -1,5 +1,8 @@
 package io.kintsugi.metadata.access;
 
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import static java.util.Objects.requireNonNull;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.checksum.Digests;
@@ -21,22 +24,26 @@ import org.slf4j.LoggerFactory;
 /// database alone therefore does not allow guessing.
 ///
 /// A user from MinIO signs in with the secret of a key. The row then names that key in place of a
-/// hash, so that a secret which is revoked or replaced stops being a password too.
+/// hash, so that a secret which is revoked or replaced stops being a password too. A password that
+/// is chosen with that secret stays bound to the key.
 final class PasswordRepository {
   private static final Logger LOG = LoggerFactory.getLogger(PasswordRepository.class);
   private static final String PURPOSE = "password/";
   private static final String KEY_PREFIX = "key:";
   private static final String SET =
       """
-      INSERT INTO user_password (user_name, id, hash)
-      SELECT name, $2, $3 FROM app_user WHERE name = $1 FOR KEY SHARE
+      INSERT INTO user_password (user_name, id, hash, lineage)
+      SELECT name, $2, $3, $4 FROM app_user WHERE name = $1 FOR KEY SHARE
       ON CONFLICT (user_name) DO UPDATE
-        SET id = excluded.id, hash = excluded.hash, changed = excluded.changed
+        SET id = excluded.id, hash = excluded.hash, changed = excluded.changed,
+            lineage = excluded.lineage, access_key = NULL
       RETURNING *
       """;
 
   /// The id is new with each change.
-  record StoredPassword(String id, String hash, Instant changed) {
+  ///
+/// @param accessKey the key with which the password ends, if there is one
+record StoredPassword(String id, String hash, Instant changed, @Nullable String accessKey, List<String> lineage) {
     @Override
     public String toString() {
       return "StoredPassword[" + id + "]";
@@ -57,24 +64,28 @@ final class PasswordRepository {
     return db.query("SELECT * FROM user_password WHERE user_name = $1", user)
         .map(this::first)
         .compose(found ->
-            found.isPresent() && found.get().hash().startsWith(KEY_PREFIX)
+            found.isPresent() && found.get().accessKey() != null
                 ? resolveKey(user, found.get())
                 : Future.succeededFuture(found));
   }
 
-  /// Adds the secret's digest to the id, so that sessions end when the secret changes.
+  /// Returns the row as it is stored, whatever the state of its key.
+Future<Optional<StoredPassword>> findForUpdate(IdentityTransaction tx, String user) {
+return tx.query("SELECT * FROM user_password WHERE user_name = $1 FOR UPDATE", user).map(this::first); }
+
+/// Adds the secret's digest to the id, so that sessions end when the secret changes.
   private Future<Optional<StoredPassword>> resolveKey(String user, StoredPassword row) {
     return new CredentialRepository(db)
-        .find(CredentialKind.S3_KEY, row.hash().substring(KEY_PREFIX.length()))
+        .find(CredentialKind.S3_KEY, requireNonNull(row.accessKey()))
         .map(found ->
             found
                 .filter(key -> hasAllRightsOf(user, key.credential()))
                 .map(issuer::decryptS3Secret)
-                .map(secret ->
+                .map(secret -> !row.hash().startsWith(KEY_PREFIX) ? row :
                     new StoredPassword(
                         row.id() + "#" + Digests.sha256Hex(row.id() + secret),
                         PasswordHash.ofSecret(secret),
-                        row.changed())));
+                        row.changed(), row.accessKey(), row.lineage())));
   }
 
   private static boolean hasAllRightsOf(String user, Credential key) {
@@ -86,28 +97,26 @@ final class PasswordRepository {
 
   /// Makes the secret of a key the password of a user.
   Future<?> followKey(IdentityTransaction tx, String user, String accessKey) {
-    return tx.query(SET, user, newId(), encrypt(user, KEY_PREFIX + accessKey));
+    return set(tx, user, KEY_PREFIX + accessKey, List.of());
   }
 
   /// Returns nothing if the user does not exist.
-  Future<Optional<StoredPassword>> set(String user, String hash) {
-    return db.query(SET, user, newId(), encrypt(user, hash)).map(this::first);
+  Future<Optional<StoredPassword>> set(IdentityTransaction tx, String user, String hash, List<String> lineage) { return tx.query(SET, user, newId(), encrypt(user, hash), IdentityTransaction.toArray(lineage)).map(this::first);
   }
 
-  /// Returns nothing if the user no longer has the password with this id.
-  Future<Optional<StoredPassword>> replace(String user, String currentId, String hash) {
+  /// Returns nothing if the user no longer has the current password.
+  Future<Optional<StoredPassword>> replace(String user, StoredPassword current, String hash) {
     return db.query(
-            "UPDATE user_password SET id = $3, hash = $4, changed = now()"
+            "UPDATE user_password SET id = $3, hash = $4, access_key = $5, changed = now()"
                 + " WHERE user_name = $1 AND id = split_part($2, '#', 1) RETURNING *",
             user,
-            currentId,
-            newId(),
-            encrypt(user, hash))
+            current.id(), newId(), encrypt(user, hash), current.accessKey())
         .map(this::first);
   }
 
-  Future<?> remove(String user) {
-    return db.query("DELETE FROM user_password WHERE user_name = $1", user);
+  Future<?> remove(String user) { return IdentityTransaction.run(db, tx -> remove(tx, user).map(user)); }
+
+Future<?> remove(IdentityTransaction tx, String user) { return tx.query("DELETE FROM user_password WHERE user_name = $1", user);
   }
 
   private static String newId() {
@@ -121,11 +130,10 @@ final class PasswordRepository {
   private Optional<StoredPassword> first(RowSet<Row> rows) {
     return rows.stream()
         .findFirst()
-        .map(row ->
-            new StoredPassword(
-                row.getString("id"),
-                decrypt(row.getString("user_name"), row.getString("hash")),
-                row.getOffsetDateTime("changed").toInstant()));
+        .map(row -> {
+var hash = decrypt(row.getString("user_name"), row.getString("hash"));
+return new StoredPassword(row.getString("id"), hash, row.getOffsetDateTime("changed").toInstant(),
+ hash.startsWith(KEY_PREFIX) ? hash.substring(KEY_PREFIX.length()) : row.getString("access_key"), CredentialLineage.read(row)); });
   }
 
   private String decrypt(String user, String encrypted) {

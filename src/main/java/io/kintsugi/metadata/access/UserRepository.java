@@ -20,7 +20,17 @@ final class UserRepository {
   /// The value of `aws:userid` for an unsigned request.
   static final String ANONYMOUS_USER_ID = "anonymous";
 
-  private static final String SELECT =
+  /// The spelling of a row of `app_user`. 1.0.0-rc.2 has kept it only in the id of the first key.
+static final String SPELLING =
+      """
+      coalesce(spelling, (
+        SELECT id FROM credential
+         WHERE user_name = name AND lineage IS NULL AND translate(lower(id), '+~', '--') = name
+           AND description IN ('Created with mc admin', 'Imported from MinIO')
+         ORDER BY created, id LIMIT 1))
+      """;
+
+private static final String SELECT =
       "SELECT *, EXISTS (SELECT FROM user_password WHERE user_name = name) AS has_password"
           + " FROM app_user LEFT JOIN identity_user USING (name)";
 
@@ -85,7 +95,7 @@ final class UserRepository {
       throw KintsugiException.conflict(
           "Cannot remove the built-in user admin. Remove its tokens and keys instead.");
     }
-    return db.query(
+    return IdentityTransaction.run(db, tx -> tx.query(
             """
             WITH ended AS (SELECT * FROM credential WHERE user_name = $1),
                  revoked AS (%s),
@@ -95,7 +105,7 @@ final class UserRepository {
             """
                 .formatted(CredentialRepository.REMEMBER_REVOKED),
             name)
-        .map(rows -> requireUser(rows, name));
+        .map(rows -> requireUser(rows, name)));
   }
 
   private static User requireUser(RowSet<Row> rows, String name) {

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.access;
 
+import org.jspecify.annotations.Nullable;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import java.util.List;
@@ -11,14 +12,15 @@ import java.util.stream.Stream;
 /// @param permissions those of the user and of the enabled groups
 /// @param policies the documents that are attached to the user and to the enabled groups
 /// @param denials the Deny statements of the disabled groups, so that disabling never adds a right
+/// @param spelling the access key that the user is named after, if there is one
 record UserRights(
     boolean exists,
     boolean disabled,
     List<Permission> permissions,
     List<String> policies,
-    List<String> denials) {
+    List<String> denials, @Nullable String spelling) {
   static final UserRights ADMINISTRATOR =
-      new UserRights(true, false, List.of(Permission.ADMIN), List.of(), List.of());
+      new UserRights(true, false, List.of(Permission.ADMIN), List.of(), List.of(), null);
 
   boolean maySignIn() {
     return exists && !disabled;
@@ -34,7 +36,7 @@ record UserRights(
                 .filter(each -> held.contains(each) || held.contains(Permission.ADMIN))
                 .toList();
     return principal
-        .withPermissions(kept)
+        .withPermissions(kept).withSpelling(spelling)
         .withAttachedPolicies(Stream.concat(policies.stream(), denials.stream()).toList());
   }
 }

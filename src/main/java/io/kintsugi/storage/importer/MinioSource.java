@@ -1,5 +1,13 @@
 package io.kintsugi.storage.importer;
 
+import io.kintsugi.contract.access.AccessContract.Creator;
+import io.kintsugi.contract.access.IamImportContract.SourceLimits;
+import io.kintsugi.contract.access.AccessSyntax;
+import java.util.function.BiFunction;
+import java.util.stream.Collectors;
+import io.kintsugi.contract.access.IamImportContract.IamImportReport;
+import io.kintsugi.contract.access.Principal;
+import static java.util.Objects.requireNonNullElse;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.common.s3client.S3ClientRequest;
@@ -25,6 +33,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 
 /// Reads what only MinIO's admin API tells: quotas and users. Kintsugi answers the former too.
@@ -32,6 +41,9 @@ final class MinioSource {
   private static final String PATH = "minio/admin/v3/";
   private static final int MAX_ARCHIVE_BYTES = 4 << 20;
   private static final int MAX_POLICY_CHARS = 4 << 20;
+
+/// Keeps a list within the length of a note.
+private static final int MAX_LISTED_CHARS = 400;
 
   private final PassContext pass;
   private final SourceClient server;
@@ -114,19 +126,7 @@ final class MinioSource {
     return SequentialFutures.forEach(pass.kind().compares() ? buckets : List.of(), this::loadPolicy)
         .compose(_ ->
             pass.retry(() -> server.send(export, MAX_ARCHIVE_BYTES).map(server::requireSuccess)))
-        .compose(response -> {
-          var archive = Base64.getEncoder().encodeToString(response.body().getBytes());
-          return pass.request(
-                  IamImportContract.IMPORT_IAM,
-                  new ImportIam(archive, sourceKey, true, pass.writes() ? null : policies))
-              .compose(report ->
-                  pass.writes()
-                          && report.items().stream()
-                              .anyMatch(item -> item.outcome() == IamItemOutcome.CREATED)
-                      ? pass.request(
-                          IamImportContract.IMPORT_IAM, new ImportIam(archive, sourceKey, false))
-                      : Future.succeededFuture(report));
-        })
+        .compose(response -> importArchive(response.body(), buckets, sourceKey))
         .onSuccess(report -> {
           if (!knownHere
               && !pass.writes()
@@ -135,6 +135,9 @@ final class MinioSource {
                 "MinIO's root user cannot sign requests here. To keep it, set KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY to its credentials.");
           }
           report.items().forEach(item -> report(item, wanted));
+var keys = requireNonNullElse(report.keysOfSource(), List.<String>of());
+int longest = keys.stream().mapToInt(String::length).max().orElse(0);
+keys.stream().gather(Gatherers.windowFixed(MAX_LISTED_CHARS / (longest + 2))).forEach(some -> note("Keys that this source has created here: " + String.join(", ", some)));
         })
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
@@ -153,7 +156,23 @@ final class MinioSource {
         });
   }
 
-  private Future<?> loadPolicy(String bucket) {
+  /// `--users` consents to the users that the source has at the start, for the imported buckets.
+private Future<IamImportReport> importArchive(Buffer zip, List<String> buckets, String sourceKey) {
+ var archive = Base64.getEncoder().encodeToString(zip.getBytes());
+ var source = pass.row().source();
+ var creator = new Creator(Principal.ADMIN_USER, "import:" + source.endpoint(), null);
+ BiFunction<Boolean, SourceLimits, Future<IamImportReport>> run = (dryRun, limits) ->
+   pass.request(IamImportContract.IMPORT_IAM, new ImportIam(archive, sourceKey, dryRun, pass.writes() ? null : policies, creator, limits));
+ boolean first = pass.row().pass() == 1;
+ return run.apply(true, new SourceLimits(first || !source.users(), List.of(), List.of()))
+  .compose(report -> {
+    if (!source.users() || report.items().stream().noneMatch(item -> item.outcome() == IamItemOutcome.CREATED)) { return Future.succeededFuture(report); }
+    var users = report.items().stream().filter(item -> item.kind() == IamItemKind.USER).map(item -> AccessSyntax.toUserName(item.name())).collect(Collectors.toSet());
+    return new SourceLimitsReader(pass).read(buckets, users).compose(limits -> run.apply(!pass.writes(), limits));
+  });
+}
+
+private Future<?> loadPolicy(String bucket) {
     return pass.request(
             CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
             new GetBucketDocuments(bucket, List.of(BucketDocumentKind.POLICY)))

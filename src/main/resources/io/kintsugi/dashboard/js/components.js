@@ -258,10 +258,11 @@ export function Form({ onSubmit, submitLabel, danger, readOnly, extraActions, ch
 export function FormDialog({ title, wide, onSubmit, done, ...form }) {
   async function submit(values) {
     const shown = dialog.get();
-    await onSubmit(values);
+    const result = await onSubmit(values);
     // The action may have shown its result in another dialog.
     if (dialog.get() === shown) closeDialog();
     if (done) toast(done);
+    if (result?.obtained) toast(`Check what was obtained with it: ${result.obtained.map(({ id }) => id).join(', ')}`, 'warning');
   }
   const cancel = html`<button type="button" class="btn btn-default" onClick=${closeDialog}>Cancel</button>`;
   return html`<${Dialog} title=${title} wide=${wide}><${Form} ...${form} onSubmit=${submit} extraActions=${cancel} /><//>`;

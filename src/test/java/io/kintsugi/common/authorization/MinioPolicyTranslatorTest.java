@@ -169,7 +169,7 @@ class MinioPolicyTranslatorTest {
         .isEqualTo(
             translate(
                 allow.formatted("'s3:GetObject','s3:PutObject'")
-                    + ",{'Effect':'Deny','Action':['admin:CreateUser']}"));
+                    + ",{'Effect':'Deny','Action':['admin:DeleteUser']}"));
   }
 
   @Test
@@ -178,4 +178,10 @@ class MinioPolicyTranslatorTest {
     assertThat(allowed(translation)).isEmpty();
     assertThat(translation.notes()).isNotEmpty();
   }
+
+@Test
+void denialOfSelfServiceIsNotDroppedSilently() throws IOException {
+ assertThat(translate("{'Effect':'Deny','Action':['admin:CreateUser']}").notes()).hasSize(1);
+ assertThat(translate("{'Effect':'Deny','Action':['admin:Create*']}").notes()).hasSize(2);
+}
 }

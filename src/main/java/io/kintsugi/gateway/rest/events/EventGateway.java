@@ -108,8 +108,7 @@ public final class EventGateway {
     EventClient.Ticket admit(HttpServerRequest request, Principal caller);
   }
 
-  private EventClient.Ticket admit(HttpServerRequest request, Principal caller) {
-    SameOriginPolicy.require(request);
+  private void requireRoom(Principal caller) {
     if (stopping) {
       throw KintsugiException.unavailable("The node is stopping");
     }
@@ -125,10 +124,13 @@ public final class EventGateway {
       throw KintsugiException.unavailable(
           "A user can have at most " + MAX_CLIENTS_PER_USER + " event clients");
     }
-    var credential = authenticator.credentialOf(request);
+    }
+
+private EventClient.Ticket admit(HttpServerRequest request, Principal caller) { SameOriginPolicy.require(request); requireRoom(caller);
+var credential = authenticator.credentialOf(request);
     return new EventClient.Ticket(
         caller.user(),
-        EventClient.channelOf(request),
+        EventClient.channelOf(request), () -> requireRoom(caller),
         () ->
             credential
                 .get()

@@ -1,5 +1,8 @@
 package io.kintsugi.gateway.s3.admin;
 
+import io.kintsugi.contract.catalog.CatalogContract;
+import java.util.function.Predicate;
+import io.kintsugi.common.health.SharedCheck;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
@@ -42,6 +45,7 @@ import java.util.function.Supplier;
 /// They need the permission `admin`, which among S3 keys only the configured one has.
 public final class MinioAdminHandler {
   private static final int MAX_BODY_BYTES = 64 * 1024;
+private static final String BUCKET = "minio";
 
   /// The parameters and fields that say what a call changes. None of them holds a secret.
   private static final List<String> AUDITED =
@@ -65,6 +69,7 @@ public final class MinioAdminHandler {
   private final RuntimeEnvironment env;
   private final S3Authenticator authenticator;
   private final AuditRecorder audit;
+private final SharedCheck<Boolean> bucketExists;
   private final List<MinioAdminRoute> routes = new ArrayList<>();
   private final KeyedSerialExecutor decryptions = new KeyedSerialExecutor();
 
@@ -74,14 +79,24 @@ public final class MinioAdminHandler {
   public MinioAdminHandler(Vertx vertx, RuntimeEnvironment env, S3Authenticator authenticator) {
     this.env = env;
     this.authenticator = authenticator;
-    audit = new AuditRecorder(env, "s3");
+    bucketExists = new SharedCheck<>(env);
+audit = new AuditRecorder(env, "s3");
     hashing = vertx.createSharedWorkerExecutor("kintsugi-password", 1);
     routes.addAll(new MinioIdentityCalls(env.bus()).routes());
     routes.addAll(new MinioKeyCalls(env.bus()).routes());
     routes.addAll(new MinioStoreCalls(env).routes());
   }
 
-  public Future<Void> handle(S3Exchange exchange, S3RequestHead head) {
+  /// Returns whether a request with the path of a call is for an object in a bucket or tree named
+/// `minio`, which older stores can have. Unlike an S3 client, `mc admin` signs without a region.
+public Future<Boolean> addressesObject(S3RequestHead head, Predicate<String> isTree) {
+ if (head.headers().getOrDefault("authorization", "").contains("//s3/aws4_request") || head.hasParam("bucket")) { return Future.succeededFuture(false); }
+ if (isTree.test(BUCKET)) { return Future.succeededFuture(true); }
+ return bucketExists.run(() -> env.bus().request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(BUCKET)).map(true)
+  .recover(cause -> KintsugiException.from(cause).is(FailureCode.NOT_FOUND) ? Future.succeededFuture(false) : Future.failedFuture(cause)));
+}
+
+public Future<Void> handle(S3Exchange exchange, S3RequestHead head) {
     var path = String.valueOf(exchange.request().path());
     return Future.succeededFuture()
         .compose(_ ->

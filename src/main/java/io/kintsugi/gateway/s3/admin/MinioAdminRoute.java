@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.s3.admin;
 
+import io.kintsugi.contract.access.AccessContract.Creator;
+import io.kintsugi.contract.access.Principal;
 import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -41,7 +43,9 @@ record MinioAdminRoute(
       return requireNonNullElse(head.param(name), "");
     }
 
-    List<String> params(String name) {
+    Creator creator() { return new Creator(Principal.ADMIN_USER, rootKey, null); }
+
+List<String> params(String name) {
       return head.params().stream()
           .filter(param -> param.name().equals(name))
           .map(S3RequestHead.Param::value)

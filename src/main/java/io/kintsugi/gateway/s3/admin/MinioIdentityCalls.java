@@ -138,7 +138,7 @@ final class MinioIdentityCalls {
     }
     var key = new ChosenKey(accessKey, body.path("secretKey").asText());
     boolean disabled = isDisabled(body.path("status").asText("enabled"));
-    return bus.request(IdentityContract.PUT_KEY_USER, new PutKeyUser(key, disabled, false))
+    return bus.request(IdentityContract.PUT_KEY_USER, new PutKeyUser(key, disabled, false, call.creator()))
         .recover(cause -> {
           if (!KintsugiException.from(cause).is(FailureReason.NAME_RESERVED)) {
             return Future.failedFuture(cause);
@@ -153,7 +153,7 @@ final class MinioIdentityCalls {
                           .formatted(found.place()));
                 }
                 return bus.request(
-                    IdentityContract.PUT_KEY_USER, new PutKeyUser(key, disabled, true));
+                    IdentityContract.PUT_KEY_USER, new PutKeyUser(key, disabled, true, call.creator()));
               });
         })
         .mapEmpty();

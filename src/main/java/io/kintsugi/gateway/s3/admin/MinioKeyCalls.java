@@ -89,8 +89,8 @@ final class MinioKeyCalls {
                 ? Map.of(Principal.ALL_BUCKETS, GrantLevel.OWNER)
                 : Map.of(),
             toExpiry(body.path("expiration")),
-            toPolicy(body.path("policy")),
-            new ChosenKey(accessKey, textOf(body, "secretKey")));
+            toPolicy(body.path("policy"), user, call),
+            new ChosenKey(accessKey, textOf(body, "secretKey")), call.creator(), null);
     return bus.request(AccessContract.CREATE_CREDENTIAL, request)
         .map(issued ->
             JsonObject.of(
@@ -119,10 +119,10 @@ final class MinioKeyCalls {
                     toDescription(
                         body.path("newName").asText(old.getString("name")),
                         body.path("newDescription").asText(old.getString("description"))),
-                    body.hasNonNull("newPolicy") ? toPolicy(body.get("newPolicy")) : key.policy(),
+                    body.hasNonNull("newPolicy") ? toPolicy(body.get("newPolicy"), key.user(), call) : key.policy(),
                     body.hasNonNull("newExpiration")
                         ? toExpiry(body.get("newExpiration"))
-                        : key.expires()));
+                        : key.expires(), call.creator()));
     return replaced.compose(_ ->
         status.isEmpty()
             ? Future.succeededFuture()
@@ -141,7 +141,10 @@ final class MinioKeyCalls {
     return name.isEmpty() ? description : (name + ": " + description).strip();
   }
 
-  private static @Nullable String toPolicy(JsonNode policy) {
+  private static @Nullable String toPolicy(JsonNode policy, String user, Call call) {
+if (user.equals(Principal.ADMIN_USER) && !user.equals(call.rootKey()) && MinioPolicyTranslator.usesUserName(policy.toString())) {
+ throw KintsugiException.invalid("The root user is named admin here, which changes the meaning of aws:username. Write the policy without it.");
+}
     return MinioPolicyTranslator.isEmpty(policy)
         ? null
         : MinioDirectory.translate(policy.toString());

@@ -154,7 +154,8 @@ public final class BucketDocumentRepository {
             SELECT 'the policy of bucket ' || bucket FROM bucket_document,
                    regexp_replace(content, '\\\\(?!u00[2-7][0-9a-fA-F])', '', 'g') AS ascii_escaped,
                    replace(to_json(ascii_escaped)::text, '\\\\', '\\') AS quoted
-             WHERE kind = 'policy' AND (quoted::jsonb #>> '{}')
+             WHERE kind = 'policy'
+               AND translate(lower((quoted::jsonb #>> '{}') COLLATE "C"), '+~', '--')
                    LIKE ANY (ARRAY['%"' || $1 || '"%', '%user/' || $1 || '"%', '%:' || $1 || ':root"%'])
             UNION ALL SELECT 'the ACL of bucket ' || bucket FROM bucket_document
              WHERE kind = 'acl' AND split_part(content, ';', 1) <> $1

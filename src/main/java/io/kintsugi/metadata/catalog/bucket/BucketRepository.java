@@ -343,9 +343,7 @@ public final class BucketRepository {
 
   private static Row requireInserted(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
-      throw KintsugiException.conflict("Bucket " + name + " already exists", FailureReason.BUCKET);
-    }
-    return rows.iterator().next();
+      throw KintsugiException.conflict("Bucket " + name + " already exists", FailureReason.BUCKET); } BucketValidator.requireNotReserved(name); return rows.iterator().next();
   }
 
   private static Row requireRow(RowSet<Row> rows, String name) {

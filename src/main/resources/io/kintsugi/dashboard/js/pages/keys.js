@@ -141,7 +141,8 @@ const Subject = ({ credential }) => html`
   <code>${idOf(credential)}</code>${' '}
   ${credential.disabled && html`<${Status} value="disabled" tone="warning" />`}
   ${credential.id && isCurrentToken(credential) && html`<${Status} tone="info">This session<//>`}
-  <${Detail}>${credential.declared ? 'Declared in the configuration; change or remove it there' : credential.description}<//>`;
+  <${Detail}>${credential.declared ? 'Declared in the configuration; change or remove it there' : credential.description}<//>
+  ${credential.created_by && html`<${Detail}>Created with ${credential.created_by}<//>`}`;
 
 function Access({ credential: { permissions = [], grants, policy, user } }) {
   const own = permissions.length + Object.keys(grants).length > 0;
@@ -209,7 +210,7 @@ function CreateOwnKeyDialog() {
 const OwnKeyActions = ({ credential: { access_key: id } }) => html`
   <${ConfirmButton} label="Revoke" title="Revoke ${id}?" action=${() => request('DELETE', url`/api/v1/session/keys/${id}`)} done="Revoked ${id}">
     Clients that use this key stop working within two seconds. This cannot be undone.
-    ${id.toLowerCase() === session.get().user && html`<${LockoutWarning}>If you sign in with its secret, set a password first.<//>`}
+    ${id.toLowerCase() === session.get().user && html`<${LockoutWarning}>Only an administrator can revoke the key with which you sign in.<//>`}
   <//>`;
 
 export function OwnKeysPage() {

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.resource.access;
 
+import io.kintsugi.contract.access.AccessContract.ListObtained;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
@@ -171,7 +172,7 @@ public final class AccessResource {
                 && change.equals(new ChangeUser(name, null, NameChanges.NONE, NameChanges.NONE))
             ? Future.succeededFuture(JsonObject.of("name", name))
             : env.bus().request(IdentityContract.CHANGE_USER, change).map(this::user);
-    return changed.compose(user -> applyQuota(user, quota)).map(RestResponse::data);
+    return changed.compose(user -> applyQuota(user, quota)).compose(user -> Boolean.TRUE.equals(change.disabled()) ? withObtained(user, ListObtained.ofUser(name)) : Future.succeededFuture(RestResponse.data(user)));
   }
 
   private static boolean isExternal(String name) {
@@ -218,8 +219,10 @@ public final class AccessResource {
     return env.bus()
         .request(
             IdentityContract.SET_KEY_DISABLED,
-            new SetKeyDisabled(request.pathParam("id"), disabled))
-        .map(changed -> RestResponse.data(credential(changed)));
+            new SetKeyDisabled(request.pathParam("id"), disabled)).compose(changed -> withObtained(credential(changed), new ListObtained(changed.id())));
+}
+
+private Future<RestResponse> withObtained(JsonObject data, ListObtained source) { return LineageFields.withObtained(env.bus(), data, source);
   }
 
   /// Reads the fields `add_NAME` and `remove_NAME`.
@@ -235,8 +238,7 @@ public final class AccessResource {
     var lifted = new SetUserQuota(name, QuotaChange.NO_LIMIT, null);
     return env.bus()
         .request(AccessContract.REMOVE_USER, new RemoveUser(name))
-        .compose(user -> applyQuota(user(user), Optional.of(lifted)))
-        .map(RestResponse::data);
+        .compose(user -> applyQuota(user(user), Optional.of(lifted))).compose(user -> withObtained(user, ListObtained.ofUser(name)));
   }
 
   private Future<RestResponse> list(ListCredentials filter) {
@@ -264,7 +266,7 @@ public final class AccessResource {
                 body.text("policy"),
                 body.has("access_key") || body.has("secret_key")
                     ? new ChosenKey(body.text("access_key"), body.text("secret_key"))
-                    : null));
+                    : null, LineageFields.creatorOf(request), null));
     return create(create);
   }
 
@@ -307,16 +309,7 @@ public final class AccessResource {
                 null,
                 Map.of(),
                 readExpiry(CredentialKind.S3_KEY, body),
-                body.text("policy"),
-                null));
-    return listOwnKeys(request)
-        .compose(keys -> {
-          if (keys.size() >= MAX_OWN_KEYS) {
-            throw KintsugiException.conflict(
-                "You have " + keys.size() + " keys. Revoke one before you create another.");
-          }
-          return create(create);
-        });
+                body.text("policy"), null, LineageFields.creatorOf(request), MAX_OWN_KEYS)); return create(create);
   }
 
   private Future<RestResponse> removeOwnKey(RestRequest request) {
@@ -326,8 +319,7 @@ public final class AccessResource {
           if (keys.stream().noneMatch(key -> key.id().equals(id))) {
             throw KintsugiException.notFound("You have no key with this access key");
           }
-          return remove(CredentialKind.S3_KEY, request);
-        });
+          return env.bus().request(AccessContract.REMOVE_CREDENTIAL, new RemoveCredential(CredentialKind.S3_KEY, id, true)); }).map(removed -> RestResponse.data(credential(removed)));
   }
 
   private Future<RestResponse> setGrants(CredentialKind kind, RestRequest request) {
@@ -342,7 +334,7 @@ public final class AccessResource {
     return env.bus()
         .request(AccessContract.REMOVE_CREDENTIAL, new RemoveCredential(kind, id))
         .compose(
-            removed -> Future.succeededFuture(RestResponse.data(credential(removed))),
+            removed -> withObtained(credential(removed), new ListObtained(id)),
             cause ->
                 kind == CredentialKind.S3_KEY
                         && AccessSyntax.isTemporaryAccessKey(id)
@@ -435,7 +427,8 @@ public final class AccessResource {
       json.put("disabled", credential.disabled())
           .put("declared", declaredKeys.contains(credential.id()));
     }
-    if (credential.policy() != null) {
+    if (credential.createdBy() != null) { json.put("created_by", credential.createdBy()); }
+if (credential.policy() != null) {
       json.put("policy", credential.policy());
     }
     var grants = new JsonObject();

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.resource.access;
 
+import io.kintsugi.contract.access.AccessContract.ListObtained;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.access.AccessSyntax;
@@ -189,20 +190,18 @@ public final class LoginResource {
     return env.bus()
         .request(
             LoginContract.GET_PASSWORD_STATUS, new GetPasswordStatus(request.pathParam("name")))
-        .map(LoginResource::toResponse);
+        .map(status -> RestResponse.data(toJson(status)));
   }
 
   private Future<RestResponse> setPassword(RestRequest request, @Nullable String password) {
     return env.bus()
-        .request(LoginContract.SET_PASSWORD, new SetPassword(request.pathParam("name"), password))
-        .map(LoginResource::toResponse);
+        .request(LoginContract.SET_PASSWORD, new SetPassword(request.pathParam("name"), password, LineageFields.creatorOf(request))).compose(status -> LineageFields.withObtained(env.bus(), toJson(status), new ListObtained(Principal.PASSWORD_ID_PREFIX + status.user())));
   }
 
-  private static RestResponse toResponse(PasswordStatus status) {
-    return RestResponse.data(
+  private static JsonObject toJson(PasswordStatus status) { return
         new JsonObject()
             .put("user", status.user())
             .put("has_password", status.changed() != null)
-            .put("changed_at", ResponseEnvelope.timeOrNull(status.changed())));
+            .put("changed_at", ResponseEnvelope.timeOrNull(status.changed()));
   }
 }

@@ -80,7 +80,7 @@ public final class KeysCommand extends CollectionCommand {
 
   @Command(description = "Revokes an S3 key or a temporary key.")
   int remove(@Parameters(paramLabel = "ACCESS_KEY") String id) {
-    return printMessage(api().delete(path(id)), "Removed key " + id);
+    return printMessage(CredentialCommandSupport.reportObtained(api().delete(path(id)), err()), "Removed key " + id);
   }
 
   @Command(
@@ -102,7 +102,7 @@ public final class KeysCommand extends CollectionCommand {
   }
 
   private int change(String name, ObjectNode body) {
-    var data = api().patch(path(name), body);
+    var data = CredentialCommandSupport.reportObtained(api().patch(path(name), body), err());
     return printTable(data, table(List.of(data)));
   }
 
@@ -112,6 +112,6 @@ public final class KeysCommand extends CollectionCommand {
         .column("USER", "user")
         .column("GRANTS", CredentialCommandSupport::formatGrants)
         .column("EXPIRES", CredentialCommandSupport::formatExpiry)
-        .column("DESCRIPTION", "description");
+        .column("CREATED BY", row -> row.path("created_by").asText("-")).column("DESCRIPTION", "description");
   }
 }

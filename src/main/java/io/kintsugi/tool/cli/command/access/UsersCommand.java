@@ -46,7 +46,7 @@ public final class UsersCommand extends CollectionCommand {
 
   @Command(description = "Removes a user and revokes the user's tokens and S3 keys.")
   int remove(@Parameters(paramLabel = "NAME") String name) {
-    return printMessage(api().delete(path(name)), "Removed user " + name);
+    return printMessage(CredentialCommandSupport.reportObtained(api().delete(path(name)), err()), "Removed user " + name);
   }
 
   @Command(description = "Replaces a user's own permissions, or changes the user's quota.")
@@ -80,7 +80,7 @@ public final class UsersCommand extends CollectionCommand {
   }
 
   private int change(String name, ObjectNode body) {
-    var data = api().patch(path(name), body);
+    var data = CredentialCommandSupport.reportObtained(api().patch(path(name), body), err());
     return printUsers(data, List.of(data));
   }
 
