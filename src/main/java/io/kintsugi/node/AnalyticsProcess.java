@@ -50,6 +50,7 @@ public final class AnalyticsProcess {
   /// Starts the process's verticles and returns the URL of its API. They stop with the JVM.
   public static String start(AnalyticsOptions.Resolved config) {
     LoggingConfigurator.apply(config.node(), "text", Map.of());
+    DataDirectoryPreparer.requireSupportedPath(config.dataDir());
     // The first lock creates the directory for its owner only, and refuses another format.
     DataDirectoryLock.acquire(config.dataDir()).close();
     DataDirectoryPreparer.prepare(config.dataDir());

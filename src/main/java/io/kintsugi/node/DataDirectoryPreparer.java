@@ -2,6 +2,7 @@ package io.kintsugi.node;
 
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
+import io.kintsugi.common.filesystem.RealPaths;
 import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.common.sql.DataDirectoryLock;
 import java.io.IOException;
@@ -36,7 +37,18 @@ final class DataDirectoryPreparer {
 
   private DataDirectoryPreparer() {}
 
+  /// Refuses a new directory whose path DuckDB would misread. An existing store still starts,
+  /// because it serves objects without analytics.
+  static void requireSupportedPath(Path data) {
+    var path = RealPaths.resolve(data).toString();
+    if ((path.contains("?") || path.contains("\\")) && !DataDirectoryLock.hasBeenUsed(data)) {
+      throw new StartupException(
+          "Cannot use data directory " + path + ". Choose a path without '?' and backslashes.");
+    }
+  }
+
   static void prepare(Path data) {
+    requireSupportedPath(data);
     try {
       if (!Files.isDirectory(data)) {
         Files.createDirectories(data);

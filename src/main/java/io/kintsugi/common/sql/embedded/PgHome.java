@@ -33,7 +33,7 @@ record PgHome(Path root) {
 
   static PgHome open(Path dataDir) throws IOException {
     var data = dataDir.toRealPath();
-    // The path is one line of postmaster.pid, and passes through a shell.
+    // The path is one line of postmaster.pid. DuckDB cannot handle a backslash.
     if (data.toString().matches("(?s).*[\\\\\\n\\r].*")
         || data.toString().getBytes(StandardCharsets.UTF_8).length > MAX_PATH_BYTES) {
       throw new DatabaseSetupException(
