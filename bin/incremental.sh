@@ -1,4 +1,3 @@
-# shellcheck shell=bash
 # The incremental build of `bin/verify --only`. Meant to be sourced, in the project's directory.
 #
 # It compiles the changed files, and then the users of each class that lost a member or changed a

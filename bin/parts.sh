@@ -1,3 +1,4 @@
+# shellcheck disable=SC2034 # It shares variables with the scripts that source it.
 # The options of bin/torture and bin/verify that divide a long run and continue it. Meant to be sourced.
 
 part=1 parts=1 resume=false

@@ -2,7 +2,10 @@
 import pathlib, sys, unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[2] / "main/resources/io/kintsugi/tool/provision/machine/etc/kintsugi/lib"))
-from decisions import *
+from decisions import (
+    BEHIND, COPYING, EtcdLinkWatcher, FULL, GIB, LOW, OK, PRIMARY, ProgressTracker, ReplayWatcher, STREAMING,
+    find_other_rebuild, find_primary_obstacle, judge_cluster, machines_without_room, may_hold_more,
+    roomier_standbys, space_level)
 from services import Cluster, Process
 
 

@@ -1,3 +1,4 @@
+# shellcheck disable=SC2154 # It shares variables with the scripts that source it.
 # Sourced by the tests in this directory, which test the files of bin/release and must run as root.
 # SUITE and MIRROR choose the Debian system. It is kept in target/release-test for later runs.
 set -euo pipefail

@@ -1,3 +1,4 @@
+# shellcheck disable=SC2034,SC2154 # It shares variables with the scripts that source it.
 # Sourced after common.sh. Runs Kubernetes on this host, with each machine in namespaces of its own.
 # The machine "control" has the control plane, DNS and kube-proxy, and routes between the others.
 # Node N has the address 10.0.N.2, a kubelet, containerd and the pods in 10.1.N.0/24.

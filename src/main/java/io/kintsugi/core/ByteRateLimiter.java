@@ -1,5 +1,6 @@
 package io.kintsugi.core;
 
+import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -26,6 +27,7 @@ public final class ByteRateLimiter {
 
   private record Waiter(long bytes, BooleanSupplier cancelled, Promise<Void> granted) {}
 
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final RuntimeEnvironment env;
   private final LongSupplier bytesPerSecond;
   private final ArrayDeque<Waiter> waiters = new ArrayDeque<>();
@@ -47,6 +49,7 @@ public final class ByteRateLimiter {
   /// Like [#acquire(long)], but completes without using the rate if the request has been cancelled
   /// when its turn comes.
   public Future<Void> acquire(long bytes, BooleanSupplier cancelled) {
+    assert confinement.holds();
     Promise<Void> granted = Promise.promise();
     waiters.add(new Waiter(bytes, cancelled, granted));
     // With other waiters, a timer is already running.
@@ -72,6 +75,7 @@ public final class ByteRateLimiter {
   }
 
   private void grant(long rate) {
+    assert confinement.holds();
     var granted = new ArrayList<Promise<Void>>();
     while (!waiters.isEmpty()) {
       var next = waiters.element();

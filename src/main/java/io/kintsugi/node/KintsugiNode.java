@@ -88,6 +88,7 @@ public final class KintsugiNode {
     var storeGuard = new StoreGuard(config);
     membership.checkDatabase(storeGuard);
     vertx = membership.startVertx(ProcessMeters.vertxBuilder().withTracer(tracer), vertxOptions());
+    ProcessMeters.countUnhandledExceptions(vertx);
     var process = new ProcessIdentity(config.node(), UUID.randomUUID().toString());
     // In a cluster, another node may run the journal.
     boolean journaled = config.cluster() != null || verticles.names().contains("journal");

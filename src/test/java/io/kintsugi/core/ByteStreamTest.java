@@ -1,5 +1,6 @@
 package io.kintsugi.core;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static io.kintsugi.core.StreamTestVerticle.awaitFailure;
 import static io.kintsugi.core.StreamTestVerticle.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /// Tests the lifecycle of both ends of a byte stream (F2).
+@ExpectedErrors("a bug")
 class ByteStreamTest {
   private static final int WINDOW = 1_000;
 

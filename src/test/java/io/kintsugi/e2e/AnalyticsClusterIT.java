@@ -1,5 +1,7 @@
 package io.kintsugi.e2e;
 
+import java.nio.file.Files;
+import io.kintsugi.testing.UnexpectedErrorCheck;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -58,13 +60,14 @@ class AnalyticsClusterIT {
     var command = new ArrayList<String>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(RunningNode.JVM_OPTIONS);
-    command.addAll(List.of("-Xmx256m", "--enable-native-access=ALL-UNNAMED"));
+    command.addAll(List.of("-Xmx256m", RunningNode.ASSERTIONS, "--enable-native-access=ALL-UNNAMED"));
     command.addAll(NodeClassPath.jvmArgs());
     command.addAll(List.of("io.kintsugi.Main", id == 0 ? "control" : "worker"));
     var builder =
         new ProcessBuilder(command).directory(directory.toFile()).redirectErrorStream(true);
-    builder.redirectOutput(
-        ProcessBuilder.Redirect.appendTo(Path.of("target", "analytics-" + id + ".log").toFile()));
+    var log = Files.createTempFile(Path.of("target"), "analytics-" + id + "-", ".log");
+    UnexpectedErrorCheck.watch(log);
+    builder.redirectOutput(log.toFile());
     builder.environment().clear();
     builder
         .environment()

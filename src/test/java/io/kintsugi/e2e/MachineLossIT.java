@@ -1,5 +1,7 @@
 package io.kintsugi.e2e;
 
+import io.kintsugi.testing.UnexpectedErrorCheck;
+import java.nio.charset.StandardCharsets;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
@@ -63,6 +65,15 @@ class MachineLossIT {
     assertThat(process.exitValue())
         .as("exit code; see this test's output and the machines' logs in %s", LOGS)
         .isZero();
+    try (var logs = Files.newDirectoryStream(LOGS)) {
+      for (var log : logs) {
+        // Without the journal's prefix, stack traces are indented as in any other log.
+        Files.readAllLines(log, StandardCharsets.ISO_8859_1).stream()
+            .filter(line -> line.contains(" kintsugi["))
+            .map(line -> line.replaceFirst(".*?]: ", ""))
+            .forEach(new UnexpectedErrorCheck.LineScanner());
+      }
+    }
   }
 
   private static List<String> selectedScenarios() {

@@ -1,5 +1,6 @@
 package io.kintsugi.e2e;
 
+import io.kintsugi.testing.UnexpectedErrorCheck;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -113,7 +114,7 @@ final class ReleaseInstallation {
         "HOME",
         directory.toString(),
         "JDK_JAVA_OPTIONS",
-        RunningNode.PRODUCTION ? "" : RunningNode.FAST_LAUNCHER_OPTIONS,
+        RunningNode.PRODUCTION ? RunningNode.ASSERTIONS : RunningNode.FAST_LAUNCHER_OPTIONS,
         "KINTSUGI_HEAP",
         "512m",
         "KINTSUGI_NO_BUILD",
@@ -144,6 +145,7 @@ final class ReleaseInstallation {
   Server start(Map<String, String> variables, String... args) throws IOException {
     var output = Files.createTempFile(directory, "output", ".txt");
     var log = Files.createTempFile(directory, "log", ".txt");
+    UnexpectedErrorCheck.watch(log);
     var builder =
         new ProcessBuilder(command(launcher.toString(), args))
             .directory(directory.toFile())

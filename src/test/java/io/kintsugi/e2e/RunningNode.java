@@ -1,8 +1,8 @@
 package io.kintsugi.e2e;
 
+import io.kintsugi.testing.UnexpectedErrorCheck;
 import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.tool.recover.RecoverCommand;
 import io.vertx.core.json.JsonObject;
 import java.io.BufferedReader;
@@ -52,10 +52,13 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
 
   static final List<String> JVM_OPTIONS = PRODUCTION ? PRODUCTION_OPTIONS : FAST_START_OPTIONS;
 
+  /// With assertions, the buffer pools also overwrite each block that is released.
+  static final String ASSERTIONS = "-ea:io.kintsugi...";
+
   /// The nearest equivalent for nodes that `bin/kintsugi` starts. Without C2 the vector kernels
   /// never become fast, so a tiny vector size keeps the node from trying each of them.
   static final String FAST_LAUNCHER_OPTIONS =
-      "-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5 -XX:MaxVectorSize=8";
+      ASSERTIONS + " -XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5 -XX:MaxVectorSize=8";
 
   /// Keeps stopped nodes until the next start, because a failing test closes its nodes before their
   /// logs are printed.
@@ -242,6 +245,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     try (var in = process.inputReader(StandardCharsets.UTF_8)) {
       in.lines().forEach(lines::add);
     }
+    lines.forEach(new UnexpectedErrorCheck.LineScanner());
     if (!process.waitFor(START_SECONDS, TimeUnit.SECONDS)) {
       process.destroyForcibly();
       throw new AssertionError("Expected startup to fail, but the node is running: " + lines);
@@ -253,7 +257,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     var command = new ArrayList<String>();
     if (flags.contains(LAUNCHER)) {
       command.addAll(List.of("env", "KINTSUGI_NO_BUILD=1"));
-      command.add("JDK_JAVA_OPTIONS=" + String.join(" ", options));
+      command.add("JDK_JAVA_OPTIONS=" + ASSERTIONS + " " + String.join(" ", options));
       command.addAll(flags);
       return command;
     }
@@ -263,7 +267,7 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     command.addAll(List.of(options));
     command.addAll(
         List.of(
-            "-ea:" + BlockBufferPool.class.getName(),
+            ASSERTIONS,
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow"));
     if (!command.contains("-cp")) {
@@ -308,10 +312,12 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
   }
 
   private void readOutput(Process child, CompletableFuture<String[]> readyFuture) {
+    var errors = new UnexpectedErrorCheck.LineScanner();
     try (var in =
         new BufferedReader(new InputStreamReader(child.getInputStream(), StandardCharsets.UTF_8))) {
       for (var line = in.readLine(); line != null; line = in.readLine()) {
         log.add(line);
+        errors.accept(line);
         var match = READY.matcher(line);
         if (match.find()) {
           readyFuture.complete(

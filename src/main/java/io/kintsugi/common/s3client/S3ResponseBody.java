@@ -38,6 +38,7 @@ public final class S3ResponseBody {
   /// This and the following fields are accessed only on the context.
   private boolean fullyReceived;
 
+  private boolean discarding;
   private int remainingBytes;
   private Buffer pieces = Buffer.buffer();
 
@@ -63,6 +64,9 @@ public final class S3ResponseBody {
   }
 
   private void receive(Buffer bytes) {
+    if (discarding) {
+      return;
+    }
     progress.count(bytes.length());
     if (bytes.length() > remainingBytes) {
       pieces.appendBuffer(bytes, 0, remainingBytes);
@@ -92,7 +96,7 @@ public final class S3ResponseBody {
   }
 
   private void reset() {
-    response.handler(_ -> {});
+    discarding = true;
     response.request().reset();
   }
 

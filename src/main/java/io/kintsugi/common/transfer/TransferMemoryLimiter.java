@@ -1,5 +1,6 @@
 package io.kintsugi.common.transfer;
 
+import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -55,6 +56,7 @@ public final class TransferMemoryLimiter {
     CLIENT_WRITE
   }
 
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final RuntimeEnvironment env;
   private final long budgetBytes;
   private final long briefReserveBytes;
@@ -114,6 +116,7 @@ public final class TransferMemoryLimiter {
 
   /// Returns a permit if one is available without waiting or overtaking, and otherwise null.
   public @Nullable Permit tryAcquire(Use use, long costBytes) {
+    assert confinement.holds();
     boolean behindWrites =
         switch (use) {
           case BRIEF, READ_AHEAD -> false;
@@ -260,6 +263,7 @@ public final class TransferMemoryLimiter {
   }
 
   private void admitWaiting() {
+    assert confinement.holds();
     // A transfer that is admitted may acquire or release at once.
     if (admitting) {
       return;
@@ -334,6 +338,7 @@ public final class TransferMemoryLimiter {
     }
 
     private void setHeldBytes(long bytes) {
+    assert confinement.holds();
       usedBytes.merge(use, bytes - heldBytes, Long::sum);
       heldBytes = bytes;
     }
@@ -342,12 +347,14 @@ public final class TransferMemoryLimiter {
     ///
     /// @param dropData frees the memory; it must not call the limiter
     public void markIdle(Runnable dropData) {
+    assert confinement.holds();
       onRevoked = dropData;
       idleSinceNanos = env.nanos();
       idle.addLast(this);
     }
 
     public void markBusy() {
+    assert confinement.holds();
       idle.remove(this);
     }
 

@@ -1,5 +1,7 @@
 package io.kintsugi.core.diagnostics;
 
+import org.slf4j.LoggerFactory;
+import io.micrometer.core.instrument.Counter;
 import io.kintsugi.core.erasure.KernelSelector;
 import io.kintsugi.core.format.Gmac;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -95,6 +97,20 @@ public final class ProcessMeters {
     return ((VertxInternal) vertx).metrics() instanceof MicrometerMetrics metrics
         ? metrics.registry()
         : new CompositeMeterRegistry();
+  }
+
+  /// Logs and counts the exceptions that escape from a handler.
+  public static void countUnhandledExceptions(Vertx vertx) {
+    var counter =
+        Counter.builder("kintsugi.unhandled.exceptions")
+            .description("Exceptions that no code handled; each is a bug")
+            .register(registry(vertx));
+    // LibraryLogFilter limits the rate of this logger.
+    var log = LoggerFactory.getLogger(Vertx.class);
+    vertx.exceptionHandler(cause -> {
+      log.error("Unhandled exception", cause);
+      counter.increment();
+    });
   }
 
   /// Renders the Prometheus text format on a worker thread, because the JVM's meters read files.

@@ -170,6 +170,7 @@ public final class NodeMembership {
   public static Vertx joinWithoutDatabase(ClusterConfig cluster, String node, String clusterId) {
     var certificates = ClusterCertificates.load(cluster.certificatesDir());
     var vertx = join(ProcessMeters.vertxBuilder(), new VertxOptions(), cluster, certificates, node);
+    ProcessMeters.countUnhandledExceptions(vertx);
     var router = ClusterRouter.of(vertx);
     router.start(node, cluster.peerTimeout()).await();
     var members = router.surveyMembers().await();

@@ -140,6 +140,11 @@ final class OfflineCache {
         .run()
         .onComplete(_ -> lockedVersions.remove(version))
         .onComplete(result -> reportDiskState(result.cause()))
+        .recover(cause ->
+            Future.failedFuture(
+                cause instanceof IOException
+                    ? KintsugiException.unavailable("Cannot write the cache entry: " + cause)
+                    : cause))
         .compose(_ -> add(version, CacheFile.fileBytes(request.sizeBytes())))
         .map(_ -> new EmptyResponse());
   }

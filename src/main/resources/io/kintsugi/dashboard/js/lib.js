@@ -6,7 +6,7 @@ export const html = htm.bind((type, props, ...children) => preact.h(type, props,
 
 // Control characters are invisible, and those that change the direction of text can disguise a
 // name or scramble the sentence around it. Tabs and line feeds are left to act as white space.
-const CONTROLS = /[\0-\x08\x0b-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g;
+const CONTROLS = /[\0-\x08\x0b-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g; // eslint-disable-line no-control-regex
 
 function revealControls(child) {
   if (Array.isArray(child)) return child.map(revealControls);

@@ -1,5 +1,6 @@
 package io.kintsugi.common.health;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /// Tests when `/readyz` fails, and with which reason (D5).
+@ExpectedErrors("connection refused")
 class ReadinessCheckTest {
   private final Vertx vertx = Vertx.vertx();
   private final SimulatedTime env =

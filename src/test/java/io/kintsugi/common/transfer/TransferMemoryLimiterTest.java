@@ -117,7 +117,9 @@ class TransferMemoryLimiterTest {
     var vertx = Vertx.vertx();
     try {
       var context = (ContextInternal) vertx.getOrCreateContext();
-      var held = acquire(Use.BRIEF, 60).result();
+      Promise<Permit> granted = Promise.promise();
+      context.runOnContext(_ -> acquire(Use.BRIEF, 60).onComplete(granted));
+      var held = granted.future().await();
       Promise<String> trace = Promise.promise();
       context
           .duplicate()

@@ -1,5 +1,6 @@
 package io.kintsugi.core.bus;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /// Tests requests, failures and streamed bodies within one JVM (F1, F2).
 @ExtendWith(VertxExtension.class)
+@ExpectedErrors("a bug")
 class MessageBusTest {
   record CountRequest(String text, StreamOffer body) {}
 

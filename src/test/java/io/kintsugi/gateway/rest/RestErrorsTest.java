@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /// Tests the codes and messages of REST errors (F4).
+@ExpectedErrors("injected failure")
 class RestErrorsTest extends RestFixture {
   static Stream<Arguments> busFailures() {
     return Stream.of(

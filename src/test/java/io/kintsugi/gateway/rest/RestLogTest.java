@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -19,6 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the logging of failed REST requests (F10).
+@ExpectedErrors("injected failure")
 class RestLogTest extends RestFixture {
   @ParameterizedTest
   @CsvSource({"UNAVAILABLE,503", "STORAGE_ERROR,507", "INTERNAL_ERROR,500"})

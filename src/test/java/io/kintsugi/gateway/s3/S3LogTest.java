@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.s3;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -20,6 +21,7 @@ import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Tests the logs and metrics of the S3 gateway (F10).
+@ExpectedErrors("injected fault")
 class S3LogTest {
   private static final String BUCKET = "logged";
   private static S3GatewayFixture gateway;

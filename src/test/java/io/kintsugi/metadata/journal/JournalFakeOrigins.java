@@ -78,6 +78,9 @@ final class JournalFakeOrigins {
 
   volatile Predicate<String> listingHangs = _ -> false;
 
+  /// The error of the listings in [#failingSearches]. The default is retried for some seconds.
+  volatile FailureCode searchFailure = FailureCode.UNAVAILABLE;
+
   /// How many more listings of its shards fail on each origin.
   final Map<String, Integer> failingSearches = new ConcurrentHashMap<>();
 
@@ -197,7 +200,7 @@ final class JournalFakeOrigins {
         OriginContract.LIST_PARTITIONS.at(id),
         _ -> {
           if (failingSearches.merge(id, -1, Integer::sum) >= 0) {
-            throw KintsugiException.of(FailureCode.UNAVAILABLE, "busy");
+            throw KintsugiException.of(searchFailure, "busy");
           }
           searched.add(id);
           return respond(id, new Partitions(List.of()));

@@ -530,13 +530,13 @@ class JournalVerticleTest {
     startPool(4);
     syncWitnessed();
     disks.down.addAll(disks.withJournal());
-    // The first listing behind the fence is the rebuild's, and the next is the comparison's.
+    // The first three listings behind the fence are the rebuild's, and the next is the comparison's.
     var listings = new AtomicInteger();
     disks.listingHangs =
         id ->
             id.equals("disk-8")
                 && catalog.fenceStates.getLast() == FenceCode.REBUILDING
-                && listings.incrementAndGet() > 1;
+                && listings.incrementAndGet() > 3;
     assertThat(rebuild(new StartRebuild(false, false, true)).error()).isNotNull();
 
     var refusal = catchThrowable(() -> rebuild(new StartRebuild(false, true, true)));
@@ -680,6 +680,7 @@ class JournalVerticleTest {
     loseCatalog();
     start();
     disks.failingSearches.putAll(Map.of("disk-1", 100, "disk-2", 100));
+    disks.searchFailure = FailureCode.STORAGE_ERROR;
 
     assertThat(rebuild(new StartRebuild(false, false, false)).error())
         .contains("disk-1", "disk-2", "--accept-gap");

@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.journal.write;
 
+import static io.kintsugi.core.diagnostics.InvariantCheck.holds;
+import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
@@ -53,6 +55,7 @@ public final class JournalReplicator {
   /// The least time between appends that nobody waits for, if a replica bills its requests.
   private static final Duration BILLED_APPEND_INTERVAL = Duration.ofSeconds(10);
 
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final long instanceId;
@@ -114,6 +117,7 @@ public final class JournalReplicator {
 
   /// Stops after the current round.
   public void pause() {
+    assert confinement.holds();
     open = false;
     abortRecopy(stopped());
   }
@@ -201,6 +205,7 @@ public final class JournalReplicator {
     if (afterSeq >= upToSeq) {
       return Future.succeededFuture();
     }
+    assert holds(!isRecopying(), "one range is copied again at a time");
     LOG.info("Re-replicating journal fromSeq={} toSeq={}", afterSeq + 1, upToSeq);
     recopy = Promise.promise();
     recopySkippedOrigins = completeOrigins;
@@ -268,9 +273,11 @@ public final class JournalReplicator {
   }
 
   void startRoundIfIdle() {
+    assert confinement.holds();
     if (busy || !open || (nextRoundWaiters.isEmpty() && !isRecopying())) {
       return;
     }
+    assert holds(currentRoundWaiters.isEmpty(), "one round runs at a time");
     busy = true;
     int active = keys.generations().active();
     if (active != generation) {
@@ -352,6 +359,7 @@ public final class JournalReplicator {
           }
           return writeChanges(changes.changes(), Set.of())
               .map(last -> {
+                assert holds(last >= durableSeq, "durableSeq never falls between starts");
                 durableSeq = last;
                 IdlePacer.reportActivity(env);
                 return changes.more();
@@ -478,11 +486,16 @@ public final class JournalReplicator {
 
   /// Appends a record to the target number of origins, replacing any that fail.
   private Future<?> replicate(ReplicatedWrite write) {
+    assert confinement.holds();
     var currentOrigins = appenders.stream().map(JournalAppender::originId).toList();
     int missing = targetCopies - appenders.size();
     JournalPlacementPolicy.choose(
             write.origins(), currentOrigins, write.failed(), penalizedUntil.keySet(), missing)
         .forEach(origin -> appenders.add(new JournalAppender(env, origin, () -> newFile(false))));
+    assert holds(busy, "records are written only during a round");
+    assert holds(
+        appenders.stream().map(JournalAppender::originId).distinct().count() == appenders.size(),
+        "an origin counts as one replica");
     appenders.stream()
         .filter(appender -> write.skipped().contains(appender.originId()))
         .forEach(write.succeeded()::add);

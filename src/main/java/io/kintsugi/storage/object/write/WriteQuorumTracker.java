@@ -1,5 +1,6 @@
 package io.kintsugi.storage.object.write;
 
+import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -30,6 +31,7 @@ import org.slf4j.LoggerFactory;
 final class WriteQuorumTracker {
   private static final Logger LOG = LoggerFactory.getLogger(WriteQuorumTracker.class);
 
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final RuntimeEnvironment env;
   private final DataPathConfig config;
   private final PartialManifest draft;
@@ -103,6 +105,7 @@ final class WriteQuorumTracker {
   }
 
   void add(ShardWrite shard) {
+    assert confinement.holds();
     shards.add(shard);
   }
 
@@ -137,12 +140,14 @@ final class WriteQuorumTracker {
   }
 
   void abort(KintsugiException reason) {
+    assert confinement.holds();
     outcome.tryFail(reason);
     shards.forEach(shard -> shard.drop(reason));
   }
 
   /// Must be called whenever a shard becomes durable or fails.
   void evaluate() {
+    assert confinement.holds();
     if (outcome.future().isComplete()) {
       return;
     }
@@ -210,6 +215,7 @@ final class WriteQuorumTracker {
   }
 
   private void checkLaggingShards() {
+    assert confinement.holds();
     long nowNanos = env.nanos();
     for (var shard : shards) {
       if (isLagging(shard, nowNanos) && !suspects.contains(shard)) {
@@ -316,6 +322,7 @@ final class WriteQuorumTracker {
   }
 
   private void complete() {
+    assert confinement.holds();
     var timeout =
         KintsugiException.of(
             FailureCode.TIMEOUT, "The shard was not durable within the straggler timeout");

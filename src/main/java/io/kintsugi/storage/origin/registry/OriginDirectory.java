@@ -1,5 +1,8 @@
 package io.kintsugi.storage.origin.registry;
 
+import java.util.Collections;
+import static io.kintsugi.core.diagnostics.InvariantCheck.holds;
+import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.ClaimOrigins;
@@ -77,6 +80,7 @@ public final class OriginDirectory {
 
   private static final Duration IDLE_HEARTBEAT_INTERVAL = Duration.ofMinutes(10);
 
+  private final ThreadConfinement confinement = new ThreadConfinement();
   private final RuntimeEnvironment env;
   private final Vertx vertx;
   private final Context context;
@@ -524,6 +528,7 @@ public final class OriginDirectory {
   }
 
   private void useConfiguredIds(ValidatedFile file) {
+    assert confinement.holds();
     configuredIds.clear();
     configuredIds.putAll(file.disks().configuredIds());
     registry.useFoundPaths(file.disks().foundPaths());
@@ -667,6 +672,7 @@ public final class OriginDirectory {
   /// Completes after a heartbeat that started after this call. One runs at a time, and callers that
   /// arrive meanwhile share the next.
   private Future<Void> heartbeat() {
+    assert confinement.holds();
     if (stopped) {
       return Future.succeededFuture();
     }
@@ -687,6 +693,7 @@ public final class OriginDirectory {
   }
 
   private Future<Void> sendHeartbeat() {
+    assert holds(runningHeartbeat.isComplete(), "one heartbeat runs at a time");
     long sentAtNanos = env.nanos();
     Promise<Void> done = Promise.promise();
     runningHeartbeat = done.future();
@@ -730,6 +737,7 @@ public final class OriginDirectory {
   }
 
   private void apply(OriginOwners directory, long readAtNanos) {
+    assert confinement.holds();
     if (stopped) {
       return;
     }
@@ -748,6 +756,12 @@ public final class OriginDirectory {
     for (var entry : List.copyOf(registry.entries())) {
       assign(entry, owners.get(entry.definition().id()), readAtNanos);
     }
+    assert holds(
+        Collections.disjoint(claims.ids(), peerReports.keySet()), "an origin has one owner");
+    assert holds(
+        peerReports.keySet().stream().noneMatch(id -> registry.require(id).isHostedHere()),
+        "this node does not host the origins of another");
+    assert holds(clustered || peerReports.isEmpty(), "a single node has no peers");
     if (started) {
       recordFileOrigins(directory.owners());
       onStateChanged.run();
@@ -843,6 +857,7 @@ public final class OriginDirectory {
   }
 
   private void discardReports(Predicate<PeerReport> invalid) {
+    assert confinement.holds();
     var expired = peerReports.values().stream().filter(invalid).map(PeerReport::owner).toList();
     for (var owner : expired) {
       peerReports.remove(owner.originId());

@@ -58,7 +58,7 @@ function useStart(path, lengthBytes) {
 function decodeText(bytes) {
   const utf16 = { 0xfffe: 'utf-16le', 0xfeff: 'utf-16be' }[(bytes[0] << 8) | bytes[1]];
   const text = new TextDecoder(utf16 ?? 'utf-8').decode(bytes, { stream: true });
-  const unreadable = text.match(/[\0-\x08\ufffd]/g)?.length ?? 0;
+  const unreadable = text.match(/[\0-\x08\ufffd]/g)?.length ?? 0; // eslint-disable-line no-control-regex
   return unreadable > text.length / 10 ? null : text.replaceAll('\r\n', '\n');
 }
 

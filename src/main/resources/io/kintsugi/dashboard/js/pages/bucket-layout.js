@@ -30,7 +30,7 @@ export const layoutName = ({ k, m }) => `${k}+${m}`;
 
 export function Tolerance({ bucket }) {
   if (!bucket?.objects) return html`<span class="detail">No objects</span>`;
-  const { survives_losses: survives, layout } = bucket;
+  const { survives_losses: survives } = bucket;
   const { unreadable, reduced } = countObjects(bucket);
   const tone = survives < 1 ? 'danger' : reduced ? 'warning' : 'success';
   return html`

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.grpc;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -65,6 +66,7 @@ import org.junit.jupiter.api.Timeout;
 
 /// Tests the gRPC gateway against stubbed bus calls (A14, F13).
 @Timeout(60)
+@ExpectedErrors("injected failure")
 class GrpcVerticleTest {
   private static final List<MethodDescriptor> METHODS =
       AdminProto.getDescriptor().getServices().stream()

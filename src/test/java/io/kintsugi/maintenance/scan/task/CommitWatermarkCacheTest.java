@@ -1,5 +1,6 @@
 package io.kintsugi.maintenance.scan.task;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
+@ExpectedErrors("injected failure")
 class CommitWatermarkCacheTest {
   private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
 

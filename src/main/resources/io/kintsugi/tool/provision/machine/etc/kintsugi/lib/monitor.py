@@ -4,8 +4,14 @@ It publishes a report in etcd, and writes the findings for all machines to a fil
 """
 import contextlib, json, os, signal, ssl, subprocess, threading, time, urllib.parse
 
-from decisions import *
-from services import *
+from decisions import (
+    BEHIND, COPYING, EtcdLinkWatcher, FULL, GROW_DISK, OK, PRIMARY, ProgressTracker, REBUILD, ReplayWatcher,
+    STREAMING, find_other_rebuild, find_primary_obstacle, finding, has_room_for_copy, judge_cluster,
+    machines_without_room, may_hold_more, roomier_standbys, space_level)
+from services import (
+    ADDRESS, DATA, Endpoint, Etcd, GIB, MAINTENANCE, MIB, NAME, POSTGRES_PORT, Postgres, RUNTIME, STATE,
+    accepts_connection, directory_bytes, discard_copy, identify_primary, is_damaged, list_recovery_processes,
+    patroni, query_member, read_control_file)
 
 INTERVAL_SECONDS = 2
 REPORT_TTL_SECONDS = 10
@@ -110,7 +116,7 @@ class StandbyRebuilder:
         # Patroni repeats a failed copy by itself, twice per attempt.
         if not pids and self.copy_runs >= 2 * MAX_REBUILDS and self.progress.idle_checks:
             self.attempts, self.gave_up = MAX_REBUILDS, True
-        if obstacle or not self.gave_up and self.progress.idle_checks < self.patience(cluster, processes):
+        if obstacle or not self.gave_up and self.progress.idle_checks < self.max_idle_checks(cluster, processes):
             activity = "is being rebuilt" if cluster.lock_holder == NAME or cluster.reports.get(NAME, {}).get("copy") == COPYING else "has not caught up"
             return finding("no", f"The database's standby on {NAME} {activity}.", "It catches up or is rebuilt by itself.")
         problem = self.rebuild(cluster, lease, disk)
@@ -119,7 +125,7 @@ class StandbyRebuilder:
             return finding("no", f"The database's standby on {NAME} cannot catch up, and {problem[0]}.", problem[1])
         return finding("no", f"The database's standby on {NAME} is being rebuilt.", "Wait until it has copied the database.")
 
-    def patience(self, cluster, processes):
+    def max_idle_checks(self, cluster, processes):
         primary = urllib.parse.urlsplit(cluster.members[cluster.leader]["conn_url"]).hostname
         copying = any(f"host={primary} " in process.command for process in processes)
         return STUCK_CHECKS_WHILE_COPYING if copying else STUCK_CHECKS
