@@ -487,6 +487,30 @@ class ImportIT {
   }
 
   @Test
+  void lifecycleRulesOfTheSourceCannotExpireHeldOrKeptCopies() {
+    var bucket = fill(source.bucket("expired"), 3);
+    bucket.settings.put(
+        "lifecycle",
+        "<LifecycleConfiguration><Rule><ID>all</ID><Status>Enabled</Status><Prefix>k</Prefix>"
+            + "<Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>");
+    Runnable readRules = () -> s3().getBucketLifecycleConfiguration(r -> r.bucket("expired"));
+    var id = begin(0, "expired");
+    bucket.entries.clear();
+    assertHeld("sync " + id, "rules are left out");
+    assertThatThrownBy(readRules::run).hasMessageContaining("404");
+
+    fill(bucket, 3);
+    run(0, "sync " + id);
+    readRules.run();
+
+    bucket.entries.clear();
+    assertHeld("sync " + id, "3 of 3");
+    run(0, "sync " + id + " --keep-copies expired");
+    run(0, "finish " + id);
+    assertThatThrownBy(readRules::run).hasMessageContaining("404");
+  }
+
+  @Test
   void resumedPassCountsTheLossesBeforeItsCheckpoint() {
     var bucket = fill(source.bucket("resumed"), 6);
     var id = begin(0, "resumed");
@@ -496,6 +520,7 @@ class ImportIT {
     run(0, "sync --detach " + id);
     await().until(() -> last.stalled);
     assertThat(cli("tasks pause " + id).code()).isZero();
+    assertThat(cli("import finish --force " + id).err()).contains("it is paused", "tasks cancel");
     assertThat(store.find("resumed", "k0")).isNotNull();
     last.fault = Fault.NONE;
     assertThat(cli("tasks resume " + id).code()).isZero();

@@ -84,6 +84,7 @@ final class BucketPreparation {
   private @Nullable Bucket bucket;
   private @Nullable BucketClaim claim;
   private @Nullable String pendingQuota;
+  private @Nullable String pendingLifecycle;
 
   BucketPreparation(
       PassContext pass, String name, SourceBucket source, MinioSource minio, DeletionGuard guard) {
@@ -254,6 +255,8 @@ final class BucketPreparation {
       }
     } else if (pass.kind().compares()) {
       issues.add(Map.entry(ImportIssueCode.DIFFERENT, subject + ": It differs from the source's."));
+    } else if (subject.equals(LIFECYCLE) && guard.policy().hold() != null) {
+      pendingLifecycle = setting.getValue();
     } else if (pass.writes()) {
       return follow(subject, setting.getValue());
     }
@@ -291,6 +294,27 @@ final class BucketPreparation {
           local.put(subject, text);
           imported.put(subject, digest(text));
         });
+  }
+
+  /// Leaves the source's lifecycle rules out while copies are held, and for good once they are kept.
+  /// A mistaken rule may have caused the loss, and would repeat it here when the import ends.
+  Future<?> settleLifecycle() {
+    var rules = local.getOrDefault(LIFECYCLE, "");
+    if (!pass.writes() || !digest(rules).equals(imported.get(LIFECYCLE))) {
+      return Future.succeededFuture();
+    }
+    if (guard.policy().hold() == null && !guard.hasKeptCopies()) {
+      return pendingLifecycle == null ? Future.succeededFuture() : follow(LIFECYCLE, pendingLifecycle);
+    }
+    if (rules.isEmpty() && pendingLifecycle == null) {
+      return Future.succeededFuture();
+    }
+    var message = "lifecycle: The rules are left out, because they could expire the last copies.";
+    pass.tally().report(ImportIssueCode.SETTING, name, null, null, message);
+    if (guard.hasKeptCopies()) {
+      return replace(LIFECYCLE, "").onSuccess(_ -> imported.put(LIFECYCLE, KEPT));
+    }
+    return rules.isEmpty() ? Future.succeededFuture() : replace(LIFECYCLE, "");
   }
 
   /// Sets the quota after the last copies, since MinIO lets a bucket exceed it.

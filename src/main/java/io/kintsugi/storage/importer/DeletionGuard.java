@@ -102,6 +102,11 @@ final class DeletionGuard {
     return phase == Phase.SURVEY;
   }
 
+  /// Returns whether this pass has kept copies on an operator's decision.
+  boolean hasKeptCopies() {
+    return phase == Phase.KEEP;
+  }
+
   void onPageListed() {
     identity = null;
   }

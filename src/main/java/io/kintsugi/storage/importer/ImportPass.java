@@ -196,6 +196,7 @@ final class ImportPass {
               preparation
                   .run(afterKey == null)
                   .compose(bucket -> walk(bucket, bucketsDone, afterKey, minio.isDetected()))
+                  .compose(_ -> preparation.settleLifecycle().mapEmpty())
                   .compose(_ -> preparation.saveClaim())
                   .compose(_ -> preparation.applyQuota().mapEmpty());
           return pass.stoppable(visited, source::close).andThen(_ -> source.close());
