@@ -246,6 +246,25 @@ class ArchitectureTest {
         .containsExactlyInAnyOrderElementsOf(PACKAGE_CYCLES);
   }
 
+  @Test
+  void contractsDoNotImportEachOtherInCycles() throws IOException {
+    var declaration = Pattern.compile("(?m)^(?:\\w+ )*(?:class|record|enum|interface) (\\w+)");
+    var imported = Pattern.compile("import (?:static )?io\\.kintsugi\\.contract[a-z.]*([A-Z]\\w*)");
+    var imports = new HashMap<String, Set<String>>();
+    for (var text : sources(Path.of("src/main/java/io/kintsugi/contract"))) {
+      var type = declaration.matcher(text);
+      if (type.find()) {
+        var names = imported.matcher(text).results().map(match -> match.group(1));
+        imports.put(type.group(1), names.collect(Collectors.toSet()));
+      }
+    }
+    assertThat(imports).containsKey("AccessContract");
+    imports.forEach((name, targets) ->
+        assertThat(targets)
+            .as("imports that lead back to %s", name)
+            .noneMatch(target -> reachableFrom(target, imports, new HashSet<>()).contains(name)));
+  }
+
   /// Includes imports, because the compiler inlines constants such as SQL fragments.
   private static Map<String, Set<String>> packageDependencies() throws IOException {
     var dependencies = new HashMap<String, Set<String>>();

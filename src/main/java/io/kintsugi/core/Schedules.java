@@ -12,7 +12,7 @@ public final class Schedules {
 
   private Schedules() {}
 
-  /// Returns whether the interval has passed since an event, or the event lies in the future.
+  /// Returns whether the interval has passed since an event, or the event is in the future.
   public static boolean isDue(Instant event, Duration interval, Instant now) {
     return !now.isBefore(event.plus(interval)) || isInFuture(event, now);
   }

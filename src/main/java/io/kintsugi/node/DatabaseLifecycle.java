@@ -54,7 +54,7 @@ final class DatabaseLifecycle {
     SecretFile.write(config.dataDir().resolve("postgres.uri"), uri() + "\n");
     if (address().isOpenToInterception()) {
       LOG.warn(
-          "The database server is not authenticated, so whoever can intercept the connection can"
+          "The database server is not authenticated, so anyone who can intercept the connection can"
               + " control the store. Add ?sslmode=verify-full to its URI.");
     }
     if (embedded == null) {

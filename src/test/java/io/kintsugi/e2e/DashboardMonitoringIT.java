@@ -260,7 +260,7 @@ class DashboardMonitoringIT extends DashboardFixture {
     browser.awaitText("#alerts", "Built in, changed");
     assertThat(admin("GET", path, null)).isEqualTo(original.copy().put("threshold", 5.0));
 
-    confirm("Disable", "nobody is told");
+    confirm("Disable", "no one is notified");
     assertThat(admin("GET", path, null).getBoolean("enabled")).isFalse();
     confirm("Reset", "default settings");
     assertThat(admin("GET", path, null)).isEqualTo(original);

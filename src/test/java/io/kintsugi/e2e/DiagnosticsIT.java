@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Tests what the operator is told about damage, tasks and devices.
+/// Tests what the operator learns about damage, tasks and devices.
 @ExtendWith(NodeLogs.class)
 class DiagnosticsIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -220,7 +220,7 @@ class DiagnosticsIT {
 
   @Test
   @DisplayName(
-      "G2: a shard rebuilt from a forged source replaces nothing, and the operator is told")
+      "G2: a shard rebuilt from a forged source replaces nothing, and the operator is informed")
   void shardThatFailsTheManifestHashIsNeverCommitted() throws Exception {
     cli("buckets add forged --layout 2+1");
     // Without the read-back, only the comparison with the manifest protects the object.

@@ -246,7 +246,7 @@ class MixedPoolIT {
 
   @Test
   @Tag("long")
-  void restripesAndDrainsDoNotReadTheCloudAndNoSpareIsGivenUpUnasked() throws Exception {
+  void restripesAndDrainsDoNotReadTheCloudAndNoSpareIsGivenUpWithoutRequest() throws Exception {
     put("large", 2, LARGE_BYTES);
     awaitUploaded();
     var oldWriteIds =

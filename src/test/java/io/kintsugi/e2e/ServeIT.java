@@ -159,7 +159,7 @@ class ServeIT {
 
   @Test
   @Order(1)
-  void plainHttpOnATlsPortIsToldToUseHttps() throws Exception {
+  void plainHttpOnATlsPortGetsAHintToUseHttps() throws Exception {
     var url = server.printed("http").replace("https:", "http:");
 
     assertThat(release.run(Map.of(), "status", "--url", url).output()).contains("uses TLS");

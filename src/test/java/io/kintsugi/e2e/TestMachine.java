@@ -20,7 +20,7 @@ final class TestMachine {
   static final Path SCRIPTS = Path.of("src/test/machines").toAbsolutePath();
 
   private static final int COUNT = 4;
-  private static final int NOBODY = 0xee;
+  private static final int NO_MACHINE = 0xee;
 
   private final int number;
   private final Path root;
@@ -150,7 +150,7 @@ final class TestMachine {
 
   /// Drops or delivers the packets from this machine to another. Clients still reach both.
   void setReaches(TestMachine other, boolean reaches) throws Exception {
-    sendPackets(other.number, reaches ? other.number : NOBODY);
+    sendPackets(other.number, reaches ? other.number : NO_MACHINE);
   }
 
   private void sendPackets(int addressee, int recipient) throws Exception {

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import picocli.CommandLine;
 
-/// Tests when the embedded database may be set aside, and what the operator is told otherwise.
+/// Tests when the embedded database may be set aside, and what the operator sees otherwise.
 class DatabaseReplacerTest {
   @TempDir private Path data;
   private NodeConfig config;

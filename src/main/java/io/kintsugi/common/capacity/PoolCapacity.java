@@ -101,7 +101,7 @@ public final class PoolCapacity {
         layout, _ -> withoutData.estimate(layout, space.minReplicas()));
   }
 
-  /// Returns the fraction of the pool that the bucket takes if its data is spread anew. Infinite if
+  /// Returns the fraction of the pool that the bucket takes if its data is redistributed. Infinite if
   /// the origins cannot hold the layout.
   ///
   /// @param fullWidth whether no data may be stored with fewer data shards

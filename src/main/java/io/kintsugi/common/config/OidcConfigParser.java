@@ -88,7 +88,7 @@ final class OidcConfigParser {
     }
     if (!allowsPlain && !OidcSettings.isSecureUrl(issuer)) {
       throw new StartupException(
-          "[oidc] issuer must use https, because whoever can alter its responses can sign in as"
+          "[oidc] issuer must use https, because anyone who can alter its responses can sign in as"
               + " anybody. On a trusted network, set allow_plain_http = true"
               + " (KINTSUGI_OIDC_ALLOW_PLAIN_HTTP=on).");
     }

@@ -14,7 +14,7 @@ import java.util.Set;
 /// Timers for polls that may run less often while the node is idle.
 ///
 /// A task that falls due on an idle node is postponed until the node becomes active, or until a
-/// longer delay has passed. Work that nobody announces is therefore late, but never forgotten. The
+/// longer delay has passed. Unannounced work is therefore late, but never forgotten. The
 /// node counts as active until [MemberContract#IDLE_CHANGED] says otherwise. Confined to the
 /// environment's context.
 ///

@@ -56,13 +56,13 @@ public final class BucketEventJson {
   }
 
   private static JsonObject toRecord(String name, String ruleId, String key, BucketEvent event) {
-    var nobody = JsonObject.of("principalId", "");
+    var anonymous = JsonObject.of("principalId", "");
     var bucket =
         JsonObject.of(
             "name",
             event.bucket(),
             "ownerIdentity",
-            nobody,
+            anonymous,
             "arn",
             "arn:aws:s3:::" + event.bucket());
     return new JsonObject()
@@ -71,7 +71,7 @@ public final class BucketEventJson {
         .put("awsRegion", "")
         .put("eventTime", TIME.format(event.time()))
         .put("eventName", name)
-        .put("userIdentity", nobody)
+        .put("userIdentity", anonymous)
         .put(
             "requestParameters",
             JsonObject.of("principalId", "", "region", "", "sourceIPAddress", ""))

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// context.
 ///
 /// A permit covers data in flight, not a request. A download that waits for its client marks its
-/// permit as idle, and loses it when somebody else needs the memory. Writes cannot give memory
+/// permit as idle, and loses it when another transfer needs the memory. Writes cannot give memory
 /// back, so they never get the last eighth, and those that a client can stall not the last quarter.
 /// Downloads and staged uploads therefore keep moving whatever the clients do.
 public final class TransferMemoryLimiter {
@@ -47,7 +47,7 @@ public final class TransferMemoryLimiter {
   public enum Use {
     /// A few blocks of a download, or a small write. It may use the whole budget.
     BRIEF,
-    /// The read-ahead of a download. It is granted only while nobody waits, and all of them
+    /// The read-ahead of a download. It is granted only while no transfer waits, and all of them
     /// together get a quarter of a large budget.
     READ_AHEAD,
     /// A write whose data is at hand: a staged upload, a copy or a restripe.

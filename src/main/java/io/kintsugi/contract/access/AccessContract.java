@@ -1,6 +1,5 @@
 package io.kintsugi.contract.access;
 
-import io.kintsugi.contract.access.IdentityContract.UserIdentity;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;

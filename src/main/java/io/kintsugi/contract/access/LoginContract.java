@@ -156,7 +156,7 @@ public final class LoginContract {
     }
   }
 
-  /// Somebody for whom the provider has vouched.
+  /// A person for whom the provider has vouched.
   ///
   /// @param user a name in [Principal#EXTERNAL_NAME_SYNTAX]
   /// @param groups the local groups to which the claims were mapped

@@ -29,7 +29,7 @@ public final class AnalyticsContract {
   public static final RpcMethod<AggregateQuery, AggregateResult> AGGREGATE =
       new RpcMethod<>("analytics.call.aggregate.v1", AggregateQuery.class, AggregateResult.class);
 
-  /// Tells the workers that nobody waits for the result of a query.
+  /// Tells the workers that no caller waits for the result of a query.
   public static final Topic<QueryAbandoned> QUERY_ABANDONED =
       new Topic<>("analytics.event.query-abandoned.v1", QueryAbandoned.class);
 

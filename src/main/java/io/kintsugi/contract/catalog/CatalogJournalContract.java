@@ -16,7 +16,7 @@ public final class CatalogJournalContract {
   /// The name of the lease under which the journal runs.
   public static final String LEASE = "journal";
 
-  /// The epoch of a lease that nobody has taken yet.
+  /// The epoch of a lease that no node has taken yet.
   public static final long NO_EPOCH = 0;
 
   /// The snapshot table that holds the rows of all journaled tables.

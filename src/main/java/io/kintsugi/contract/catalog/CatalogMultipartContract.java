@@ -127,7 +127,7 @@ public final class CatalogMultipartContract {
   /// @param sizeBytes the expected total size, or null if the client sent none
   /// @param checksum the expected checksum of the object, or null
   /// @param checksumType the expected type of that checksum, or null
-  /// @param byImport true if an import asks. Nobody else can complete its uploads.
+  /// @param byImport true if an import asks. No other caller can complete its uploads.
   public record CompleteUpload(
       String bucket,
       String key,

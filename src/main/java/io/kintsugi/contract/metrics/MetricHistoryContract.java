@@ -34,7 +34,7 @@ public final class MetricHistoryContract {
     INCREASE,
     /// The increase per second.
     RATE,
-    /// The p50, p95 and p99 of all S3 requests, told apart by the label `percentile`.
+    /// The p50, p95 and p99 of all S3 requests, distinguished by the label `percentile`.
     PERCENTILES;
 
     public boolean readsCounters() {

@@ -107,7 +107,7 @@ public final class DatabaseContract {
     }
   }
 
-  /// Published by whoever meets the damage. Fences the catalog.
+  /// Published by the component that detects the damage. Fences the catalog.
   public static final Topic<DatabaseDamaged> DAMAGED =
       new Topic<>("database.event.damaged.v1", DatabaseDamaged.class);
 

@@ -4,7 +4,6 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.CatalogOutageContract.CandidateOrigin;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;

@@ -42,7 +42,7 @@ public final class OriginFileSyncContract {
   ///
   /// @param sourcePath null if equal to `path`
   /// @param sourceFingerprint the required source version, or null for the current one
-  /// @param sourceSha256 the required content, or null for any. The source is then indexed anew,
+  /// @param sourceSha256 the required content, or null for any. The source is then indexed again,
   ///   and other content fails with CORRUPT (`what=source`) before anything is written.
   /// @param expectedTarget the precondition on the target, or null to replace any version
   /// @param rateLimit applied to each read and write separately

@@ -91,7 +91,7 @@ import org.slf4j.LoggerFactory;
 public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
   /// The settings of the REST API.
   ///
-  /// @param s3 what clients are told about the S3 gateway
+  /// @param s3 what clients are shown about the S3 gateway
   /// @param declaredUsers the policies of the users that the node's configuration declares, by user
   /// @param declaredKeys the access keys of those users
   public record Settings(

@@ -22,7 +22,7 @@ import io.kintsugi.contract.access.IamImportContract.IamItemKind;
 import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
 import io.kintsugi.contract.access.IamImportContract.ImportIam;
 import io.kintsugi.contract.access.IdentityContract.Group;
-import io.kintsugi.contract.access.IdentityContract.UserIdentity;
+import io.kintsugi.contract.access.UserIdentity;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;

@@ -14,7 +14,7 @@ import io.kintsugi.contract.access.IdentityContract.NameChanges;
 import io.kintsugi.contract.access.IdentityContract.NamedPolicy;
 import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
 import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
-import io.kintsugi.contract.access.IdentityContract.UserIdentity;
+import io.kintsugi.contract.access.UserIdentity;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;

@@ -1,7 +1,7 @@
 package io.kintsugi.metadata.access;
 
 import io.kintsugi.common.sql.FeatureDatabase;
-import io.kintsugi.contract.access.IdentityContract.UserIdentity;
+import io.kintsugi.contract.access.UserIdentity;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;

@@ -18,7 +18,7 @@ import io.kintsugi.contract.access.IdentityContract.ChangeUser;
 import io.kintsugi.contract.access.IdentityContract.NameChanges;
 import io.kintsugi.contract.access.IdentityContract.PutKeyUser;
 import io.kintsugi.contract.access.IdentityContract.ReplaceKey;
-import io.kintsugi.contract.access.IdentityContract.UserIdentity;
+import io.kintsugi.contract.access.UserIdentity;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;

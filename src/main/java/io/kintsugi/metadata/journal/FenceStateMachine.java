@@ -49,7 +49,7 @@ record FenceStateMachine(boolean offline, FoundingPolicy founding) {
       };
     }
 
-    /// Returns the state that the catalogs have been told.
+    /// Returns the state that was announced to the catalogs.
     default State announced() {
       return this;
     }
@@ -369,14 +369,14 @@ record FenceStateMachine(boolean offline, FoundingPolicy founding) {
   private void checkInvariants(State state, Event event, Transition transition) {
     var next = transition.next();
     var verdict = next.announced().verdict();
-    var told =
+    var announced =
         transition.actions().stream()
             .filter(Action.Announce.class::isInstance)
             .map(action -> ((Action.Announce) action).verdict())
             .findAny();
     check(
-        verdict.equals(told.orElse(state.announced().verdict())),
-        "the catalog is told every change of the verdict");
+        verdict.equals(announced.orElse(state.announced().verdict())),
+        "the catalog is notified of every change of the verdict");
     check(
         verdict.isConsistent() == (next instanceof State.Serving && !offline),
         "only the state Serving lifts the fence, and never offline");

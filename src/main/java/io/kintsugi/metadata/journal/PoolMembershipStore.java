@@ -154,7 +154,7 @@ public final class PoolMembershipStore {
   /// call.
   ///
   /// @param minSeq see [PoolMembership#matches]
-  /// @param onError told of each failure on an origin that should have accepted the write
+  /// @param onError receives each failure on an origin that should have accepted the write
   public Future<Void> publish(PoolMembership membership, long minSeq, Consumer<String> onError) {
     return JournalRequests.listOrigins(env)
         .compose(origins -> publish(membership, minSeq, origins, onError));

@@ -51,7 +51,7 @@ import org.slf4j.LoggerFactory;
 /// Each probe reloads the [OutageSettings] and asks whether the catalog is fenced. Once probes have
 /// failed for the `for` of `DatabaseDown`, the node sends that alert straight to the channels it
 /// remembers, and claims the outage on the bus so that other nodes stay quiet. It does the same
-/// with `CatalogFenced` for channels that the evaluator has not told, which it cannot if the
+/// with `CatalogFenced` for channels that the evaluator has not notified, which it cannot if the
 /// database has lost them or the leases. Afterwards, the node stores the alert and what it could
 /// not deliver, also if it was restarted meanwhile. The next evaluation resolves it as usual.
 ///
@@ -73,7 +73,7 @@ final class DatabaseOutageNotifier {
   /// metrics.
   private static final Duration METRIC_DELAY = Duration.ofSeconds(15);
 
-  /// The evaluator's firing alert for a rule, and the channels that it has told.
+  /// The evaluator's firing alert for a rule, and the channels that it has notified.
   private record Reported(@Nullable Alert alert, List<String> channels) {
     static final Reported NONE = new Reported(null, List.of());
   }
@@ -230,7 +230,7 @@ final class DatabaseOutageNotifier {
           var alert = findFiring(active, BuiltInRules.CATALOG_FENCED);
           return alert == null
               ? Future.succeededFuture(Reported.NONE)
-              : db.outbox().listNotifiedChannels(alert.id()).map(told -> new Reported(alert, told));
+              : db.outbox().listNotifiedChannels(alert.id()).map(notified -> new Reported(alert, notified));
         });
   }
 

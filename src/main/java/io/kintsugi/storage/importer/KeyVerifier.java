@@ -23,7 +23,7 @@ import java.util.List;
 
 /// Follows the tags and locks of a key's versions, and reports every other difference.
 ///
-/// A full verification reads each copy from its shards, and computes its ETag anew. The original is
+/// A full verification reads each copy from its shards, and recomputes its ETag. The original is
 /// downloaded only if its own ETag does not prove that the content is equal.
 final class KeyVerifier {
   private final BucketContext bucket;

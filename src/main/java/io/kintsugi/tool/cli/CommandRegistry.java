@@ -54,7 +54,7 @@ final class CommandRegistry {
         keys        Creates and revokes S3 keys.
         scan        Checks the stored data, so that damage is repaired.
         tasks       Shows, pauses and cancels background work.
-        alerts      Shows what needs attention, and sets who is told.
+        alerts      Shows what needs attention, and sets who is notified.
 
       More commands, by task:
         Data:       import, trees, mount, unmount, expiry

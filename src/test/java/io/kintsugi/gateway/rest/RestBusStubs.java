@@ -109,7 +109,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.OriginViews;
 import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.contract.origin.OutageContract;
 import io.kintsugi.contract.origin.OutageContract.OriginOutage;
 import io.kintsugi.contract.origin.OutageContract.OutageReport;

@@ -108,7 +108,7 @@ class HttpServerRegistryTest {
     assertThat(response.version()).isEqualTo(HttpClient.Version.HTTP_2);
   }
 
-  /// HAProxy's health checks and nginx use HTTP/1.0 unless they are told otherwise.
+  /// HAProxy's health checks and nginx use HTTP/1.0 by default.
   @ParameterizedTest
   @EnumSource
   void servesHttp10(TlsEngine engine) throws Exception {

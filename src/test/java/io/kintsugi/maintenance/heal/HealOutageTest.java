@@ -37,7 +37,7 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.UsageList;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.contract.origin.OutageContract;
 import io.kintsugi.contract.origin.OutageContract.OutageReport;
 import io.kintsugi.core.SimulatedTime;

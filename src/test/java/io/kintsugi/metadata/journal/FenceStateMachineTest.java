@@ -283,7 +283,7 @@ class FenceStateMachineTest {
   }
 
   @Test
-  void lostCatalogIsToldTheClusterIdOfTheOrigins() {
+  void lostCatalogReceivesTheClusterIdOfTheOrigins() {
     var lost = new CatalogConsistencyResult(LOST, "it is empty", "origins");
     var event = new Event.Started(compared(LOST, 0, CHECKING).with(lost), false);
     assertThat(ONLINE.apply(new State.Checking(), event).actions())

@@ -197,7 +197,7 @@ class ClusterPortsTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void idleStrangersAreBoundedAndDisplaceNobodyElse(boolean bus) throws IOException {
+  void idleStrangersAreBoundedAndDisplaceNoOtherConnection(boolean bus) throws IOException {
     int port = bus ? first.busPort() : first.membershipPort();
     var attacker = InetAddress.ofLiteral("127.0.0.9");
     var factory = context("next/b").getSocketFactory();

@@ -21,7 +21,7 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.origin.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.origin.CatalogRegistryContract.UsageList;
 import io.kintsugi.contract.origin.OriginLifecycle;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;

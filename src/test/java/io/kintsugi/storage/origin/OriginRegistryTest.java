@@ -37,7 +37,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.Rebalance;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.RestoreOrigins;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;

@@ -25,7 +25,7 @@ class DiskSurveyTest {
   }
 
   @Test
-  void replacedDiskIsToldFromItsReplacement() {
+  void replacedDiskIsDistinguishedFromItsReplacement() {
     var survey =
         new DiskSurvey(
             List.of(disk("/new", "a", NEW, pool(9, NEW)), disk("/old", "a", OLD, pool(5, OLD))));

@@ -24,7 +24,7 @@ public final class ScanWindows {
     return isOpen(windows, LocalTime.ofInstant(time, ZoneOffset.UTC).toSecondOfDay() / 60);
   }
 
-  /// Returns the fraction of the day that lies in at least one window.
+  /// Returns the fraction of the day that is in at least one window.
   public static double openFraction(List<String> windows) {
     return (double)
             IntStream.range(0, MINUTES_PER_DAY).filter(minute -> isOpen(windows, minute)).count()

@@ -4,7 +4,7 @@ import io.kintsugi.contract.model.LabeledEnum;
 import org.jspecify.annotations.Nullable;
 
 /// The kinds of background work. The periodic jobs among them are listed with where they run, so
-/// that one that does not respond can be told from one that does not exist.
+/// that one that does not respond can be distinguished from one that does not exist.
 public enum TaskKind implements LabeledEnum {
   SCAN(Scope.ON_DEMAND, "scan"),
   HEAL(Scope.ON_DEMAND, "heal"),

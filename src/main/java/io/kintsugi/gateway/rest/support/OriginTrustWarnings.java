@@ -5,7 +5,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.Pure;
 import java.util.List;
 
-/// Says what whoever operates an origin can read. This is advice and does not affect health.
+/// Says what the operator of an origin can read. This is advice and does not affect health.
 @Pure
 public final class OriginTrustWarnings {
   private OriginTrustWarnings() {}
@@ -13,12 +13,12 @@ public final class OriginTrustWarnings {
   /// Says what will be stored on an origin that was just added.
   public static String forNewOrigin(OriginDefinition origin) {
     if (origin.holdsFiles()) {
-      return "Its files stay plain files, which whoever has access to it can read.";
+      return "Its files stay plain files, which anyone with access to it can read.";
     }
     return "Existing data will move to it too. "
         + (origin.encryptsAtRest()
             ? "It is encrypted: without the cluster key it shows only sizes and times."
-            : "It is not encrypted: whoever has access to it can read names, metadata and unencrypted objects.");
+            : "It is not encrypted: anyone with access to it can read names, metadata and unencrypted objects.");
   }
 
   /// Warns about shares and buckets that are not encrypted, even while they are drained or down.

@@ -48,7 +48,7 @@ final class FormBodyReader {
 
   /// Completes when the whole file is in the spool and the request has ended.
   ///
-  /// @param sizeListener is told how much of the file has arrived, and throws to refuse it
+  /// @param sizeListener receives how much of the file has arrived, and throws to refuse it
   Future<Void> readFile(SizeRange allowedSize, LongConsumer sizeListener) {
     size = allowedSize;
     onFileSize = sizeListener;

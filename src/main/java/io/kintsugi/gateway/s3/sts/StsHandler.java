@@ -186,7 +186,7 @@ public final class StsHandler {
     return null;
   }
 
-  /// Nobody is authenticated yet, so the body counts as a request head does: by what has arrived,
+  /// The client is not authenticated yet, so the body counts as a request head does: by what has arrived,
   /// against the budget that closes the slowest connections first.
   private static Future<Buffer> readBody(S3Exchange exchange) {
     var body = Buffer.buffer();

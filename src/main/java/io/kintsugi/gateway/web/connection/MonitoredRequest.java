@@ -9,7 +9,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
-/// What a gateway has told the [ConnectionMonitor] about one request.
+/// What a gateway has reported to the [ConnectionMonitor] about one request.
 ///
 /// A request starts as anonymous: its connection counts as waiting for the client, and its body
 /// counts against the listener's memory and must arrive within [#BODY_TIMEOUT].

@@ -3,7 +3,7 @@ package io.kintsugi.maintenance.heal.backfill;
 import io.kintsugi.common.placement.OriginRank;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.core.Pure;
 import io.kintsugi.maintenance.heal.repair.ShardObservation;
 import java.util.Collection;

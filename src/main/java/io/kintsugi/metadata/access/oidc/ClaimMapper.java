@@ -73,7 +73,7 @@ final class ClaimMapper {
     return Principal.EXTERNAL_NAME_PREFIX + escaped;
   }
 
-  /// Whoever can name a group at the provider must not get the local group of that name.
+  /// Anyone who can name a group at the provider must not get the local group of that name.
   private List<String> groupsOf(JsonObject claims) {
     return textsOf(find(claims, settings.groupsClaim())).stream()
         .flatMap(value -> Stream.ofNullable(settings.groups().get(value)))

@@ -145,7 +145,7 @@ public final class OidcClient {
     return call(provider.client().userInfo(tokens))
         .map(info -> {
           if (!claims.getString("sub").equals(info.getValue("sub"))) {
-            throw refused("The provider's user information is about somebody else.");
+            throw refused("The provider's user information is about another user.");
           }
           return ClaimMapper.merge(claims, info);
         });

@@ -197,7 +197,7 @@ public final class BucketDocumentRepository {
         .map(_ -> new EmptyResponse());
   }
 
-  /// An absent row cannot be locked, so a new document is inserted only if nobody else was faster.
+  /// An absent row cannot be locked, so a new document is inserted only if no other transaction was faster.
   private static Future<RowSet<Row>> applyIfUnchanged(
       SqlConnection tx, BucketDocumentSet change, @Nullable String expected) {
     if (expected == null) {

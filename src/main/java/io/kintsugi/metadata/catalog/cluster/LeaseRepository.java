@@ -24,7 +24,7 @@ import java.util.Set;
 /// The epoch is part of a unique key. The key-share lock of [#requireEpoch] therefore delays a
 /// takeover, which changes the epoch, but not a renewal.
 ///
-/// A node that owns its database has nobody to hand over to, and a restart frees its leases. Its
+/// A node that owns its database has no other node to hand over to, and a restart frees its leases. Its
 /// renewals therefore do not wait for the disk, and last longer while it is idle. A change of the
 /// holder or the epoch is always durable.
 public final class LeaseRepository {
@@ -49,7 +49,7 @@ public final class LeaseRepository {
       """
           .formatted(NodeRepository.IS_LIVE);
 
-  /// An expired lease that nobody else has taken keeps its epoch.
+  /// An expired lease that no other node has taken keeps its epoch.
   private static final String RENEW =
       "UPDATE lease SET lease_until = clock_timestamp() + $3 * interval '1 ms'"
           + " WHERE name = $1 AND holder = $2 RETURNING epoch, "

@@ -192,7 +192,7 @@ final class NotificationRuleRepository {
     return text.toString();
   }
 
-  /// A rule that is unchanged stays that of whoever set it. The owner can thus edit a configuration
+  /// A rule that is unchanged stays that of the user who set it. The owner can thus edit a configuration
   /// that has an administrator's rule, and an administrator's edit does not adopt the owner's.
   private static Future<?> write(
       SqlConnection tx, SetBucketRules request, Row owner, RowSet<Row> stored) {

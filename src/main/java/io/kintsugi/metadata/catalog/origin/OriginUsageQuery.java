@@ -2,7 +2,7 @@ package io.kintsugi.metadata.catalog.origin;
 
 import io.kintsugi.contract.origin.CatalogRegistryContract.OriginUsage;
 import io.kintsugi.contract.origin.CatalogRegistryContract.UsageList;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.counter.SegmentPlacement;

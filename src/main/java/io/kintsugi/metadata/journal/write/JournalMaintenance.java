@@ -224,7 +224,7 @@ public final class JournalMaintenance {
     return membershipLoads.submit(this::startPublication).compose(Publication::written);
   }
 
-  /// Tells the witnesses if the journal is now written to other origins than they were told. A
+  /// Tells the witnesses if the journal is now written to other origins than they know. A
   /// change must not be acknowledged before, or its loss could go unnoticed.
   public Future<Void> announceWriters() {
     return areWritersAnnounced()

@@ -28,7 +28,7 @@ public final class JournalPlacementPolicy {
   private JournalPlacementPolicy() {}
 
   /// Returns whether a change may be acknowledged only once it has a copy outside any one node.
-  /// Nodes that are down or draining count, because they cannot be told that the rule has ended.
+  /// Nodes that are down or draining count, because they cannot learn that the rule has ended.
   public static boolean requiresTwoNodes(List<OriginState> origins) {
     var active =
         origins.stream().filter(origin -> !origin.flags().contains(OriginState.DRAINING)).toList();

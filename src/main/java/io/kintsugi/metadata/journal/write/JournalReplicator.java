@@ -52,7 +52,7 @@ public final class JournalReplicator {
   /// After a failure, an origin is chosen last for this long.
   private static final Duration FAILURE_PENALTY = Duration.ofSeconds(30);
 
-  /// The least time between appends that nobody waits for, if a replica bills its requests.
+  /// The least time between appends that no caller waits for, if a replica bills its requests.
   private static final Duration BILLED_APPEND_INTERVAL = Duration.ofSeconds(10);
 
   private final ThreadConfinement confinement = new ThreadConfinement();
@@ -130,7 +130,7 @@ public final class JournalReplicator {
     return open;
   }
 
-  /// Returns whether changes that nobody waits for should be left to a later round.
+  /// Returns whether changes that no caller waits for should be left to a later round.
   public boolean isGathering() {
     return env.monotonicNow().isBefore(gatherUntil);
   }

@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/// Decides which notifications a channel is due, by comparing the alerts with what it was told.
+/// Decides which notifications a channel is due, by comparing the alerts with what it has received.
 ///
 /// A group is notified when it has a firing alert that the channel does not know, when an alert
 /// that the channel knows has been resolved, or when a reminder is due. An alert that was
@@ -78,7 +78,7 @@ public final class NotificationPlanner {
 
   /// Plans the notifications of one channel.
   ///
-  /// @param notified when the channel was last told that each alert is firing, by alert id
+  /// @param notified when the channel was last notified that each alert is firing, by alert id
   /// @param backlog the number of its undelivered notifications
   public List<PlannedNotification> plan(
       ChannelSettings channel, Map<String, Instant> notified, long backlog) {

@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Stores the queue of notifications, and which alerts each channel has been told about.
+/// Stores the queue of notifications, and which alerts each channel has been notified of.
 public final class OutboxRepository {
   /// Only the oldest notification of a channel is eligible, so a resolution cannot overtake the
   /// notification that it resolves. No retry or claim lasts ten minutes unless the clock went back.
@@ -112,7 +112,7 @@ public final class OutboxRepository {
                 resolved));
   }
 
-  /// Returns when each channel was last told that an alert is firing, by channel and alert id.
+  /// Returns when each channel was last notified that an alert is firing, by channel and alert id.
   public Future<Map<String, Map<String, Instant>>> loadNotified() {
     return AlertRows.query(
             client,
@@ -131,7 +131,7 @@ public final class OutboxRepository {
                         Collectors.toMap(NotifiedRow::alertId, NotifiedRow::notifiedAt))));
   }
 
-  /// Returns the channels that were told that the alert is firing.
+  /// Returns the channels that were notified that the alert is firing.
   public Future<List<String>> listNotifiedChannels(String alertId) {
     return AlertRows.query(
         client,

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Stops a query whose result nobody waits for, whether it is queued or running. Thread-safe.
+/// Stops a query whose result no caller waits for, whether it is queued or running. Thread-safe.
 public final class QueryCancellation {
   private static final Logger LOG = LoggerFactory.getLogger(QueryCancellation.class);
 

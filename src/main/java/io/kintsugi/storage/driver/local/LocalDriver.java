@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
 
 /// A [StorageDriver] for a directory on a local file system.
 ///
-/// Each operation opens the root anew, so that a lost or swapped disk is noticed and can be
+/// Each operation reopens the root, so that a lost or swapped disk is noticed and can be
 /// unmounted, and resolves its name from there through a [PathHandle].
 public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   private static final int FILE_MODE = 0666;

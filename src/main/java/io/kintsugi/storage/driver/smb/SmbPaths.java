@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 /// The rules for names in SMB paths.
 final class SmbPaths {
   /// Servers and macOS use U+F001 to U+F029 in place of forbidden characters, and local disks use
-  /// U+EF80 to U+EFFF for invalid bytes. Whether such a name stands for another one cannot be told.
+  /// U+EF80 to U+EFFF for invalid bytes. Whether such a name stands for another one is unknown.
   private static final Pattern SUBSTITUTE = Pattern.compile("[\\uEF80-\\uEFFF\\uF001-\\uF029]");
 
   /// What a server would reinterpret: wildcards, separators, alternate data streams and a trailing

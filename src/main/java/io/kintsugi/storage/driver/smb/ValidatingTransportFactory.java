@@ -75,7 +75,7 @@ record ValidatingTransportFactory(SmbResponseValidator validator, Runnable close
       }
     }
 
-    /// Closes the socket first, or SMBJ would log off and wait for a response that nobody reads.
+    /// Closes the socket first, or SMBJ would log off and wait for a response that is never read.
     @Override
     public void handleError(Throwable cause) {
       closeSocket.run();

@@ -7,7 +7,7 @@ import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.ShardOriginFiles;
 import java.util.List;
 
-/// Looks for files of a shard origin in the recycle bins of Synology, QNAP and Samba. A bin lies at
+/// Looks for files of a shard origin in the recycle bins of Synology, QNAP and Samba. A bin is at
 /// the top of a share, which may be any ancestor of the origin's root.
 public final class RecycleBinSearch {
   private static final List<String> BINS = List.of("#recycle", "@Recycle", ".recycle", ".deleted");

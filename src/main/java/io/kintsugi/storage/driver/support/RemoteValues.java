@@ -92,7 +92,7 @@ public final class RemoteValues {
     return new Identity(storable ? key : Digests.sha256Hex(key));
   }
 
-  /// Returns a capacity whose free space lies between zero and the total. Servers without a limit
+  /// Returns a capacity whose free space is between zero and the total. Servers without a limit
   /// report a huge total, which counts as unknown.
   public static Space space(long totalBytes, long freeBytes, long freeInodes) {
     if (totalBytes < 0 || totalBytes > MAX_CAPACITY_BYTES) {

@@ -52,7 +52,7 @@ public record StripeDecoder(ShardHeader header, ClusterKey key, int stripe, int 
             rebuilding ? rebuild(sources) : index -> sources.get(index - firstCell()).block()));
   }
 
-  /// @param whole false to verify only the part of the block that lies in the range
+  /// @param whole false to verify only the part of the block that is in the range
   private ShardBlock.BlockStatus verify(SourceBlock source, boolean whole) {
     var block = ZeroCopyBuffers.view(source.block());
     var shard = header.withIndex(source.index());

@@ -199,7 +199,7 @@ public final class OriginLocationGuard {
         isNew && above != null;
         above = above.getParent()) {
       if (hasMarker(above)) {
-        return "it lies within the shard origin at " + above;
+        return "it is inside the shard origin at " + above;
       }
     }
     var below = isNew && holdsFiles ? findMarkerBelow(location.path()) : null;

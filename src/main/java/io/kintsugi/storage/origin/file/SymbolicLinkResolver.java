@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// Resolves symbolic links to regular files, without leaving a directory.
 ///
 /// Every step is taken here instead of by the backend, and no link to a directory is followed. The
-/// result therefore lies below the boundary. Callers open its path instead of the link.
+/// result therefore is below the boundary. Callers open its path instead of the link.
 final class SymbolicLinkResolver {
   private static final int MAX_LINKS = 8;
 

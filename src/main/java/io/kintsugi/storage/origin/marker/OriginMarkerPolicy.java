@@ -48,7 +48,7 @@ public final class OriginMarkerPolicy {
       }
     }
 
-    /// The root has no marker, and lies on a mount point whose file system is not mounted.
+    /// The root has no marker, and is on a mount point whose file system is not mounted.
     record NotMounted(String mountPoint) implements Observation {
       public String reason() {
         return "no disk is mounted at "

@@ -75,7 +75,7 @@ public final class OriginDirectory {
   /// Covers a failover of the database.
   private static final long CONFIRMATION_TIMEOUT_MILLIS = 20_000;
 
-  /// Nobody reads the reports of a node without a cluster, so they need not stay current.
+  /// No peer reads the reports of a node without a cluster, so they need not stay current.
   private static final Duration STANDALONE_HEARTBEAT_INTERVAL = Duration.ofMinutes(1);
 
   private static final Duration IDLE_HEARTBEAT_INTERVAL = Duration.ofMinutes(10);

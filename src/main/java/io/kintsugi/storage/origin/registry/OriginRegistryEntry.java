@@ -8,7 +8,7 @@ import io.kintsugi.contract.origin.OriginCapacityContract.Volume;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.storage.origin.config.DriverFactory;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.config.OriginLocationGuard.Backend;

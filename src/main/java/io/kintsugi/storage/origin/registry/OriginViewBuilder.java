@@ -15,7 +15,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.ListViews;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginViews;
 import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;

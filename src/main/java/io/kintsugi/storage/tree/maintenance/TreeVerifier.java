@@ -294,7 +294,7 @@ public final class TreeVerifier {
     if (!run.isEnded() || !isCurrent(run) || !takingCensus.add(run)) {
       return;
     }
-    // Every file has its hash by now, so copies that differ can be told from equal ones.
+    // Every file has its hash by now, so copies that differ can be distinguished from equal ones.
     new ReplicaCounter(locator, run.tree(), () -> !isCurrent(run))
         .count(env.clock())
         .onComplete(census -> {

@@ -119,7 +119,7 @@ function RuleActions({ rule }) {
     ${rule.enabled
       ? html`
         <${ConfirmButton} label="Disable" title="Disable ${name}?" done="Rule disabled" action=${() => updateRule(name, { enabled: false })}>
-          Its alerts are resolved, and nobody is told of this problem until the rule is enabled again. For planned work, use a silence instead.
+          Its alerts are resolved, and no one is notified of this problem until the rule is enabled again. For planned work, use a silence instead.
         <//>`
       : html`<${ActionButton} action=${() => updateRule(name, { enabled: true })} done="Rule enabled">Enable<//>`}`;
 }

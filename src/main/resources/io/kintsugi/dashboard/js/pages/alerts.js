@@ -84,7 +84,7 @@ export function AlertsPage({ query }) {
   const tab = names.find((name) => name === query.get('tab')) ?? 'active';
   const settings = SETTINGS[tab];
   return html`
-    <${PageHeader} title="Alerts" subtitle="What needs attention, and who is told">
+    <${PageHeader} title="Alerts" subtitle="What needs attention, and who is notified">
       ${settings && canWrite() && html`
         <${DialogButton} style="btn-primary" dialog=${html`<${settings.Create} />`}><${Icon} name="plus-lg" /> ${settings.label}<//>`}
     <//>

@@ -55,7 +55,7 @@ export function NotificationsTab({ settings: { name }, allows }) {
   const rowActions = (rule) => html`
     <${DialogButton} dialog=${dialog(rule)}>Edit<//>
     <${ConfirmButton} label="Remove" title="Remove this notification?" done="Notifications saved" action=${() => saveRule(name, rule)}>
-      ${rule.target} is no longer told about these changes in ${name}.
+      ${rule.target} is no longer notified of these changes in ${name}.
     <//>`;
   const columns = [
     ['Target', (rule) => html`<${TargetName} name=${rule.target} targets=${targets} />`, 'wraps'],

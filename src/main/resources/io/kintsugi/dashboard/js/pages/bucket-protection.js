@@ -85,7 +85,7 @@ function EncryptionCard({ settings: { name, encryption: { enabled } }, editable 
   const action = enabled
     ? html`
       <${ConfirmButton} label="Turn off" title="Stop encrypting new objects?" done="Encryption turned off" action=${() => setEncryption(name, false)}>
-        Whoever has access to the origins can read new objects, unless their client asks for encryption. Encrypted objects stay so.
+        Anyone with access to the origins can read new objects, unless their client asks for encryption. Encrypted objects stay so.
       <//>`
     : html`<${ActionButton} action=${() => setEncryption(name, true)} done="New objects are encrypted">Enable<//>`;
   return html`

@@ -131,7 +131,7 @@ function useHostKeyTrust() {
   return [send, offer && html`
     <div class="full" key=${offer.host_keys} ref=${reveal}>
       <${Field} type="checkbox" name="trust_host_key" label=${html`Trust the host key <code>${offer.host_key_fingerprint}</code>`}
-        help="First compare it with the fingerprint that the server's operator publishes. Whoever has this key receives the password and the data." />
+        help="First compare it with the fingerprint that the server's operator publishes. The holder of this key receives the password and the data." />
     </div>`];
 }
 
@@ -160,8 +160,8 @@ export function AddOriginDialog() {
       <${SettingFields} key=${kind} fields=${fields} />
       ${role === 'shards' ? html`
         <${Field} key=${`encrypt-${kind}`} type="checkbox" name="encrypt_at_rest" label="Encrypt everything on it" value=${kind !== 'local'}
-          help="Existing data will move to this origin too. Unless it is encrypted, whoever has access to it can read names, metadata and objects." />`
-        : html`<p class="full detail">Its files stay plain files, which whoever has access to it can read.</p>`}
+          help="Existing data will move to this origin too. Unless it is encrypted, anyone with access to it can read names, metadata and objects." />`
+        : html`<p class="full detail">Its files stay plain files, which anyone with access to it can read.</p>`}
       <details class="full more-settings">
         <summary>${role === 'files' ? 'Failure domain and priority' : 'Failure domain, limits and budget'}</summary>
         <div class="fields"><${SettingFields} fields=${generalFields(role)} /></div>

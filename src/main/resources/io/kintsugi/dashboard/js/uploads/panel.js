@@ -80,7 +80,7 @@ function TotalProgress({ uploads, bytesPerSecond }) {
     </div>`;
 }
 
-const ConflictQuestion = ({ uploads, count }) => html`
+const ConflictPrompt = ({ uploads, count }) => html`
   <div class="upload-summary notice tone-warning" role="alert">
     <div>
       <strong>${format.plural(count, 'file exists', 'files exist')} already</strong>
@@ -130,7 +130,7 @@ export function UploadPanel({ hidden }) {
         ${!active && !reading && !groups.conflict && html`<button type="button" class="btn-close" aria-label="Close uploads" onClick=${clear}></button>`}
       </div>
       ${active && html`<${TotalProgress} uploads=${uploads} bytesPerSecond=${bytesPerSecond} />`}
-      ${groups.conflict && html`<${ConflictQuestion} uploads=${uploads} count=${groups.conflict.length} />`}
+      ${groups.conflict && html`<${ConflictPrompt} uploads=${uploads} count=${groups.conflict.length} />`}
       ${groups.failed && html`<${FailureNotice} failed=${groups.failed} />`}
       ${expanded && uploads.length > 0 && html`<${UploadList} groups=${groups} />`}
     </section>`;

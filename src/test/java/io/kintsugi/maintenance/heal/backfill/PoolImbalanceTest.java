@@ -8,7 +8,7 @@ import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginKind;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.maintenance.heal.repair.ShardObservation;
 import io.kintsugi.testing.TopologyFixture;
 import java.time.Instant;

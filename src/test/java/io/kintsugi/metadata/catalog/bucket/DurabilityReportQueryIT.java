@@ -9,7 +9,7 @@ import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.origin.CatalogRegistryContract;
 import io.kintsugi.contract.origin.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.origin.CatalogRegistryContract.OriginUsage;
-import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.metadata.catalog.CatalogFixture;

@@ -99,7 +99,7 @@ class NotificationPlannerTest {
   }
 
   @Test
-  void remindsIfTheLastNotificationLiesInTheFuture() {
+  void remindsIfTheLastNotificationIsInTheFuture() {
     assertThat(plan(Map.of("a", NOW.plus(Duration.ofDays(3650))), List.of(firing("a")))).hasSize(1);
   }
 }

@@ -72,7 +72,7 @@ class DiskAssignmentPolicyTest {
   }
 
   @Test
-  void volumeIsToldFromPlainDirectory(@TempDir Path directory) {
+  void volumeIsDistinguishedFromPlainDirectory(@TempDir Path directory) {
     var vertx = Vertx.vertx();
     try {
       var files = new NodeIdentityFiles(vertx, null);
