@@ -1,5 +1,8 @@
 package io.kintsugi.common.sql;
 
+import org.flywaydb.core.api.callback.Event;
+import org.flywaydb.core.api.callback.Context;
+import org.flywaydb.core.api.callback.BaseCallback;
 import io.kintsugi.common.sql.DatabaseSetupException.Code;
 import io.kintsugi.core.format.FormatMismatch;
 import java.sql.Connection;
@@ -190,6 +193,22 @@ public final class SchemaMigrator {
     return String.valueOf(failure.getSQLState()).matches("(08|28|3D|533|57P).*");
   }
 
+  private static final class LockWaitLimit extends BaseCallback {
+    @Override
+    public boolean supports(Event event, Context context) {
+      return event == Event.BEFORE_EACH_MIGRATE;
+    }
+
+    @Override
+    public void handle(Event event, Context context) {
+      try (var statement = context.getConnection().createStatement()) {
+        statement.execute(LIMIT_LOCK_WAIT);
+      } catch (SQLException failure) {
+        throw new FlywayException(failure);
+      }
+    }
+  }
+
   private static FluentConfiguration flyway(PgConnectionConfig address, String location) {
     return Flyway.configure()
         .dataSource(address.jdbcUrl(), address.user(), address.password())
@@ -198,7 +217,7 @@ public final class SchemaMigrator {
         .validateMigrationNaming(true)
         // The compatibility level decides whether a newer schema may be used.
         .ignoreMigrationPatterns("*:future")
-        .initSql(LIMIT_LOCK_WAIT)
+        .callbacks(new LockWaitLimit())
         .connectRetries(CONNECT_RETRIES)
         .connectRetriesInterval(CONNECT_DELAY_SECONDS)
         // Wait indefinitely, since the session of a killed node may still hold the lock.
