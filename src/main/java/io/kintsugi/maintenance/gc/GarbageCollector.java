@@ -20,6 +20,8 @@ import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginGcContract;
+import io.kintsugi.contract.origin.OriginGcContract.EnsureBallast;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -78,6 +80,9 @@ final class GarbageCollector {
   /// Keeps restarts and moves of the lease from costing a listing each.
   private static final int PERIODS_BEFORE_BILLED_INVENTORY = 60;
 
+  /// Keeps a hung disk from delaying the start.
+  private static final long BALLAST_WAIT_MILLIS = 2_000;
+
   private final LeaseTerm env;
   private final GcThrottle throttle;
   private final Duration period;
@@ -134,7 +139,22 @@ final class GarbageCollector {
         .onFailure(cause ->
             LOG.warn(
                 "Failed to load safe-mode states error={}", KintsugiException.from(cause).text()))
-        .otherwiseEmpty();
+        .otherwiseEmpty()
+        .compose(_ -> async(this::ensureBallast).otherwiseEmpty());
+  }
+
+  /// Gives the disks of a new store their ballast before clients write. Passes repeat what fails.
+  private void ensureBallast() {
+    var writes = new ArrayList<Future<?>>();
+    var listOrigins = OriginContract.LIST_ORIGINS.withTimeoutMillis(BALLAST_WAIT_MILLIS);
+    for (var origin : env.bus().call(listOrigins, new ListOrigins()).origins()) {
+      var incarnation = origin.incarnation();
+      if (origin.owned() && origin.writable() && !origin.remote() && incarnation != null) {
+        var method = OriginGcContract.ENSURE_BALLAST.withTimeoutMillis(BALLAST_WAIT_MILLIS);
+        writes.add(env.bus().request(method.at(origin.id()), new EnsureBallast(incarnation)));
+      }
+    }
+    Future.join(writes).await();
   }
 
   Future<?> stop() {
