@@ -11,9 +11,9 @@ import java.util.function.LongSupplier;
 
 /// Limits transfers to a byte rate with a token bucket. Confined to one event loop.
 ///
-/// Callers wait in one queue, so the rate goes to the caller that is ready to use it. A large request is
-/// granted in slices and takes turns with the others. Nothing is reserved ahead, so all waiting
-/// requests follow a change of the rate.
+/// Callers wait in one queue, so the rate goes to the caller that is ready to use it. A large
+/// request is granted in slices and takes turns with the others. Nothing is reserved ahead, so all
+/// waiting requests follow a change of the rate.
 public final class ByteRateLimiter {
   private static final double NANOS_PER_SECOND = 1e9;
   private static final long SLICE_BYTES = 1 << 20;

@@ -25,12 +25,33 @@ final class DataDirectoryPreparer {
 
   // The entries are named, because the directory may also hold origins and the operator's files.
   private static final List<String> SECRETS =
-      List.of("cluster.key", "cluster.key.new", "cluster.key.rotated", "key-ring", "alert-channels",
-          "postgres.uri", "postgres/password", "tls/key.pem");
+      List.of(
+          "cluster.key",
+          "cluster.key.new",
+          "cluster.key.rotated",
+          "key-ring",
+          "alert-channels",
+          "postgres.uri",
+          "postgres/password",
+          "tls/key.pem");
   private static final List<String> PRIVATE_ENTRIES =
-      List.of("analytics", "cache", "certs", "file-origins", "journal-witness", "node.lock",
-          "origin-owner", "postgres.state", "raft", "recovered-disks", "refused-logins",
-          "samples.duckdb", "spool", "store-id", "tls-store", "tls/retired");
+      List.of(
+          "analytics",
+          "cache",
+          "certs",
+          "file-origins",
+          "journal-witness",
+          "node.lock",
+          "origin-owner",
+          "postgres.state",
+          "raft",
+          "recovered-disks",
+          "refused-logins",
+          "samples.duckdb",
+          "spool",
+          "store-id",
+          "tls-store",
+          "tls/retired");
 
   /// Clients that run as other users read the certificate.
   private static final List<String> PUBLIC_ENTRIES = List.of("tls", "tls/cert.pem");

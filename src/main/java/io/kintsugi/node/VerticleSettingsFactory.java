@@ -170,7 +170,8 @@ record VerticleSettingsFactory(
         database.address(),
         config.clusterKeyFile(),
         config.mode() != NodeMode.DEV,
-        s3(config).accessKey(), config.secrets().adminToken(),
+        s3(config).accessKey(),
+        config.secrets().adminToken(),
         config.oidc());
   }
 

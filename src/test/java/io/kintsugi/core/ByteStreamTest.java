@@ -1,6 +1,5 @@
 package io.kintsugi.core;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static io.kintsugi.core.StreamTestVerticle.awaitFailure;
 import static io.kintsugi.core.StreamTestVerticle.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -11,6 +10,7 @@ import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.testing.ExpectedErrors;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;

@@ -1,16 +1,16 @@
 package io.kintsugi.e2e;
 
-import java.nio.file.Files;
-import io.kintsugi.testing.UnexpectedErrorCheck;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.gateway.rest.RestTestClient;
+import io.kintsugi.testing.UnexpectedErrorCheck;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.ServerSocket;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -60,7 +60,8 @@ class AnalyticsClusterIT {
     var command = new ArrayList<String>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(RunningNode.JVM_OPTIONS);
-    command.addAll(List.of("-Xmx256m", RunningNode.ASSERTIONS, "--enable-native-access=ALL-UNNAMED"));
+    command.addAll(
+        List.of("-Xmx256m", RunningNode.ASSERTIONS, "--enable-native-access=ALL-UNNAMED"));
     command.addAll(NodeClassPath.jvmArgs());
     command.addAll(List.of("io.kintsugi.Main", id == 0 ? "control" : "worker"));
     var builder =

@@ -139,9 +139,11 @@ class ConfigReloadIT {
     try (var node = RunningNode.start(directory.resolve("data"), "--config", file, "--watch")) {
       var rest = node.rest();
       assertDeletedOriginsAreDown(node);
-      assertThat(rest.expectError("POST", "/api/v1/origins/c/replace", 404)).contains("mark-lost c");
+      assertThat(rest.expectError("POST", "/api/v1/origins/c/replace", 404))
+          .contains("mark-lost c");
       assertThat(rest.expectError("DELETE", "/api/v1/origins/c", 409)).contains("mark-lost c");
-      assertThat(rest.expectError("POST", "/api/v1/origins/f1/leave-safe-mode", 404)).contains("holds no shards");
+      assertThat(rest.expectError("POST", "/api/v1/origins/f1/leave-safe-mode", 404))
+          .contains("holds no shards");
 
       rest.put(TREE, "{\"sources\": [{\"origin\": \"f1\"}]}");
       writeConfig(remaining + origins("d"));

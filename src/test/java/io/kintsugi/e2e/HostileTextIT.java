@@ -84,7 +84,8 @@ class HostileTextIT {
         .getJsonObject("journal")
         .put("config", JsonObject.of("snapshotBytes", 1, "maintenanceMillis", 5_000));
     var file = Files.writeString(work.resolve("verticles.json"), verticles.encode());
-    node = RunningNode.start(work.resolve("data"), "--origins", "3", "--verticles", file.toString());
+    node =
+        RunningNode.start(work.resolve("data"), "--origins", "3", "--verticles", file.toString());
     client = new HostileTextClient(node);
     source = new ScriptedS3Source();
     webhook = new WebhookReceiver();
@@ -128,7 +129,11 @@ class HostileTextIT {
   @Test
   @Order(1)
   void everyFieldIsRefusedOrCanBeReadBack() throws Exception {
-    var groups = Files.readString(CALLS).replace("SOURCE", source.url()).replace("WORK", work.toString()).split("\n(?! )", -1);
+    var groups =
+        Files.readString(CALLS)
+            .replace("SOURCE", source.url())
+            .replace("WORK", work.toString())
+            .split("\n(?! )", -1);
     for (var group : groups) {
       if (!group.isEmpty() && !group.startsWith("#")) {
         sendVariants(group.lines().map(String::strip).toList());
@@ -195,13 +200,15 @@ class HostileTextIT {
     var prologue = "<?xml version=\"1.1\"?>";
     bucket.settings.put(
         "lifecycle",
-        prologue + "<LifecycleConfiguration><Rule><ID>&#x1;</ID><Status>Enabled</Status><Filter/><Expiration><Days>9999</Days></Expiration></Rule></LifecycleConfiguration>");
+        prologue
+            + "<LifecycleConfiguration><Rule><ID>&#x1;</ID><Status>Enabled</Status><Filter/><Expiration><Days>9999</Days></Expiration></Rule></LifecycleConfiguration>");
     bucket.settings.put(
         "tagging",
         prologue + "<Tagging><TagSet><Tag><Key>&#x1;</Key><Value/></Tag></TagSet></Tagging>");
     bucket.settings.put(
         "cors",
-        prologue + "<CORSConfiguration><CORSRule><AllowedOrigin>&#x1;</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>");
+        prologue
+            + "<CORSConfiguration><CORSRule><AllowedOrigin>&#x1;</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>");
     var request =
         JsonObject.of("endpoint", source.url(), "path_style", true)
             .put("access_key", ScriptedS3Source.ACCESS_KEY)
@@ -210,7 +217,8 @@ class HostileTextIT {
     await().atMost(TIMEOUT).until(() -> send("S3 GET /imported/tag").status() == 200);
 
     try (var store = new NodeS3Client(node.s3Url())) {
-      var listing = store.client().listObjectsV2(list -> list.bucket("imported").encodingType("url"));
+      var listing =
+          store.client().listObjectsV2(list -> list.bucket("imported").encodingType("url"));
       for (var object : listing.contents()) {
         expectSuccess("S3 GET /imported/«" + object.key() + "»", "the import");
         expectSuccess("S3 GET /imported/«" + object.key() + "»?tagging", "the import");
@@ -230,7 +238,8 @@ class HostileTextIT {
   void textThatAnEarlierReleaseStoredIsTolerated() throws Exception {
     var database = new NodeDatabase(node.data());
     expectSuccess("S3 PUT /rules?policy " + policy("rules", "\"a\""), "valid values");
-    var addUser = "ADMIN PUT /minio/admin/v3/add-user?accessKey=NAME {\"secretKey\":\"secret-key\"}";
+    var addUser =
+        "ADMIN PUT /minio/admin/v3/add-user?accessKey=NAME {\"secretKey\":\"secret-key\"}";
     var removeUser = "S3 DELETE /minio/admin/v3/remove-user?accessKey=";
     for (var name : List.of("named", "again")) {
       expectSuccess(addUser.replace("NAME", name), "valid values");
@@ -262,8 +271,9 @@ class HostileTextIT {
 
   private static String policy(String bucket, String id) {
     return """
-        {"Id":%s,"Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject",\
-        "Resource":"arn:aws:s3:::%s/a"}]}"""
+    {"Id":%s,"Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject",\
+    "Resource":"arn:aws:s3:::%s/a"}]}\
+    """
         .formatted(id, bucket);
   }
 
@@ -301,9 +311,7 @@ class HostileTextIT {
 
     expectSuccess("S3 PUT /text/last-event x", "all fields");
     expectSuccess("REST POST /api/v1/monitoring/alerts {\"title\":\"last-alert\"}", "all fields");
-    await()
-        .atMost(TIMEOUT)
-        .until(() -> isDelivered("last-event") && isDelivered("last-alert"));
+    await().atMost(TIMEOUT).until(() -> isDelivered("last-event") && isDelivered("last-alert"));
   }
 
   private static boolean isDelivered(String text) {

@@ -365,7 +365,8 @@ class ImportIT {
 
   private static SourceData fill(SourceData bucket, int keys) {
     for (int i = 0; i < keys; i++) {
-      bucket.add("k" + i, bucket.settings.containsKey("versioning") ? uuid() : "null", bytes("old"));
+      bucket.add(
+          "k" + i, bucket.settings.containsKey("versioning") ? uuid() : "null", bytes("old"));
     }
     return bucket;
   }

@@ -1,9 +1,9 @@
 package io.kintsugi.e2e;
 
-import io.kintsugi.testing.UnexpectedErrorCheck;
-import java.nio.charset.StandardCharsets;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.testing.UnexpectedErrorCheck;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

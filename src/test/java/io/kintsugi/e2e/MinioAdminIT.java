@@ -195,16 +195,17 @@ class MinioAdminIT {
   }
 
   @Test
-void uploadRunsNoAdminCall() throws Exception {
- assertThat(refusal(ROOT, "mc mb s/minio")).contains("reserved");
- try (var root = connect(node.s3Url(), ROOT)) {
-  var body = "{\"group\": \"planted\", \"members\": [\"app\"]}".getBytes(UTF_8);
-  assertThatThrownBy(() -> root.put("minio", "admin/v3/update-group-members", body)).hasMessageContaining("404");
- }
- assertThat(mc("mc admin group list s")).doesNotContain("planted");
-}
+  void uploadRunsNoAdminCall() throws Exception {
+    assertThat(refusal(ROOT, "mc mb s/minio")).contains("reserved");
+    try (var root = connect(node.s3Url(), ROOT)) {
+      var body = "{\"group\": \"planted\", \"members\": [\"app\"]}".getBytes(UTF_8);
+      assertThatThrownBy(() -> root.put("minio", "admin/v3/update-group-members", body))
+          .hasMessageContaining("404");
+    }
+    assertThat(mc("mc admin group list s")).doesNotContain("planted");
+  }
 
-@Test
+  @Test
   void wrongPortNamesTheRightOne() throws Exception {
     assertThat(RunningMinio.shell(work, node.httpUrl(), ROOT, "mc ls s").output())
         .contains(node.s3Url());
@@ -248,8 +249,9 @@ void uploadRunsNoAdminCall() throws Exception {
                           .executeAsyncScript(
                               "import('/ui/js/api.js').then((api) => api.send('GET', '/api/v1/session/keys')).catch((e) => e.status).then(arguments[0])")));
     }
-    assertThat(RunningMinio.cli(node, "keys remove Dave").err()).containsPattern("s3-key +KS\\w+ +dave +disabled");
-var token =
+    assertThat(RunningMinio.cli(node, "keys remove Dave").err())
+        .containsPattern("s3-key +KS\\w+ +dave +disabled");
+    var token =
         RunningMinio.cli(node, "--json tokens add --user app").json().path("token").asText();
     assertThat(
             mc(

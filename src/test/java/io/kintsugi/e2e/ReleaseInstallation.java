@@ -1,9 +1,9 @@
 package io.kintsugi.e2e;
 
-import io.kintsugi.testing.UnexpectedErrorCheck;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.testing.UnexpectedErrorCheck;
 import io.kintsugi.tool.install.NativeLibraryUnpacker;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,8 +1,8 @@
 package io.kintsugi.e2e;
 
-import io.kintsugi.testing.UnexpectedErrorCheck;
 import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.testing.UnexpectedErrorCheck;
 import io.kintsugi.tool.recover.RecoverCommand;
 import io.vertx.core.json.JsonObject;
 import java.io.BufferedReader;

@@ -90,8 +90,12 @@ class UnusualHostIT {
         assertServes(second);
         await().atMost(TIMEOUT).untilAsserted(() -> s3(second, "/LARGE-I", "-X", "DELETE"));
         var certificate = volume.resolve("data/tls/cert.pem").toString();
-        var status = release.run(arabic, "status", "--url", second.printed("http"), "--ca-file", certificate);
-        assertThat(status.output()).containsIgnoringCase("origins").doesNotContainPattern("\\p{InArabic}");
+        var status =
+            release.run(
+                arabic, "status", "--url", second.printed("http"), "--ca-file", certificate);
+        assertThat(status.output())
+            .containsIgnoringCase("origins")
+            .doesNotContainPattern("\\p{InArabic}");
         assertThat(second.log()).contains("Resetting the database password", "access to secrets");
       } finally {
         second.stop();
@@ -101,7 +105,8 @@ class UnusualHostIT {
       var permissions = Files.getPosixFilePermissions(volume.resolve("data", name));
       assertThat(PosixFilePermissions.toString(permissions)).as(name).endsWith("------");
     }
-    assertThat(run("find", "link/data", "-maxdepth", "1", "-perm", "/002", "!", "-empty")).isEmpty();
+    assertThat(run("find", "link/data", "-maxdepth", "1", "-perm", "/002", "!", "-empty"))
+        .isEmpty();
   }
 
   private static Map<String, String> host(String umask, String readOnly, String languageOptions) {
@@ -143,7 +148,12 @@ class UnusualHostIT {
   }
 
   private String s3(Server node, String path, String... options) throws Exception {
-    var signature = List.of("--aws-sigv4", "aws:amz:us-east-1:s3", "-uadmin:" + SECRET, "-Hx-amz-content-sha256: UNSIGNED-PAYLOAD");
+    var signature =
+        List.of(
+            "--aws-sigv4",
+            "aws:amz:us-east-1:s3",
+            "-uadmin:" + SECRET,
+            "-Hx-amz-content-sha256: UNSIGNED-PAYLOAD");
     return curl(node, node.printed("s3") + "/files" + path, signature, options);
   }
 

@@ -111,7 +111,10 @@ public final class UnexpectedErrorCheck
     var declared = context.getRequiredTestClass().getAnnotation(ExpectedErrors.class);
     var expected =
         Pattern.compile(
-            AFTER_SHUTDOWN + "|" + WRITE_FAILED_TWICE + (declared == null ? "" : "|" + String.join("|", declared.value())));
+            AFTER_SHUTDOWN
+                + "|"
+                + WRITE_FAILED_TWICE
+                + (declared == null ? "" : "|" + String.join("|", declared.value())));
     var unexpected = new ArrayList<String>();
     for (var error = ERRORS.poll(); error != null; error = ERRORS.poll()) {
       unexpected.add(String.join("\n", error));

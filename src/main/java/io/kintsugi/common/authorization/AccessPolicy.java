@@ -90,8 +90,8 @@ public final class AccessPolicy {
   }
 
   /// Returns the user whose quota applies to a bucket that the caller creates, or null for an
-  /// administrator. S3 keys have no permissions, so those of the built-in user are recognized by its
-  /// name.
+  /// administrator. S3 keys have no permissions, so those of the built-in user are recognized by
+  /// its name.
   public static @Nullable String quotaOwner(Principal creator) {
     return creator.user().equals(Principal.ADMIN_USER) || allows(creator, Permission.ADMIN)
         ? null

@@ -1,7 +1,7 @@
 package io.kintsugi.common.authorization;
 
-import java.util.Locale;
 import io.kintsugi.contract.access.Principal;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// One action that a caller wants to perform.
@@ -39,12 +39,16 @@ public record AccessRequest(
   }
 
   /// Returns the value of `aws:username`, or null for an anonymous caller.
-@Nullable String userVariable() { return principal.isAnonymous() ? null : principal.nameInPolicies(); }
+  @Nullable String userVariable() {
+    return principal.isAnonymous() ? null : principal.nameInPolicies();
+  }
 
-/// Returns [#userVariable] for a comparison with folded keys.
-@Nullable String foldedUserVariable() { return principal.isAnonymous() ? null : principal.nameInPolicies().toLowerCase(Locale.ROOT); }
+  /// Returns [#userVariable] for a comparison with folded keys.
+  @Nullable String foldedUserVariable() {
+    return principal.isAnonymous() ? null : principal.nameInPolicies().toLowerCase(Locale.ROOT);
+  }
 
-/// Returns the resource as a policy names it, without the ARN prefix.
+  /// Returns the resource as a policy names it, without the ARN prefix.
   String resource() {
     return key == null ? bucket : bucket + "/" + key;
   }

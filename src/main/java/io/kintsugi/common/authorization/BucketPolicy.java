@@ -1,14 +1,14 @@
 package io.kintsugi.common.authorization;
 
-import java.util.Set;
-import java.util.stream.Stream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.core.Pure;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// A compiled bucket policy or access policy. [BucketPolicyParser] creates it.
@@ -55,12 +55,18 @@ public final class BucketPolicy {
   }
 
   /// Returns those of the users whom an Allow statement selects by their name.
-public List<String> findAdmitted(Set<String> users) {
- return allowStatements().stream().flatMap(statement -> Stream.concat(statement.principals().stream(), statement.conditions().stream().flatMap(condition -> condition.namedUsers().stream())))
-  .filter(users::contains).toList();
-}
+  public List<String> findAdmitted(Set<String> users) {
+    return allowStatements().stream()
+        .flatMap(statement ->
+            Stream.concat(
+                statement.principals().stream(),
+                statement.conditions().stream()
+                    .flatMap(condition -> condition.namedUsers().stream())))
+        .filter(users::contains)
+        .toList();
+  }
 
-PolicyStatement.Match allows(AccessRequest request, @Nullable Map<String, String> tags) {
+  PolicyStatement.Match allows(AccessRequest request, @Nullable Map<String, String> tags) {
     return matchAny(allowStatements(), request, tags, null);
   }
 

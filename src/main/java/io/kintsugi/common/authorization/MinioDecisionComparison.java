@@ -108,7 +108,10 @@ public final class MinioDecisionComparison {
   private static boolean allows(
       BucketAccessRules rules, Principal caller, S3Action action, String pattern) {
     var path =
-        pattern.replace("${aws:username}", caller.nameInPolicies()).replaceAll("[*?]", "x").split("/", 2);
+        pattern
+            .replace("${aws:username}", caller.nameInPolicies())
+            .replaceAll("[*?]", "x")
+            .split("/", 2);
     return rules
         .decide(
             new AccessRequest(

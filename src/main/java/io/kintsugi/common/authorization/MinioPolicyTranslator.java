@@ -1,6 +1,5 @@
 package io.kintsugi.common.authorization;
 
-import java.util.NavigableSet;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -9,6 +8,7 @@ import java.util.EnumSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -56,9 +56,10 @@ public final class MinioPolicyTranslator {
           "(admin|kms|sts|s3tables):.*|s3:(ForceDeleteBucket|ResetBucketReplicationState"
               + "|PutObjectFanOut)");
 
-  private static final Pattern USER_VARIABLE = Pattern.compile("aws:user(name|id)", Pattern.CASE_INSENSITIVE);
+  private static final Pattern USER_VARIABLE =
+      Pattern.compile("aws:user(name|id)", Pattern.CASE_INSENSITIVE);
 
-/// Group 1 is the bucket.
+  /// Group 1 is the bucket.
   private static final Pattern ALL_OBJECTS = Pattern.compile("(arn:aws:s3:::[^/]+)/\\**");
 
   /// A bucket pattern that, unlike `*-logs`, matches no objects besides those of its buckets.
@@ -132,23 +133,27 @@ public final class MinioPolicyTranslator {
   }
 
   /// Returns whether a policy depends on the name of the caller.
-public static boolean usesUserName(String document) { return USER_VARIABLE.matcher(document).find(); }
+  public static boolean usesUserName(String document) {
+    return USER_VARIABLE.matcher(document).find();
+  }
 
-/// Returns whether a translated or built-in policy may allow something in one of the buckets.
-/// Ignores conditions and Deny statements.
-public static boolean mayAllowIn(String document, NavigableSet<String> buckets) {
- return elements(BucketPolicyParser.readJson(document).path("Statement")).stream()
-  .filter(statement -> statement.path("Effect").asText().equals("Allow"))
-  .flatMap(statement -> statement.has("Resource") ? texts(statement.get("Resource")).stream() : Stream.of("*"))
-  .map(resource -> BucketPolicyParser.pathOf(resource).split("/", 2)[0])
-  .anyMatch(pattern -> {
-    var start = pattern.split("[*?$]", 2)[0];
-    var next = buckets.ceiling(start);
-    return next != null && (start.equals(pattern) ? next.equals(start) : next.startsWith(start));
-  });
-}
+  /// Returns whether a translated or built-in policy may allow something in one of the buckets.
+  /// Ignores conditions and Deny statements.
+  public static boolean mayAllowIn(String document, NavigableSet<String> buckets) {
+    return elements(BucketPolicyParser.readJson(document).path("Statement")).stream()
+        .filter(statement -> statement.path("Effect").asText().equals("Allow"))
+        .flatMap(statement ->
+            statement.has("Resource") ? texts(statement.get("Resource")).stream() : Stream.of("*"))
+        .map(resource -> BucketPolicyParser.pathOf(resource).split("/", 2)[0])
+        .anyMatch(pattern -> {
+          var start = pattern.split("[*?$]", 2)[0];
+          var next = buckets.ceiling(start);
+          return next != null
+              && (start.equals(pattern) ? next.equals(start) : next.startsWith(start));
+        });
+  }
 
-/// Returns the original of [#translateFully], or the document if that has been edited since.
+  /// Returns the original of [#translateFully], or the document if that has been edited since.
   public static String sourceOf(String document) {
     var id = BucketPolicyParser.readJson(document).path("Id").asText();
     var source = id.startsWith(SOURCE_PREFIX) ? id.substring(SOURCE_PREFIX.length()) : "";
@@ -254,7 +259,9 @@ public static boolean mayAllowIn(String document, NavigableSet<String> buckets) 
         if (listRestricts && !FOREIGN_ACTION.matcher(name).matches()) {
           return null;
         }
-        if (!allow && !negated) { noteSelfService(name); }
+        if (!allow && !negated) {
+          noteSelfService(name);
+        }
         if (allow && !negated) {
           notes.add(
               name.startsWith("admin:")
@@ -286,14 +293,18 @@ public static boolean mayAllowIn(String document, NavigableSet<String> buckets) 
   }
 
   /// MinIO lets every user do these two things, unless a policy denies them.
-private void noteSelfService(String deniedAction) {
- var pattern = WildcardPattern.compile(quote(deniedAction), true, false);
- var start = "Its Deny of " + quote(deniedAction) + " was left out, so users can ";
- if (pattern.matches("admin:CreateServiceAccount", null, new PolicyEvaluation())) { notes.add(start + "create keys in the dashboard."); }
- if (pattern.matches("admin:CreateUser", null, new PolicyEvaluation())) { notes.add(start + "change their dashboard password."); }
-}
+  private void noteSelfService(String deniedAction) {
+    var pattern = WildcardPattern.compile(quote(deniedAction), true, false);
+    var start = "Its Deny of " + quote(deniedAction) + " was left out, so users can ";
+    if (pattern.matches("admin:CreateServiceAccount", null, new PolicyEvaluation())) {
+      notes.add(start + "create keys in the dashboard.");
+    }
+    if (pattern.matches("admin:CreateUser", null, new PolicyEvaluation())) {
+      notes.add(start + "change their dashboard password.");
+    }
+  }
 
-/// Returns false if the statement must be left out.
+  /// Returns false if the statement must be left out.
   private boolean putResources(ObjectNode result, String field, Set<String> source, boolean allow) {
     boolean listRestricts = allow == field.equals("NotResource");
     var resources = new TreeSet<String>();

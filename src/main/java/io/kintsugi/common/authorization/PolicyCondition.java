@@ -52,11 +52,11 @@ final class PolicyCondition {
   private final List<WildcardPattern> prefixes;
 
   private final List<WildcardPattern> foldedPrefixes;
-  
-/// The users whom a test of the name for equality stands for, in any spelling.
-private final List<String> namedUsers;
 
-private final boolean ignoresCase;
+  /// The users whom a test of the name for equality stands for, in any spelling.
+  private final List<String> namedUsers;
+
+  private final boolean ignoresCase;
   private final boolean testsPresence;
   private final boolean negated;
   private final boolean needsAllValues;
@@ -90,19 +90,28 @@ private final boolean ignoresCase;
         this.key.equals(ConditionKeys.PREFIX) && name.startsWith("String") && !negated
             ? expected
             : List.<String>of();
-    namedUsers = isAboutUser() && !negated && name.startsWith("String")
- ? expected.stream().filter(AccessSyntax::isCredentialId).map(AccessSyntax::toUserName).toList() : List.of();
-boolean wildcards = name.equals("StringLike");
+    namedUsers =
+        isAboutUser() && !negated && name.startsWith("String")
+            ? expected.stream()
+                .filter(AccessSyntax::isCredentialId)
+                .map(AccessSyntax::toUserName)
+                .toList()
+            : List.of();
+    boolean wildcards = name.equals("StringLike");
     prefixes = patterns(listed, value -> value, wildcards, variables);
     foldedPrefixes = patterns(listed, TreeKeyAliases::fold, wildcards, variables);
     limitsCallers = !negated && !resultIfAbsent && namesFixedCallers(positiveName, values);
   }
 
-  private boolean isAboutUser() { return key.equals(ConditionKeys.USER_NAME) || key.equals(ConditionKeys.USER_ID); }
+  private boolean isAboutUser() {
+    return key.equals(ConditionKeys.USER_NAME) || key.equals(ConditionKeys.USER_ID);
+  }
 
-List<String> namedUsers() { return namedUsers; }
+  List<String> namedUsers() {
+    return namedUsers;
+  }
 
-List<WildcardPattern> prefixes() {
+  List<WildcardPattern> prefixes() {
     return prefixes;
   }
 
@@ -138,7 +147,7 @@ List<WildcardPattern> prefixes() {
         yield (value, user, evaluation) -> {
           var text = toCase.apply(value);
           var name = user == null ? null : toCase.apply(user);
-return patterns.stream().anyMatch(pattern -> pattern.matches(text, name, evaluation));
+          return patterns.stream().anyMatch(pattern -> pattern.matches(text, name, evaluation));
         };
       }
       case "Bool" -> compareAs(PolicyCondition::parseBoolean, Boolean::equals, expected);
@@ -253,13 +262,13 @@ return patterns.stream().anyMatch(pattern -> pattern.matches(text, name, evaluat
       return false;
     }
     var user = request.userVariable();
-var evaluation = request.evaluation();
-var account = request.user();
-if (account != null && isAboutUser()) {
- evaluation.spend(namedUsers.size());
- return namedUsers.contains(account) || isMet(List.of(account), user, evaluation);
-}
-for (var value : request.conditionValues().equivalents(key)) {
+    var evaluation = request.evaluation();
+    var account = request.user();
+    if (account != null && isAboutUser()) {
+      evaluation.spend(namedUsers.size());
+      return namedUsers.contains(account) || isMet(List.of(account), user, evaluation);
+    }
+    for (var value : request.conditionValues().equivalents(key)) {
       if (isMet(List.of(value), user, evaluation)) {
         return true;
       }
@@ -281,7 +290,8 @@ for (var value : request.conditionValues().equivalents(key)) {
     var evaluation = request.evaluation();
     var delimiter = listing.delimiter();
     if (prefixes.stream()
-        .anyMatch(pattern -> extendsTo(pattern, listing.prefix(), delimiter, request.userVariable(), request))) {
+        .anyMatch(pattern ->
+            extendsTo(pattern, listing.prefix(), delimiter, request.userVariable(), request))) {
       return true;
     }
     if (prefixes.isEmpty() || !(inTree || ignoresCase)) {
@@ -301,7 +311,11 @@ for (var value : request.conditionValues().equivalents(key)) {
 
   /// A listing with a shorter prefix includes the pattern's keys, unless its delimiter groups them.
   private static boolean extendsTo(
-      WildcardPattern pattern, String prefix, String delimiter, @Nullable String user, AccessRequest request) {
+      WildcardPattern pattern,
+      String prefix,
+      String delimiter,
+      @Nullable String user,
+      AccessRequest request) {
     var start = pattern.literalStart(user, request.evaluation());
     if (start == null || start.length() <= prefix.length() || !start.startsWith(prefix)) {
       return false;

@@ -96,7 +96,8 @@ record PolicyStatement(
     return covers(request.user(), request.action()) && coversResource(request)
         ? conditions.stream()
             .flatMap(condition -> condition.prefixes().stream())
-            .flatMap(p -> Stream.ofNullable(p.literalStart(request.userVariable(), request.evaluation())))
+            .flatMap(p ->
+                Stream.ofNullable(p.literalStart(request.userVariable(), request.evaluation())))
         : Stream.empty();
   }
 
@@ -110,7 +111,8 @@ record PolicyStatement(
   }
 
   private boolean coversResource(AccessRequest request) {
-    return matchesAny(resources, request.resource(), request.userVariable(), request) != notResource;
+    return matchesAny(resources, request.resource(), request.userVariable(), request)
+        != notResource;
   }
 
   private boolean coversAlias(AccessRequest request, @Nullable TreeKeyAliases aliases) {
@@ -126,16 +128,21 @@ record PolicyStatement(
     var unknown = aliases.unknownUnder();
     if (unknown != null && notResource && !allow) {
       return resources.stream()
-          .noneMatch(
-              r -> r.matchesAllUnder(bucket + unknown, request.userVariable(), request.evaluation()));
+          .noneMatch(r ->
+              r.matchesAllUnder(bucket + unknown, request.userVariable(), request.evaluation()));
     }
     return unknown != null
         && foldedResources.stream()
-            .anyMatch(r -> r.mayMatchUnder(bucket + unknown, request.foldedUserVariable(), request.evaluation()));
+            .anyMatch(r ->
+                r.mayMatchUnder(
+                    bucket + unknown, request.foldedUserVariable(), request.evaluation()));
   }
 
   private static boolean matchesAny(
-      List<WildcardPattern> patterns, String resource, @Nullable String user, AccessRequest request) {
+      List<WildcardPattern> patterns,
+      String resource,
+      @Nullable String user,
+      AccessRequest request) {
     for (var pattern : patterns) {
       if (pattern.matches(resource, user, request.evaluation())) {
         return true;

@@ -101,8 +101,8 @@ public final class PoolCapacity {
         layout, _ -> withoutData.estimate(layout, space.minReplicas()));
   }
 
-  /// Returns the fraction of the pool that the bucket takes if its data is redistributed. Infinite if
-  /// the origins cannot hold the layout.
+  /// Returns the fraction of the pool that the bucket takes if its data is redistributed. Infinite
+  /// if the origins cannot hold the layout.
   ///
   /// @param fullWidth whether no data may be stored with fewer data shards
   public double load(Bucket bucket, ErasureLayout layout, boolean fullWidth) {

@@ -151,8 +151,8 @@ public final class CipherLayout {
     return storedBytes - HEADER_BYTES - Math.ceilDiv(storedBytes, CHUNK_BYTES) * TAG_BYTES;
   }
 
-  /// Plans the read of a range that is within the object. A range that reaches the end includes
-  /// an empty last part, so that a read of the entire object reads all stored bytes.
+  /// Plans the read of a range that is within the object. A range that reaches the end includes an
+  /// empty last part, so that a read of the entire object reads all stored bytes.
   public ReadPlan plan(ByteRange.Slice range) {
     long start = range.offset();
     long end = start + range.lengthBytes();

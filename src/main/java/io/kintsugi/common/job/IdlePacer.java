@@ -14,8 +14,8 @@ import java.util.Set;
 /// Timers for polls that may run less often while the node is idle.
 ///
 /// A task that falls due on an idle node is postponed until the node becomes active, or until a
-/// longer delay has passed. Unannounced work is therefore late, but never forgotten. The
-/// node counts as active until [MemberContract#IDLE_CHANGED] says otherwise. Confined to the
+/// longer delay has passed. Unannounced work is therefore late, but never forgotten. The node
+/// counts as active until [MemberContract#IDLE_CHANGED] says otherwise. Confined to the
 /// environment's context.
 ///
 /// The long delays of all pacers end together, on multiples of [#IDLE_INTERVAL], so that the tasks

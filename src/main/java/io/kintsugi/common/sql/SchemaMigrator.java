@@ -1,8 +1,5 @@
 package io.kintsugi.common.sql;
 
-import org.flywaydb.core.api.callback.Event;
-import org.flywaydb.core.api.callback.Context;
-import org.flywaydb.core.api.callback.BaseCallback;
 import io.kintsugi.common.sql.DatabaseSetupException.Code;
 import io.kintsugi.core.format.FormatMismatch;
 import java.sql.Connection;
@@ -12,6 +9,9 @@ import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 import org.flywaydb.core.Flyway;
 import org.flywaydb.core.api.FlywayException;
+import org.flywaydb.core.api.callback.BaseCallback;
+import org.flywaydb.core.api.callback.Context;
+import org.flywaydb.core.api.callback.Event;
 import org.flywaydb.core.api.configuration.FluentConfiguration;
 import org.flywaydb.core.api.output.MigrateResult;
 import org.jspecify.annotations.Nullable;

@@ -54,7 +54,8 @@ public final class MetadataEntries {
     long bytes = 0;
     for (var member : map.entrySet()) {
       if (!member.getKey().equals(omittedKey)) {
-        bytes += textBytes(member.getKey(), true) + textBytes(member.getValue(), true) + MEMBER_BYTES;
+        bytes +=
+            textBytes(member.getKey(), true) + textBytes(member.getValue(), true) + MEMBER_BYTES;
       }
     }
     return Math.max(EMPTY_MAP_BYTES, bytes);

@@ -1,9 +1,9 @@
 package io.kintsugi.common.transfer;
 
-import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.kintsugi.core.diagnostics.TraceContext;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -338,7 +338,7 @@ public final class TransferMemoryLimiter {
     }
 
     private void setHeldBytes(long bytes) {
-    assert confinement.holds();
+      assert confinement.holds();
       usedBytes.merge(use, bytes - heldBytes, Long::sum);
       heldBytes = bytes;
     }
@@ -347,14 +347,14 @@ public final class TransferMemoryLimiter {
     ///
     /// @param dropData frees the memory; it must not call the limiter
     public void markIdle(Runnable dropData) {
-    assert confinement.holds();
+      assert confinement.holds();
       onRevoked = dropData;
       idleSinceNanos = env.nanos();
       idle.addLast(this);
     }
 
     public void markBusy() {
-    assert confinement.holds();
+      assert confinement.holds();
       idle.remove(this);
     }
 

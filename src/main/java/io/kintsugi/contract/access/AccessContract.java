@@ -92,10 +92,10 @@ public final class AccessContract {
       new RpcMethod<>("access.call.remove-credential.v1", RemoveCredential.class, Credential.class);
 
   /// Lists what was obtained with a credential, directly or not, even if that no longer exists.
-public static final RpcMethod<ListObtained, ObtainedList> LIST_OBTAINED =
- new RpcMethod<>("access.call.list-obtained.v1", ListObtained.class, ObtainedList.class);
+  public static final RpcMethod<ListObtained, ObtainedList> LIST_OBTAINED =
+      new RpcMethod<>("access.call.list-obtained.v1", ListObtained.class, ObtainedList.class);
 
-/// Issues the administrator's first credentials that the node's configuration does not supply,
+  /// Issues the administrator's first credentials that the node's configuration does not supply,
   /// once per store, or a temporary token while the catalog is fenced. Addressed to a node.
   public static final RpcMethod<CreateInitialCredentials, InitialCredentials>
       CREATE_INITIAL_CREDENTIALS =
@@ -202,7 +202,7 @@ public static final RpcMethod<ListObtained, ObtainedList> LIST_OBTAINED =
   /// @param permissions always empty for an S3 key
   /// @param policy the JSON of a policy that narrows the rights of this credential
   /// @param createdBy the id of the credential or import that created it, if that is known
-public record Credential(
+  public record Credential(
       String id,
       CredentialKind kind,
       String user,
@@ -212,7 +212,8 @@ public record Credential(
       Instant created,
       @Nullable Instant expires,
       @Nullable String policy,
-      boolean disabled, @Nullable String createdBy) {
+      boolean disabled,
+      @Nullable String createdBy) {
     public Credential {
       permissions = List.copyOf(permissions);
       grants = Map.copyOf(grants);
@@ -220,12 +221,32 @@ public record Credential(
 
     public Credential withDisabled(boolean value) {
       return new Credential(
-          id, kind, user, description, permissions, grants, created, expires, policy, value, createdBy);
+          id,
+          kind,
+          user,
+          description,
+          permissions,
+          grants,
+          created,
+          expires,
+          policy,
+          value,
+          createdBy);
     }
 
     public Credential withOwner(String owner, Map<String, GrantLevel> levels) {
       return new Credential(
-          id, kind, owner, description, permissions, levels, created, expires, policy, disabled, createdBy);
+          id,
+          kind,
+          owner,
+          description,
+          permissions,
+          levels,
+          created,
+          expires,
+          policy,
+          disabled,
+          createdBy);
     }
 
     /// Returns whether this is the key that its user is [named after](AccessSyntax#toUserName).
@@ -247,7 +268,7 @@ public record Credential(
   /// @param policy the JSON of a policy that narrows the credential's rights
   /// @param chosen null to generate the access key and the secret
   /// @param maxOfUser if set, the call fails with CONFLICT once the user has this many of the kind
-public record CreateCredential(
+  public record CreateCredential(
       CredentialKind kind,
       String user,
       String description,
@@ -255,39 +276,55 @@ public record CreateCredential(
       Map<String, GrantLevel> grants,
       @Nullable Instant expires,
       @Nullable String policy,
-      @Nullable ChosenKey chosen, @Nullable Creator creator, @Nullable Integer maxOfUser) {
+      @Nullable ChosenKey chosen,
+      @Nullable Creator creator,
+      @Nullable Integer maxOfUser) {
     public CreateCredential {
       permissions = permissions == null ? null : List.copyOf(permissions);
       grants = Map.copyOf(grants);
     }
 
-public CreateCredential(CredentialKind kind, String user, String description, @Nullable List<Permission> permissions, Map<String, GrantLevel> grants, @Nullable Instant expires, @Nullable String policy, @Nullable ChosenKey chosen) {
-this(kind, user, description, permissions, grants, expires, policy, chosen, null, null); }
+    public CreateCredential(
+        CredentialKind kind,
+        String user,
+        String description,
+        @Nullable List<Permission> permissions,
+        Map<String, GrantLevel> grants,
+        @Nullable Instant expires,
+        @Nullable String policy,
+        @Nullable ChosenKey chosen) {
+      this(kind, user, description, permissions, grants, expires, policy, chosen, null, null);
+    }
   }
 
   /// The caller who creates a credential. The call fails with AUTH_ERROR if it has been revoked
-/// since its request was authenticated.
-///
-/// @param session the caller's browser session, if it has one
-public record Creator(String user, String credentialId, @Nullable BrowserSessionRef session) {}
+  /// since its request was authenticated.
+  ///
+  /// @param session the caller's browser session, if it has one
+  public record Creator(String user, String credentialId, @Nullable BrowserSessionRef session) {}
 
-/// Names the start of a chain of credentials.
-///
-/// @param source the id of a credential, or `user:NAME` for all those of a user
-public record ListObtained(String source) {
- public static ListObtained ofUser(String name) { return new ListObtained("user:" + name); }
-}
+  /// Names the start of a chain of credentials.
+  ///
+  /// @param source the id of a credential, or `user:NAME` for all those of a user
+  public record ListObtained(String source) {
+    public static ListObtained ofUser(String name) {
+      return new ListObtained("user:" + name);
+    }
+  }
 
-/// A token, key or password that was obtained with another credential.
-///
-/// @param kind null for a password
-public record ObtainedCredential(String id, @Nullable CredentialKind kind, String user, boolean disabled) {}
+  /// A token, key or password that was obtained with another credential.
+  ///
+  /// @param kind null for a password
+  public record ObtainedCredential(
+      String id, @Nullable CredentialKind kind, String user, boolean disabled) {}
 
-public record ObtainedList(List<ObtainedCredential> credentials) {
- public ObtainedList { credentials = List.copyOf(credentials); }
-}
+  public record ObtainedList(List<ObtainedCredential> credentials) {
+    public ObtainedList {
+      credentials = List.copyOf(credentials);
+    }
+  }
 
-/// The parts of a new S3 key that its creator chooses. A null part is generated.
+  /// The parts of a new S3 key that its creator chooses. A null part is generated.
   public record ChosenKey(@Nullable String accessKey, @Nullable String secretKey) {
     @Override
     public String toString() {
@@ -319,10 +356,13 @@ public record ObtainedList(List<ObtainedCredential> credentials) {
   }
 
   /// Revokes a credential.
-///
-/// @param keepsLogin true to fail with CONFLICT if the user's password would end with it
-public record RemoveCredential(CredentialKind kind, String id, @Nullable Boolean keepsLogin) {
-public RemoveCredential(CredentialKind kind, String id) { this(kind, id, null); } }
+  ///
+  /// @param keepsLogin true to fail with CONFLICT if the user's password would end with it
+  public record RemoveCredential(CredentialKind kind, String id, @Nullable Boolean keepsLogin) {
+    public RemoveCredential(CredentialKind kind, String id) {
+      this(kind, id, null);
+    }
+  }
 
   public record CreateInitialCredentials() {}
 

@@ -24,11 +24,13 @@ public final class IamImportContract {
   /// @param bucketPolicies the policies here by bucket, if the notes are to list each decision that
   ///   differs from MinIO's
   /// @param limits null if an administrator has supplied the archive, and so vouches for it
-public record ImportIam(
+  public record ImportIam(
       String archive,
       @Nullable String rootUser,
       boolean dryRun,
-      @Nullable Map<String, String> bucketPolicies, @Nullable Creator creator, @Nullable SourceLimits limits) {
+      @Nullable Map<String, String> bucketPolicies,
+      @Nullable Creator creator,
+      @Nullable SourceLimits limits) {
     public ImportIam(String archive, @Nullable String rootUser, boolean dryRun) {
       this(archive, rootUser, dryRun, null, null, null);
     }
@@ -40,14 +42,18 @@ public record ImportIam(
   }
 
   /// What an archive may create that a source server has sent.
-///
-/// @param mayAdd false to create nothing
-/// @param otherBuckets the buckets and trees outside the import, which no new key may reach
-/// @param namedUsers the names to which those buckets give rights, which no new user may take
-public record SourceLimits(boolean mayAdd, List<String> otherBuckets, List<String> namedUsers) {
-public SourceLimits { otherBuckets = List.copyOf(otherBuckets); namedUsers = List.copyOf(namedUsers); } }
+  ///
+  /// @param mayAdd false to create nothing
+  /// @param otherBuckets the buckets and trees outside the import, which no new key may reach
+  /// @param namedUsers the names to which those buckets give rights, which no new user may take
+  public record SourceLimits(boolean mayAdd, List<String> otherBuckets, List<String> namedUsers) {
+    public SourceLimits {
+      otherBuckets = List.copyOf(otherBuckets);
+      namedUsers = List.copyOf(namedUsers);
+    }
+  }
 
-public enum IamItemKind implements LabeledEnum {
+  public enum IamItemKind implements LabeledEnum {
     POLICY,
     GROUP,
     USER,
@@ -74,11 +80,12 @@ public enum IamItemKind implements LabeledEnum {
   }
 
   /// The result of an import.
-///
-/// @param keysOfSource the working keys that the same source has created, now or earlier
-public record IamImportReport(List<IamItem> items, @Nullable List<String> keysOfSource) {
+  ///
+  /// @param keysOfSource the working keys that the same source has created, now or earlier
+  public record IamImportReport(List<IamItem> items, @Nullable List<String> keysOfSource) {
     public IamImportReport {
-      items = List.copyOf(items); keysOfSource = keysOfSource == null ? null : List.copyOf(keysOfSource);
+      items = List.copyOf(items);
+      keysOfSource = keysOfSource == null ? null : List.copyOf(keysOfSource);
     }
   }
 

@@ -1,7 +1,7 @@
 package io.kintsugi.contract.access;
 
-import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.AccessContract.ChosenKey;
+import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.User;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -201,12 +201,17 @@ public final class IdentityContract {
 
   /// A null secret keeps the present one.
   public record ReplaceKey(
-      ChosenKey key, String description, @Nullable String policy, @Nullable Instant expires, @Nullable Creator creator) {}
+      ChosenKey key,
+      String description,
+      @Nullable String policy,
+      @Nullable Instant expires,
+      @Nullable Creator creator) {}
 
   /// A user and the key that it is named after.
   ///
   /// @param reusesName whether the caller has checked that nothing refers to a removed user's name
-  public record PutKeyUser(ChosenKey key, boolean disabled, boolean reusesName, @Nullable Creator creator) {}
+  public record PutKeyUser(
+      ChosenKey key, boolean disabled, boolean reusesName, @Nullable Creator creator) {}
 
   private IdentityContract() {}
 }

@@ -1,7 +1,7 @@
 package io.kintsugi.contract.access;
 
-import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.AccessContract.BrowserSession;
+import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;

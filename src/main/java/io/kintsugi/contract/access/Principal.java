@@ -22,7 +22,8 @@ public record Principal(
     Map<String, GrantLevel> grants,
     @Nullable Instant expires,
     boolean unconfirmed,
-    @Nullable CallerPolicies policies, @Nullable String spelling) {
+    @Nullable CallerPolicies policies,
+    @Nullable String spelling) {
   /// The regular expression for the name of a user.
   public static final String USER_NAME_SYNTAX = "[a-z0-9][a-z0-9._@-]{0,63}";
 
@@ -64,18 +65,30 @@ public record Principal(
   }
 
   public Principal withUnconfirmed(boolean value) {
-    return new Principal(user, credentialId, permissions, grants, expires, value, policies, spelling);
+    return new Principal(
+        user, credentialId, permissions, grants, expires, value, policies, spelling);
   }
 
   public Principal withSpelling(@Nullable String value) {
- return new Principal(user, credentialId, permissions, grants, expires, unconfirmed, policies, user.equals(value) ? null : value);
-}
+    return new Principal(
+        user,
+        credentialId,
+        permissions,
+        grants,
+        expires,
+        unconfirmed,
+        policies,
+        user.equals(value) ? null : value);
+  }
 
-/// Returns the value of `aws:username`: the name under which the user was created.
-public String nameInPolicies() { return spelling == null ? user : spelling; }
+  /// Returns the value of `aws:username`: the name under which the user was created.
+  public String nameInPolicies() {
+    return spelling == null ? user : spelling;
+  }
 
-public Principal withPermissions(List<Permission> value) {
-    return new Principal(user, credentialId, value, grants, expires, unconfirmed, policies, spelling);
+  public Principal withPermissions(List<Permission> value) {
+    return new Principal(
+        user, credentialId, value, grants, expires, unconfirmed, policies, spelling);
   }
 
   /// Replaces the policies of the user and the user's groups.
@@ -96,7 +109,8 @@ public Principal withPermissions(List<Permission> value) {
   }
 
   private Principal withPolicies(CallerPolicies value) {
-    return new Principal(user, credentialId, permissions, grants, expires, unconfirmed, value, spelling);
+    return new Principal(
+        user, credentialId, permissions, grants, expires, unconfirmed, value, spelling);
   }
 
   public CallerPolicies policiesOrNone() {
@@ -108,7 +122,8 @@ public Principal withPermissions(List<Permission> value) {
   }
 
   public Principal withCredentialId(String value) {
-    return new Principal(user, value, permissions, grants, expires, unconfirmed, policies, spelling);
+    return new Principal(
+        user, value, permissions, grants, expires, unconfirmed, policies, spelling);
   }
 
   /// Returns the built-in user with all rights.

@@ -275,8 +275,8 @@ public final class CatalogContract {
   public record CloseSession(String sessionId) {}
 
   /// Fails with QUOTA_EXCEEDED if a write would not fit now. Nothing is reserved, so its commit can
-  /// still fail. Waits while the quota's holder has too much garbage, and fails with UNAVAILABLE
-  /// if that lasts or if it writes large metadata too fast.
+  /// still fail. Waits while the quota's holder has too much garbage, and fails with UNAVAILABLE if
+  /// that lasts or if it writes large metadata too fast.
   ///
   /// @param uploadId null unless the write is part `partNumber` of an upload
   /// @param extraEntries what the metadata of an object counts as; a part has that of its upload

@@ -145,8 +145,8 @@ public final class CatalogImportContract {
   /// The live versions of some keys.
   ///
   /// @param versions oldest first within each key
-  /// @param tooMany true if the keys have more than [#MAX_VERSIONS], or if these are too
-  ///   large together. None is returned then.
+  /// @param tooMany true if the keys have more than [#MAX_VERSIONS], or if these are too large
+  ///   together. None is returned then.
   public record KeyHistories(List<LocalVersion> versions, boolean tooMany) {
     public KeyHistories {
       versions = List.copyOf(versions);

@@ -107,8 +107,7 @@ public final class JournalContract {
   ///   removals, with which an operator returns the last node to service
   /// @param witnessed also record the sequence number in every origin's membership file, so that
   ///   any one origin reveals a database that lacks these changes. Slow origins are not waited for
-  /// @param seal the witnesses also record that no change follows without notice; null means
-  ///   false
+  /// @param seal the witnesses also record that no change follows without notice; null means false
   public record SyncJournal(boolean oneNodeSuffices, boolean witnessed, @Nullable Boolean seal) {
     public static final SyncJournal WITNESSED = new SyncJournal(false, true, null);
     public static final SyncJournal SEALED = new SyncJournal(false, true, true);

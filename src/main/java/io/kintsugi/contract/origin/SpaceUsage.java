@@ -1,6 +1,5 @@
 package io.kintsugi.contract.origin;
 
-
 /// The space that shards occupy on an origin.
 ///
 /// @param garbageBytes dead shards that await garbage collection

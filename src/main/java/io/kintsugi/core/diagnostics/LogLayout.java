@@ -26,7 +26,8 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
   private static final Set<String> RESERVED =
       Set.of("time", "level", "node", "feature", "trace", "message", "stack");
 
-  private static final Pattern CONTROL_CHARACTERS = Pattern.compile("[\\p{Cc}\\u2028-\\u202E\\u2066-\\u2069]+");
+  private static final Pattern CONTROL_CHARACTERS =
+      Pattern.compile("[\\p{Cc}\\u2028-\\u202E\\u2066-\\u2069]+");
 
   private final String node;
   private final boolean json;

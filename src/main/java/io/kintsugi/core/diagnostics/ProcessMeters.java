@@ -1,9 +1,8 @@
 package io.kintsugi.core.diagnostics;
 
-import org.slf4j.LoggerFactory;
-import io.micrometer.core.instrument.Counter;
 import io.kintsugi.core.erasure.KernelSelector;
 import io.kintsugi.core.format.Gmac;
+import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
 import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
@@ -31,6 +30,7 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.slf4j.LoggerFactory;
 
 /// The Micrometer registry of a process: the meters of Vert.x, the JVM and the S3 gateway.
 ///

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Sends files from the class path.
 ///
-/// Vert.x's `StaticHandler` and `sendFile` look in the working directory first. Anyone who can write
-/// there, for example through a tree, could then run code in an administrator's browser.
+/// Vert.x's `StaticHandler` and `sendFile` look in the working directory first. Anyone who can
+/// write there, for example through a tree, could then run code in an administrator's browser.
 final class BundledFiles {
   /// A client that does not read holds one such slice.
   private static final int SLICE_BYTES = 32 << 10;

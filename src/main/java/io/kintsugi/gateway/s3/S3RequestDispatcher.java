@@ -250,7 +250,12 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     return UnauthorizedBody.holdDuring(exchange, corsFilter.apply(exchange, head, hostBucket))
         .compose(_ -> {
           if (hostBucket == null && head.isMinioAdminCall()) {
-            return UnauthorizedBody.holdDuring(exchange, minioAdmin.addressesObject(head, treeBuckets::contains)).compose(object -> object ? authenticateAndRoute(exchange, head, null) : minioAdmin.handle(exchange, head));
+            return UnauthorizedBody.holdDuring(
+                    exchange, minioAdmin.addressesObject(head, treeBuckets::contains))
+                .compose(object ->
+                    object
+                        ? authenticateAndRoute(exchange, head, null)
+                        : minioAdmin.handle(exchange, head));
           }
           if (StsHandler.accepts(head, hostBucket)) {
             return sts.handle(exchange, head);

@@ -7,7 +7,6 @@ import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
 import io.kintsugi.contract.access.AccessContract.IssuedCredential;
-import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.RemoveUser;
 import io.kintsugi.contract.access.AccessContract.SetGrants;
 import io.kintsugi.contract.access.AccessContract.User;
@@ -30,7 +29,7 @@ final class AccessRequestHandler {
   private final IdentityRepository identities;
   private final CredentialRepository credentials;
   private final CredentialIssuer issuer;
-private final KeyWriter writer;
+  private final KeyWriter writer;
   private final CredentialResolver resolver;
   private final TemporaryKeyRevocations revocations;
 
@@ -39,14 +38,16 @@ private final KeyWriter writer;
       UserRepository users,
       IdentityRepository identities,
       CredentialRepository credentials,
-      CredentialIssuer issuer, KeyWriter writer,
+      CredentialIssuer issuer,
+      KeyWriter writer,
       CredentialResolver resolver,
       TemporaryKeyRevocations revocations) {
     this.bus = bus;
     this.users = users;
     this.identities = identities;
     this.credentials = credentials;
-    this.issuer = issuer; this.writer = writer;
+    this.issuer = issuer;
+    this.writer = writer;
     this.resolver = resolver;
     this.revocations = revocations;
   }
@@ -62,7 +63,8 @@ private final KeyWriter writer;
           return issuer.generate(request, rights.permissions());
         })
         .compose(issued ->
-            writer.insert(issuer.protect(issued), request)
+            writer
+                .insert(issuer.protect(issued), request)
                 .compose(inserted ->
                     inserted ? Future.succeededFuture(issued) : explainRefusal(request.user())));
   }
@@ -92,8 +94,6 @@ private final KeyWriter writer;
   Future<Credential> setGrants(SetGrants request) {
     return credentials.setGrants(request).compose(this::announceChange);
   }
-
-  
 
   Future<EmptyResponse> revokeTemporaryKeys(RevokeTemporaryKeys request) {
     return requireSubject(request).compose(_ -> revoke(request, new EmptyResponse()));

@@ -87,7 +87,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
     var audit = new AuditRepository(db);
     var issuer = new CredentialIssuer(keys, env.clock());
     issuer.setConfiguredKey(settings().s3AccessKey());
-var journal = new JournaledWriter(bus);
+    var journal = new JournaledWriter(bus);
     var fencedAccess = new FencedAccess(env::nanos, issuer::newToken);
     var initial = new InitialCredentialIssuer(credentials, issuer, fencedAccess, journal);
     boolean serving = settings().serving();
@@ -97,12 +97,14 @@ var journal = new JournaledWriter(bus);
         new CredentialResolver(
             credentials, identities, index, issuer, fencedAccess, settings().adminToken());
     var revocations = new TemporaryKeyRevocations(env, db);
-    
+
     var sessionCodec = new BrowserSessionCodec(keys, env.clock());
     var passwords = new PasswordRepository(db, keys, issuer);
-var lineage = new CredentialLineage(db, passwords, sessionCodec, revocations);
-var keyWriter = new KeyWriter(db, issuer, passwords, lineage);
-var handler = new AccessRequestHandler(bus, users, identities, credentials, issuer, keyWriter, resolver, revocations);
+    var lineage = new CredentialLineage(db, passwords, sessionCodec, revocations);
+    var keyWriter = new KeyWriter(db, issuer, passwords, lineage);
+    var handler =
+        new AccessRequestHandler(
+            bus, users, identities, credentials, issuer, keyWriter, resolver, revocations);
     var sealed = new SealedRecords(keys);
     var oidc =
         settings().oidc() == null ? null : new OidcClient(vertx, env, settings().oidc(), sealed);
@@ -149,10 +151,12 @@ var handler = new AccessRequestHandler(bus, users, identities, credentials, issu
           bus.handle(
               AccessContract.REFRESH_CREDENTIAL_INDEX,
               _ -> index.refresh().map(new EmptyResponse()));
-          bus.handle(AccessContract.LIST_CREDENTIALS, credentials::list); bus.handle(AccessContract.LIST_OBTAINED, lineage::list);
+          bus.handle(AccessContract.LIST_CREDENTIALS, credentials::list);
+          bus.handle(AccessContract.LIST_OBTAINED, lineage::list);
           bus.handle(AccessContract.SET_GRANTS, journal.journaled(handler::setGrants));
           bus.handle(
-              AccessContract.REMOVE_CREDENTIAL, journal.journaled(handler.announced(keyWriter::remove)));
+              AccessContract.REMOVE_CREDENTIAL,
+              journal.journaled(handler.announced(keyWriter::remove)));
           bus.handle(
               AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()),
               _ ->
@@ -160,7 +164,8 @@ var handler = new AccessRequestHandler(bus, users, identities, credentials, issu
                       .issue(serving && !resolver.hasConfiguredToken(), needsS3Key)
                       .eventually(resolver::copyInitialToken)
                       .eventually(index::refreshAllNodes));
-          var importer = new IamImporter(vertx, db, issuer, passwords, lineage, env.clock(), env.node());
+          var importer =
+              new IamImporter(vertx, db, issuer, passwords, lineage, env.clock(), env.node());
           bus.handle(
               IamImportContract.IMPORT_IAM,
               request ->
@@ -203,7 +208,8 @@ var handler = new AccessRequestHandler(bus, users, identities, credentials, issu
           bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> index.refresh());
           bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> index.refresh());
           onReload(next -> {
-            resolver.setConfiguredToken(next.adminToken()); issuer.setConfiguredKey(next.s3AccessKey());
+            resolver.setConfiguredToken(next.adminToken());
+            issuer.setConfiguredKey(next.s3AccessKey());
             return Future.succeededFuture();
           });
           new PeriodicJob(
@@ -242,7 +248,8 @@ var handler = new AccessRequestHandler(bus, users, identities, credentials, issu
       JournaledWriter journal,
       AccessRequestHandler handler,
       IdentityRepository identities,
-      KeyWriter keyWriter) { bus.handle(IdentityContract.GET_ACCESS_POLICY, identities::getPolicy);
+      KeyWriter keyWriter) {
+    bus.handle(IdentityContract.GET_ACCESS_POLICY, identities::getPolicy);
     bus.handle(IdentityContract.LIST_ACCESS_POLICIES, _ -> identities.listPolicies());
     bus.handle(IdentityContract.LIST_GROUPS, _ -> identities.listGroups());
     bus.handle(IdentityContract.REMOVE_ACCESS_POLICY, journal.journaled(identities::removePolicy));

@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.access;
 
-import io.kintsugi.core.KintsugiException;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 
@@ -13,6 +12,7 @@ import io.kintsugi.contract.access.AccessContract.IssuedCredential;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.Permission;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.SecretCipher;
 import java.security.SecureRandom;
@@ -33,7 +33,7 @@ final class CredentialIssuer {
   private final SecureRandom random = new SecureRandom();
   private final KeyRing keys;
   private final InstantSource clock;
-private String configuredKey = "";
+  private String configuredKey = "";
 
   CredentialIssuer(KeyRing keys, InstantSource clock) {
     this.keys = keys;
@@ -41,17 +41,27 @@ private String configuredKey = "";
   }
 
   /// @param accessKey that of the node's configuration, or empty
-void setConfiguredKey(String accessKey) { configuredKey = accessKey; }
+  void setConfiguredKey(String accessKey) {
+    configuredKey = accessKey;
+  }
 
-boolean isConfiguredKey(String accessKey) { return accessKey.equals(configuredKey); }
+  boolean isConfiguredKey(String accessKey) {
+    return accessKey.equals(configuredKey);
+  }
 
-/// The configured key would hide a stored one, which would start to work once that is changed.
-void requireNotConfigured(String accessKey) {
- if (isConfiguredKey(accessKey)) { throw KintsugiException.conflict("Cannot create the key: its access key is that of KINTSUGI_S3_ACCESS_KEY. Choose another."); } }
+  /// The configured key would hide a stored one, which would start to work once that is changed.
+  void requireNotConfigured(String accessKey) {
+    if (isConfiguredKey(accessKey)) {
+      throw KintsugiException.conflict(
+          "Cannot create the key: its access key is that of KINTSUGI_S3_ACCESS_KEY. Choose another.");
+    }
+  }
 
-static boolean isTokenId(String id) { return id.matches("token-[a-z0-9]{12}"); }
+  static boolean isTokenId(String id) {
+    return id.matches("token-[a-z0-9]{12}");
+  }
 
-/// Generates a credential with the rights that the request asks for. Does not store it.
+  /// Generates a credential with the rights that the request asks for. Does not store it.
   ///
   /// @param userPermissions the permissions of the credential's user
   IssuedCredential generate(CreateCredential request, List<Permission> userPermissions) {
@@ -73,7 +83,8 @@ static boolean isTokenId(String id) { return id.matches("token-[a-z0-9]{12}"); }
             now.truncatedTo(ChronoUnit.MILLIS),
             expires == null ? null : expires.truncatedTo(ChronoUnit.MILLIS),
             request.policy(),
-            false, null);
+            false,
+            null);
     return new IssuedCredential(
         credential,
         token

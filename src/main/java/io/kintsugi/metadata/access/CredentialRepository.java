@@ -6,12 +6,10 @@ import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.CredentialList;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
-import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.SetGrants;
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
-import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
@@ -34,7 +32,8 @@ import org.jspecify.annotations.Nullable;
 final class CredentialRepository {
   private static final String INSERT =
       "INSERT INTO credential (id, kind, user_name, description, secret, permissions, grants,"
-          + " created, expires, policy, disabled, lineage)" + " SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, '{}'";
+          + " created, expires, policy, disabled, lineage)"
+          + " SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, '{}'";
 
   /// What a client presents: the hash of a token, or an access key.
   private static final String NAME = "CASE kind WHEN 'token' THEN secret ELSE id END";
@@ -54,7 +53,8 @@ final class CredentialRepository {
   }
 
   /// Returns false if the user does not exist or the id is taken.
-  static Future<Boolean> tryInsert(IdentityTransaction tx, StoredCredential stored) { return tx.query(
+  static Future<Boolean> tryInsert(IdentityTransaction tx, StoredCredential stored) {
+    return tx.query(
             "WITH owner AS (SELECT FROM app_user WHERE name = $3 FOR KEY SHARE) "
                 + INSERT
                 + " FROM owner ON CONFLICT DO NOTHING",
@@ -180,13 +180,21 @@ final class CredentialRepository {
   }
 
   /// Fails with NOT_FOUND unless the credential exists.
-static Future<StoredCredential> getForUpdate(IdentityTransaction tx, CredentialKind kind, String id) {
- return findForUpdate(tx, requireId(kind, id)).map(found -> found.filter(each -> each.credential().kind() == kind).orElseThrow(() -> notFound(kind))); }
+  static Future<StoredCredential> getForUpdate(
+      IdentityTransaction tx, CredentialKind kind, String id) {
+    return findForUpdate(tx, requireId(kind, id))
+        .map(found ->
+            found
+                .filter(each -> each.credential().kind() == kind)
+                .orElseThrow(() -> notFound(kind)));
+  }
 
-static Future<?> remove(IdentityTransaction tx, String id) {
- return tx.query("WITH ended AS (DELETE FROM credential WHERE id = $1 RETURNING *) " + REMEMBER_REVOKED, id); }
+  static Future<?> remove(IdentityTransaction tx, String id) {
+    return tx.query(
+        "WITH ended AS (DELETE FROM credential WHERE id = $1 RETURNING *) " + REMEMBER_REVOKED, id);
+  }
 
-Future<?> removeExpiredBefore(Instant cutoff) {
+  Future<?> removeExpiredBefore(Instant cutoff) {
     return db.query("DELETE FROM credential WHERE expires < $1", cutoff.atOffset(ZoneOffset.UTC));
   }
 
@@ -218,7 +226,8 @@ Future<?> removeExpiredBefore(Instant cutoff) {
     for (var grant : row.getJsonObject("grants")) {
       grants.put(grant.getKey(), LabeledEnum.parse(GrantLevel.class, (String) grant.getValue()));
     }
-    var expires = row.getOffsetDateTime("expires"); var lineage = CredentialLineage.read(row);
+    var expires = row.getOffsetDateTime("expires");
+    var lineage = CredentialLineage.read(row);
     return new Credential(
         row.getString("id"),
         LabeledEnum.parse(CredentialKind.class, row.getString("kind")),
@@ -229,7 +238,8 @@ Future<?> removeExpiredBefore(Instant cutoff) {
         row.getOffsetDateTime("created").toInstant(),
         expires == null ? null : expires.toInstant(),
         row.getString("policy"),
-        row.getBoolean("disabled"), lineage.isEmpty() ? null : lineage.getLast());
+        row.getBoolean("disabled"),
+        lineage.isEmpty() ? null : lineage.getLast());
   }
 
   private static JsonObject toJson(Map<String, GrantLevel> grants) {

@@ -29,11 +29,12 @@ final class DeclaredUserWriter {
 
   private final FeatureDatabase db;
   private final CredentialIssuer issuer;
-private final CredentialLineage lineage;
+  private final CredentialLineage lineage;
 
   DeclaredUserWriter(FeatureDatabase db, CredentialIssuer issuer, CredentialLineage lineage) {
     this.db = db;
-    this.issuer = issuer; this.lineage = lineage;
+    this.issuer = issuer;
+    this.lineage = lineage;
   }
 
   /// Returns what has changed, which is nothing if the same has been declared before.
@@ -146,14 +147,19 @@ private final CredentialLineage lineage;
                 }
                 changes.add("accessKey=" + key.accessKey() + " user=" + user);
                 if (stored == null) {
- issuer.requireNotConfigured(key.accessKey());
- return CredentialRepository.insert(tx, declared).mapEmpty();
-}
-var old = stored.credential();
-boolean sameUser = old.user().equals(user);
-var next = new StoredCredential(old.withOwner(user, key.grants()), declared.protectedSecret());
-Future<?> ended = inUse && sameUser ? Future.succeededFuture() : lineage.endSecret(tx, old, sameUser);
-return ended.compose(_ -> CredentialRepository.update(tx, next)).mapEmpty();
+                  issuer.requireNotConfigured(key.accessKey());
+                  return CredentialRepository.insert(tx, declared).mapEmpty();
+                }
+                var old = stored.credential();
+                boolean sameUser = old.user().equals(user);
+                var next =
+                    new StoredCredential(
+                        old.withOwner(user, key.grants()), declared.protectedSecret());
+                Future<?> ended =
+                    inUse && sameUser
+                        ? Future.succeededFuture()
+                        : lineage.endSecret(tx, old, sameUser);
+                return ended.compose(_ -> CredentialRepository.update(tx, next)).mapEmpty();
               });
         });
   }

@@ -1,9 +1,5 @@
 package io.kintsugi.metadata.access;
 
-import io.kintsugi.contract.access.IamImportContract.SourceLimits;
-import java.util.Collections;
-import java.util.HashSet;
-import java.util.NavigableSet;
 import static java.util.Objects.requireNonNull;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -21,9 +17,10 @@ import io.kintsugi.contract.access.IamImportContract.IamItem;
 import io.kintsugi.contract.access.IamImportContract.IamItemKind;
 import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
 import io.kintsugi.contract.access.IamImportContract.ImportIam;
+import io.kintsugi.contract.access.IamImportContract.SourceLimits;
 import io.kintsugi.contract.access.IdentityContract.Group;
-import io.kintsugi.contract.access.UserIdentity;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.UserIdentity;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
@@ -31,14 +28,16 @@ import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -92,10 +91,10 @@ final class IamImportPlan {
   private final @Nullable String rootUser;
   private final @Nullable MinioDecisionComparison comparison;
   private final Instant now;
-private final @Nullable SourceLimits limits;
-private final NavigableSet<String> otherBuckets = new TreeSet<>();
-private final Set<String> policiesForOtherBuckets = new HashSet<>();
-private final Set<String> keysOfSource = new TreeSet<>();
+  private final @Nullable SourceLimits limits;
+  private final NavigableSet<String> otherBuckets = new TreeSet<>();
+  private final Set<String> policiesForOtherBuckets = new HashSet<>();
+  private final Set<String> keysOfSource = new TreeSet<>();
 
   /// Blocks for as long as the translation of all policies takes.
   IamImportPlan(
@@ -111,18 +110,29 @@ private final Set<String> keysOfSource = new TreeSet<>();
     var bucketPolicies = request.bucketPolicies();
     comparison = bucketPolicies == null ? null : new MinioDecisionComparison(bucketPolicies);
     this.now = now;
-limits = request.limits();
-if (limits != null) {
- otherBuckets.addAll(limits.otherBuckets());
- var source = requireNonNull(request.creator()).credentialId();
- existing.credentials().forEach((id, key) -> { if (source.equals(key.credential().createdBy()) && worksHere(id)) { keysOfSource.add(id); } });
-}
+    limits = request.limits();
+    if (limits != null) {
+      otherBuckets.addAll(limits.otherBuckets());
+      var source = requireNonNull(request.creator()).credentialId();
+      existing
+          .credentials()
+          .forEach((id, key) -> {
+            if (source.equals(key.credential().createdBy()) && worksHere(id)) {
+              keysOfSource.add(id);
+            }
+          });
+    }
     BuiltInPolicies.DOCUMENTS.forEach((name, document) -> {
       policyNames.put(name, name);
       translations.put(name, new MinioPolicyTranslator.Translation(document, List.of()));
     });
     archive.groups().forEach(this::addMemberships);
-    planAll(IamItemKind.POLICY, archive.policies(), this::planPolicy); translations.forEach((name, policy) -> { if (MinioPolicyTranslator.mayAllowIn(policy.document(), otherBuckets)) { policiesForOtherBuckets.add(name); } });
+    planAll(IamItemKind.POLICY, archive.policies(), this::planPolicy);
+    translations.forEach((name, policy) -> {
+      if (MinioPolicyTranslator.mayAllowIn(policy.document(), otherBuckets)) {
+        policiesForOtherBuckets.add(name);
+      }
+    });
     planAll(IamItemKind.GROUP, archive.groups(), this::planGroup);
     planAll(IamItemKind.USER, archive.users(), this::planUser);
     planAll(IamItemKind.KEY, archive.serviceAccounts(), this::planServiceAccount);
@@ -136,12 +146,21 @@ if (limits != null) {
     var note = List.of("The archive has no such user or group; it belongs to LDAP or OpenID.");
     external.forEach(name -> report(IamItemKind.MAPPING, name, IamItemOutcome.SKIPPED, note));
     var onlyHere = List.of("It works only here. If it was removed from MinIO, revoke it here too.");
-for (var id : comparison == null ? keysOfSource : new TreeSet<>(existing.credentials().keySet())) {
- if (worksHere(id) && !archive.users().containsKey(id) && !archive.serviceAccounts().containsKey(id)) {
-  report(IamItemKind.KEY, id, keysOfSource.contains(id) ? IamItemOutcome.SKIPPED : IamItemOutcome.UNCHANGED, onlyHere);
- }
-}
-if (!request.dryRun()) { keysOfSource.addAll(newKeys.keySet()); }
+    for (var id :
+        comparison == null ? keysOfSource : new TreeSet<>(existing.credentials().keySet())) {
+      if (worksHere(id)
+          && !archive.users().containsKey(id)
+          && !archive.serviceAccounts().containsKey(id)) {
+        report(
+            IamItemKind.KEY,
+            id,
+            keysOfSource.contains(id) ? IamItemOutcome.SKIPPED : IamItemOutcome.UNCHANGED,
+            onlyHere);
+      }
+    }
+    if (!request.dryRun()) {
+      keysOfSource.addAll(newKeys.keySet());
+    }
   }
 
   private boolean worksHere(String accessKey) {
@@ -156,9 +175,12 @@ if (!request.dryRun()) { keysOfSource.addAll(newKeys.keySet()); }
   }
 
   IamImportReport report() {
-    return new IamImportReport(items, List.copyOf(keysOfSource)); }
+    return new IamImportReport(items, List.copyOf(keysOfSource));
+  }
 
-List<String> newAccessKeys() { return List.copyOf(newKeys.keySet()); }
+  List<String> newAccessKeys() {
+    return List.copyOf(newKeys.keySet());
+  }
 
   Future<Void> apply(IdentityTransaction tx, PasswordRepository passwords) {
     var steps = new ArrayList<Supplier<Future<?>>>();
@@ -166,14 +188,15 @@ List<String> newAccessKeys() { return List.copyOf(newKeys.keySet()); }
     newGroups.forEach((name, group) ->
         steps.add(() -> tx.putGroup(name, group.disabled(), List.of(), group.policies())));
     userNames.forEach((accessKey, name) -> {
-var identity = newUsers.get(name);
-if (identity != null) {
- steps.add(() -> tx.insertUser(name, accessKey));
- steps.add(() -> tx.putIdentity(name, identity));
- steps.add(() -> passwords.followKey(tx, name, accessKey));
-} });
-newKeys.values().forEach(key -> steps.add(() -> CredentialRepository.insert(tx, key)));
-return SequentialFutures.forEach(steps, Supplier::get);
+      var identity = newUsers.get(name);
+      if (identity != null) {
+        steps.add(() -> tx.insertUser(name, accessKey));
+        steps.add(() -> tx.putIdentity(name, identity));
+        steps.add(() -> passwords.followKey(tx, name, accessKey));
+      }
+    });
+    newKeys.values().forEach(key -> steps.add(() -> CredentialRepository.insert(tx, key)));
+    return SequentialFutures.forEach(steps, Supplier::get);
   }
 
   private void addMemberships(String group, JsonNode source) {
@@ -256,7 +279,11 @@ return SequentialFutures.forEach(steps, Supplier::get);
       require(current.equals(wanted), DIFFERENT);
       return IamItemOutcome.UNCHANGED;
     }
-    require(!existing.wasRemoved(kind, name), REMOVED); require(limits == null || limits.mayAdd(), "It does not exist here, and only the first pass of an import adds users and keys." + CONFIRM);
+    require(!existing.wasRemoved(kind, name), REMOVED);
+    require(
+        limits == null || limits.mayAdd(),
+        "It does not exist here, and only the first pass of an import adds users and keys."
+            + CONFIRM);
     require(created.putIfAbsent(name, wanted) == null, "Another one in the archive has this name.");
     return IamItemOutcome.CREATED;
   }
@@ -327,7 +354,7 @@ return SequentialFutures.forEach(steps, Supplier::get);
     }
     require(
         groupNames.size() <= IdentityTransaction.MAX_GROUPS_PER_USER, "It has too many groups.");
-    
+
     noteRenaming(accessKey, name, notes);
     var identity = new UserIdentity(disabled, List.copyOf(groupNames), policies);
     var key = newKey(accessKey, source, name, Map.of(), null, null, false);
@@ -336,8 +363,10 @@ return SequentialFutures.forEach(steps, Supplier::get);
     if (current == null) {
       require(!existing.credentials().containsKey(accessKey), "Its access key is in use.");
       require(!existing.wasRemoved("key", accessKey), "Its access key was revoked here.");
-      requireMayCreate(accessKey, !Collections.disjoint(effective, policiesForOtherBuckets) || isNamedOutside(name));
-outcome = decide("user", name, null, identity, newUsers);
+      requireMayCreate(
+          accessKey,
+          !Collections.disjoint(effective, policiesForOtherBuckets) || isNamedOutside(name));
+      outcome = decide("user", name, null, identity, newUsers);
       newKeys.put(accessKey, issuer.protect(key));
     } else {
       require(current.identity().equals(identity) && exists(key), DIFFERENT);
@@ -349,13 +378,16 @@ outcome = decide("user", name, null, identity, newUsers);
     return outcome;
   }
 
-  private boolean isNamedOutside(String user) { return limits != null && limits.namedUsers().contains(user); }
+  private boolean isNamedOutside(String user) {
+    return limits != null && limits.namedUsers().contains(user);
+  }
 
-private void requireMayCreate(String accessKey, boolean reachesOtherBuckets) {
-require(!issuer.isConfiguredKey(accessKey), "Its access key is that of the root user here.");
-require(!reachesOtherBuckets, "It would reach buckets outside this import." + CONFIRM); }
+  private void requireMayCreate(String accessKey, boolean reachesOtherBuckets) {
+    require(!issuer.isConfiguredKey(accessKey), "Its access key is that of the root user here.");
+    require(!reachesOtherBuckets, "It would reach buckets outside this import." + CONFIRM);
+  }
 
-private List<String> documentsOf(Set<String> policies) {
+  private List<String> documentsOf(Set<String> policies) {
     return policies.stream()
         .map(name -> requireNonNull(translations.get(name)).document())
         .toList();
@@ -373,7 +405,8 @@ private List<String> documentsOf(Set<String> policies) {
           .forEach(note -> notes.add("Policy " + name + ": " + note));
     }
     notes.addAll(
-        comparison.describe(key.toPrincipal().withSpelling(spelling).withAttachedPolicies(documentsOf(policies))));
+        comparison.describe(
+            key.toPrincipal().withSpelling(spelling).withAttachedPolicies(documentsOf(policies))));
   }
 
   private IamItemOutcome planServiceAccount(String accessKey, JsonNode source, List<String> notes) {
@@ -386,7 +419,10 @@ private List<String> documentsOf(Set<String> policies) {
     var user = ofUser ? imported(userNames, "user", parent) : Principal.ADMIN_USER;
     var policy = narrowingPolicy(source, notes);
     require(
-        policy == null || ofUser || user.equals(parent) || !MinioPolicyTranslator.usesUserName(policy),
+        policy == null
+            || ofUser
+            || user.equals(parent)
+            || !MinioPolicyTranslator.usesUserName(policy),
         "Its user is named " + user + ", which changes the meaning of aws:username in its policy.");
     var expires = expiry(source.path("expiration"));
     require(expires == null || expires.isAfter(now), "It has expired.");
@@ -399,9 +435,17 @@ private List<String> documentsOf(Set<String> policies) {
       return IamItemOutcome.UNCHANGED;
     }
     require(!key.credential().namesItsUser(), "Its access key is a spelling of its user's name.");
-boolean parentReaches = ofUser ? !Collections.disjoint(requireNonNull(policiesByUser.get(user)), policiesForOtherBuckets) || isNamedOutside(user) : !otherBuckets.isEmpty();
-requireMayCreate(accessKey, parentReaches && (policy == null || MinioPolicyTranslator.mayAllowIn(policy, otherBuckets)));
-return decide("key", accessKey, null, issuer.protect(key), newKeys);
+    boolean parentReaches =
+        ofUser
+            ? !Collections.disjoint(
+                    requireNonNull(policiesByUser.get(user)), policiesForOtherBuckets)
+                || isNamedOutside(user)
+            : !otherBuckets.isEmpty();
+    requireMayCreate(
+        accessKey,
+        parentReaches
+            && (policy == null || MinioPolicyTranslator.mayAllowIn(policy, otherBuckets)));
+    return decide("key", accessKey, null, issuer.protect(key), newKeys);
   }
 
   /// An absent or entirely empty policy means that the account has the rights of its parent.

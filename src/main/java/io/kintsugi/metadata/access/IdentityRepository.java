@@ -14,8 +14,8 @@ import io.kintsugi.contract.access.IdentityContract.NameChanges;
 import io.kintsugi.contract.access.IdentityContract.NamedPolicy;
 import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
 import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
-import io.kintsugi.contract.access.UserIdentity;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.UserIdentity;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
@@ -52,7 +52,8 @@ final class IdentityRepository {
              ARRAY(SELECT name FROM suspended ORDER BY name) AS suspended_names,
              ARRAY(SELECT document FROM suspended s LEFT JOIN identity_policy USING (name)
                     ORDER BY s.name) AS suspended_documents
-      """.formatted(UserRepository.SPELLING);
+      """
+          .formatted(UserRepository.SPELLING);
 
   private static final String SELECT_GROUPS =
       """
@@ -104,7 +105,8 @@ final class IdentityRepository {
         documents,
         readDocuments(row, "suspended_names", "suspended_documents").stream()
             .flatMap(document -> BucketPolicyParser.keepDenyStatements(document).stream())
-            .toList(), row.getString("spelling"));
+            .toList(),
+        row.getString("spelling"));
   }
 
   private static List<String> readDocuments(Row row, String namesColumn, String documentsColumn) {

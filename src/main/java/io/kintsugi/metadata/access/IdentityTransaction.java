@@ -1,8 +1,8 @@
 package io.kintsugi.metadata.access;
 
 import io.kintsugi.common.sql.FeatureDatabase;
-import io.kintsugi.contract.access.UserIdentity;
 import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.UserIdentity;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -47,8 +47,10 @@ record IdentityTransaction(SqlConnection connection) {
   }
 
   /// @param spelling the name as its creator wrote it, which policies see
-Future<?> insertUser(String name, String spelling) {
-return insert("INSERT INTO app_user (name, permissions, spelling) VALUES ($1, '{}', $2)", name, spelling); }
+  Future<?> insertUser(String name, String spelling) {
+    return insert(
+        "INSERT INTO app_user (name, permissions, spelling) VALUES ($1, '{}', $2)", name, spelling);
+  }
 
   Future<?> setPermissions(String user, List<Permission> permissions) {
     return query(

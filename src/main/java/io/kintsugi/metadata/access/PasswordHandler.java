@@ -33,7 +33,7 @@ final class PasswordHandler {
 
   private final MessageBus bus;
   private final PasswordRepository passwords;
-private final CredentialLineage lineage;
+  private final CredentialLineage lineage;
   private final UserRepository users;
   private final LoginResolver logins;
   private final BrowserSessionCodec sessions;
@@ -44,11 +44,13 @@ private final CredentialLineage lineage;
   PasswordHandler(
       Vertx vertx,
       RuntimeEnvironment env,
-      PasswordRepository passwords, CredentialLineage lineage,
+      PasswordRepository passwords,
+      CredentialLineage lineage,
       UserRepository users,
       LoginResolver logins,
       BrowserSessionCodec sessions) {
-    this.passwords = passwords; this.lineage = lineage;
+    this.passwords = passwords;
+    this.lineage = lineage;
     this.users = users;
     this.logins = logins;
     this.sessions = sessions;
@@ -59,7 +61,8 @@ private final CredentialLineage lineage;
   }
 
   Future<SignedIn> signIn(PasswordLogin login) {
-    return verify(login).map(verified -> open(login, verified.principal(), verified.password().id()));
+    return verify(login)
+        .map(verified -> open(login, verified.principal(), verified.password().id()));
   }
 
   Future<SignedIn> change(ChangePassword request) {

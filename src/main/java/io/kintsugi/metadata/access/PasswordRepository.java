@@ -1,9 +1,7 @@
 package io.kintsugi.metadata.access;
 
-import java.util.List;
-import org.jspecify.annotations.Nullable;
-import static java.util.Objects.requireNonNull;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.sql.FeatureDatabase;
@@ -15,8 +13,10 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,8 +42,9 @@ final class PasswordRepository {
 
   /// The id is new with each change.
   ///
-/// @param accessKey the key with which the password ends, if there is one
-record StoredPassword(String id, String hash, Instant changed, @Nullable String accessKey, List<String> lineage) {
+  /// @param accessKey the key with which the password ends, if there is one
+  record StoredPassword(
+      String id, String hash, Instant changed, @Nullable String accessKey, List<String> lineage) {
     @Override
     public String toString() {
       return "StoredPassword[" + id + "]";
@@ -70,10 +71,12 @@ record StoredPassword(String id, String hash, Instant changed, @Nullable String 
   }
 
   /// Returns the row as it is stored, whatever the state of its key.
-Future<Optional<StoredPassword>> findForUpdate(IdentityTransaction tx, String user) {
-return tx.query("SELECT * FROM user_password WHERE user_name = $1 FOR UPDATE", user).map(this::first); }
+  Future<Optional<StoredPassword>> findForUpdate(IdentityTransaction tx, String user) {
+    return tx.query("SELECT * FROM user_password WHERE user_name = $1 FOR UPDATE", user)
+        .map(this::first);
+  }
 
-/// Adds the secret's digest to the id, so that sessions end when the secret changes.
+  /// Adds the secret's digest to the id, so that sessions end when the secret changes.
   private Future<Optional<StoredPassword>> resolveKey(String user, StoredPassword row) {
     return new CredentialRepository(db)
         .find(CredentialKind.S3_KEY, requireNonNull(row.accessKey()))
@@ -81,11 +84,15 @@ return tx.query("SELECT * FROM user_password WHERE user_name = $1 FOR UPDATE", u
             found
                 .filter(key -> hasAllRightsOf(user, key.credential()))
                 .map(issuer::decryptS3Secret)
-                .map(secret -> !row.hash().startsWith(KEY_PREFIX) ? row :
-                    new StoredPassword(
-                        row.id() + "#" + Digests.sha256Hex(row.id() + secret),
-                        PasswordHash.ofSecret(secret),
-                        row.changed(), row.accessKey(), row.lineage())));
+                .map(secret ->
+                    !row.hash().startsWith(KEY_PREFIX)
+                        ? row
+                        : new StoredPassword(
+                            row.id() + "#" + Digests.sha256Hex(row.id() + secret),
+                            PasswordHash.ofSecret(secret),
+                            row.changed(),
+                            row.accessKey(),
+                            row.lineage())));
   }
 
   private static boolean hasAllRightsOf(String user, Credential key) {
@@ -101,7 +108,10 @@ return tx.query("SELECT * FROM user_password WHERE user_name = $1 FOR UPDATE", u
   }
 
   /// Returns nothing if the user does not exist.
-  Future<Optional<StoredPassword>> set(IdentityTransaction tx, String user, String hash, List<String> lineage) { return tx.query(SET, user, newId(), encrypt(user, hash), IdentityTransaction.toArray(lineage)).map(this::first);
+  Future<Optional<StoredPassword>> set(
+      IdentityTransaction tx, String user, String hash, List<String> lineage) {
+    return tx.query(SET, user, newId(), encrypt(user, hash), IdentityTransaction.toArray(lineage))
+        .map(this::first);
   }
 
   /// Returns nothing if the user no longer has the current password.
@@ -110,13 +120,19 @@ return tx.query("SELECT * FROM user_password WHERE user_name = $1 FOR UPDATE", u
             "UPDATE user_password SET id = $3, hash = $4, access_key = $5, changed = now()"
                 + " WHERE user_name = $1 AND id = split_part($2, '#', 1) RETURNING *",
             user,
-            current.id(), newId(), encrypt(user, hash), current.accessKey())
+            current.id(),
+            newId(),
+            encrypt(user, hash),
+            current.accessKey())
         .map(this::first);
   }
 
-  Future<?> remove(String user) { return IdentityTransaction.run(db, tx -> remove(tx, user).map(user)); }
+  Future<?> remove(String user) {
+    return IdentityTransaction.run(db, tx -> remove(tx, user).map(user));
+  }
 
-Future<?> remove(IdentityTransaction tx, String user) { return tx.query("DELETE FROM user_password WHERE user_name = $1", user);
+  Future<?> remove(IdentityTransaction tx, String user) {
+    return tx.query("DELETE FROM user_password WHERE user_name = $1", user);
   }
 
   private static String newId() {
@@ -131,9 +147,16 @@ Future<?> remove(IdentityTransaction tx, String user) { return tx.query("DELETE 
     return rows.stream()
         .findFirst()
         .map(row -> {
-var hash = decrypt(row.getString("user_name"), row.getString("hash"));
-return new StoredPassword(row.getString("id"), hash, row.getOffsetDateTime("changed").toInstant(),
- hash.startsWith(KEY_PREFIX) ? hash.substring(KEY_PREFIX.length()) : row.getString("access_key"), CredentialLineage.read(row)); });
+          var hash = decrypt(row.getString("user_name"), row.getString("hash"));
+          return new StoredPassword(
+              row.getString("id"),
+              hash,
+              row.getOffsetDateTime("changed").toInstant(),
+              hash.startsWith(KEY_PREFIX)
+                  ? hash.substring(KEY_PREFIX.length())
+                  : row.getString("access_key"),
+              CredentialLineage.read(row));
+        });
   }
 
   private String decrypt(String user, String encrypted) {

@@ -28,14 +28,14 @@ final class TemporaryKeyRevocations {
   private static final String KEY = "key/";
 
   /// The stamp is also the time if the clock allows, so that it still grows after rows were lost.
-private static final String INSERT =
+  private static final String INSERT =
       """
       INSERT INTO temporary_key_revocation
       SELECT $1, greatest($2, max(stamp) + 1) FROM temporary_key_revocation
       ON CONFLICT DO NOTHING
       """;
 
-private record Snapshot(String checksum, long latestStamp, Map<String, Long> stamps) {}
+  private record Snapshot(String checksum, long latestStamp, Map<String, Long> stamps) {}
 
   private final RuntimeEnvironment env;
   private final FeatureDatabase db;
@@ -50,9 +50,13 @@ private record Snapshot(String checksum, long latestStamp, Map<String, Long> sta
   }
 
   /// Revokes the keys of a parent. The caller must announce the change after the commit.
-Future<?> revoke(IdentityTransaction tx, String parentKey) { return tx.query(INSERT, KEY + parentKey, env.clock().millis()); }
+  Future<?> revoke(IdentityTransaction tx, String parentKey) {
+    return tx.query(INSERT, KEY + parentKey, env.clock().millis());
+  }
 
-Future<?> revoke(RevokeTemporaryKeys request) { return db.query(INSERT,
+  Future<?> revoke(RevokeTemporaryKeys request) {
+    return db.query(
+            INSERT,
             request.user() == null ? KEY + request.accessKey() : USER + request.user(),
             env.clock().millis())
         .andThen(_ -> recent = null);

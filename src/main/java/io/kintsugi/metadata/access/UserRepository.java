@@ -21,7 +21,7 @@ final class UserRepository {
   static final String ANONYMOUS_USER_ID = "anonymous";
 
   /// The spelling of a row of `app_user`. 1.0.0-rc.2 has kept it only in the id of the first key.
-static final String SPELLING =
+  static final String SPELLING =
       """
       coalesce(spelling, (
         SELECT id FROM credential
@@ -30,7 +30,7 @@ static final String SPELLING =
          ORDER BY created, id LIMIT 1))
       """;
 
-private static final String SELECT =
+  private static final String SELECT =
       "SELECT *, EXISTS (SELECT FROM user_password WHERE user_name = name) AS has_password"
           + " FROM app_user LEFT JOIN identity_user USING (name)";
 
@@ -95,17 +95,20 @@ private static final String SELECT =
       throw KintsugiException.conflict(
           "Cannot remove the built-in user admin. Remove its tokens and keys instead.");
     }
-    return IdentityTransaction.run(db, tx -> tx.query(
-            """
-            WITH ended AS (SELECT * FROM credential WHERE user_name = $1),
-                 revoked AS (%s),
-                 removed AS (INSERT INTO removed_identity SELECT 'user', name FROM identity_user
-                             WHERE name = $1 ON CONFLICT DO NOTHING)
-            DELETE FROM app_user WHERE name = $1 RETURNING *
-            """
-                .formatted(CredentialRepository.REMEMBER_REVOKED),
-            name)
-        .map(rows -> requireUser(rows, name)));
+    return IdentityTransaction.run(
+        db,
+        tx ->
+            tx.query(
+                    """
+                    WITH ended AS (SELECT * FROM credential WHERE user_name = $1),
+                         revoked AS (%s),
+                         removed AS (INSERT INTO removed_identity SELECT 'user', name FROM identity_user
+                                     WHERE name = $1 ON CONFLICT DO NOTHING)
+                    DELETE FROM app_user WHERE name = $1 RETURNING *
+                    """
+                        .formatted(CredentialRepository.REMEMBER_REVOKED),
+                    name)
+                .map(rows -> requireUser(rows, name)));
   }
 
   private static User requireUser(RowSet<Row> rows, String name) {

@@ -1,10 +1,10 @@
 package io.kintsugi.metadata.access;
 
-import org.jspecify.annotations.Nullable;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// What a user's account and groups give to each of the user's credentials.
 ///
@@ -18,7 +18,8 @@ record UserRights(
     boolean disabled,
     List<Permission> permissions,
     List<String> policies,
-    List<String> denials, @Nullable String spelling) {
+    List<String> denials,
+    @Nullable String spelling) {
   static final UserRights ADMINISTRATOR =
       new UserRights(true, false, List.of(Permission.ADMIN), List.of(), List.of(), null);
 
@@ -36,7 +37,8 @@ record UserRights(
                 .filter(each -> held.contains(each) || held.contains(Permission.ADMIN))
                 .toList();
     return principal
-        .withPermissions(kept).withSpelling(spelling)
+        .withPermissions(kept)
+        .withSpelling(spelling)
         .withAttachedPolicies(Stream.concat(policies.stream(), denials.stream()).toList());
   }
 }

@@ -46,8 +46,18 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
                   Map.entry("ended_session", new AddMissing("true")),
                   Map.entry("used_user_name", new AddMissing("true")))),
           // Restoring the outbox would send old notifications again.
-          new BackupScope("alert", new Replace(), Map.of("outbox", new Omit(), "channel", new Overwrite("name", "true"),
-"rule", new Overwrite("name", "definition ->> 'builtIn' = 'false'"), "alert", new Overwrite("id", "state = 'resolved'"))),
+          new BackupScope(
+              "alert",
+              new Replace(),
+              Map.of(
+                  "outbox",
+                  new Omit(),
+                  "channel",
+                  new Overwrite("name", "true"),
+                  "rule",
+                  new Overwrite("name", "definition ->> 'builtIn' = 'false'"),
+                  "alert",
+                  new Overwrite("id", "state = 'resolved'"))),
           // The journal covers the rest of the catalog, or scans rediscover it.
           new BackupScope(
               CATALOG,

@@ -185,7 +185,8 @@ public final class BackupVerticle extends FeatureVerticle<BackupVerticle.Setting
       LOG.warn("Metrics history not restored cause=\"{}\"", e.getMessage());
       skipped.add(dump.feature());
     }
-    return new BackupSummary(summary.createdAt(), tables, skipped, summary.changedPolicies(), summary.warnings());
+    return new BackupSummary(
+        summary.createdAt(), tables, skipped, summary.changedPolicies(), summary.warnings());
   }
 
   /// Admits one call at a time, because each holds a whole backup in memory.

@@ -18,7 +18,8 @@ final class ExpiryRestorePolicy {
       RetentionPolicy saved, RetentionPolicy current, boolean reachesUnknownBucket) {
     var rules =
         saved.rules().stream()
-            .map(rule -> reachesUnknownBucket && !current.rules().contains(rule) ? disable(rule) : rule)
+            .map(rule ->
+                reachesUnknownBucket && !current.rules().contains(rule) ? disable(rule) : rule)
             .toList();
     return new RetentionPolicy(
         saved.version(),

@@ -158,13 +158,15 @@ final class PolicyBackup {
         target = global;
         if (!target.rules().equals(saved.rules())) {
           warnings.add(
-              "Global expiry rules return disabled, because they would also delete from bucket %s. Enable them with 'kintsugi expiry add'.".formatted(unknown));
+              "Global expiry rules return disabled, because they would also delete from bucket %s. Enable them with 'kintsugi expiry add'."
+                  .formatted(unknown));
         }
       } else {
         target = ExpiryRestorePolicy.forBucketWithoutRules(saved, current, global);
         if (!target.rules().isEmpty()) {
           warnings.add(
-              "Bucket %s keeps its later expiry rules, disabled, because the global ones would otherwise delete from it.".formatted(policy.bucket()));
+              "Bucket %s keeps its later expiry rules, disabled, because the global ones would otherwise delete from it."
+                  .formatted(policy.bucket()));
         }
       }
       if (!target.equals(current)) {

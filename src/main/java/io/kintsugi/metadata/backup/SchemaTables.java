@@ -93,7 +93,9 @@ final class SchemaTables {
     }
     replace(
         dump.tables().stream()
-            .filter(table -> scope.ruleFor(table.name()) instanceof Replace || scope.ruleFor(table.name()) instanceof Overwrite)
+            .filter(table ->
+                scope.ruleFor(table.name()) instanceof Replace
+                    || scope.ruleFor(table.name()) instanceof Overwrite)
             .toList());
     var written = new ArrayList<TableRows>();
     for (var table : dump.tables()) {

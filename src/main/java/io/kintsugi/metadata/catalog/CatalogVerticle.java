@@ -281,7 +281,13 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
             embedded ? connectionConfig : null,
             embedded || journalEnabled ? countDb : null);
     integrity.start();
-    var dispatcher = new CatalogDispatcher(env, fence, changeLog, new DatabaseSpaceGuard(env), new MetadataRateLimiter(lookupDb, env));
+    var dispatcher =
+        new CatalogDispatcher(
+            env,
+            fence,
+            changeLog,
+            new DatabaseSpaceGuard(env),
+            new MetadataRateLimiter(lookupDb, env));
     var origins = new OriginRepository(db, env, fence);
     var counters = new CounterUpdater(db);
     var cap = new RetentionCap(() -> settings().maxLockRetentionMillis());

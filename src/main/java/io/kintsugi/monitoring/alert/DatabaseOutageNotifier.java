@@ -230,7 +230,9 @@ final class DatabaseOutageNotifier {
           var alert = findFiring(active, BuiltInRules.CATALOG_FENCED);
           return alert == null
               ? Future.succeededFuture(Reported.NONE)
-              : db.outbox().listNotifiedChannels(alert.id()).map(notified -> new Reported(alert, notified));
+              : db.outbox()
+                  .listNotifiedChannels(alert.id())
+                  .map(notified -> new Reported(alert, notified));
         });
   }
 

@@ -18,7 +18,8 @@ import java.util.Map;
 /// Estimates when each origin, or the pool in each layout, will be full, from a least-squares line
 /// through its hourly usage in the last week.
 final class FillForecast {
-  /// What is forecast. Its metrics start with the name, and its series are distinguished by `label`.
+  /// What is forecast. Its metrics start with the name, and its series are distinguished by
+  /// `label`.
   enum Subject {
     ORIGIN("origin"),
     POOL("layout");

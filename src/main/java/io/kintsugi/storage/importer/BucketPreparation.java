@@ -249,9 +249,7 @@ final class BucketPreparation {
         issues.add(
             Map.entry(
                 ImportIssueCode.SETTING,
-                "quota: `import finish` sets it to "
-                    + setting.getValue()
-                    + " bytes."));
+                "quota: `import finish` sets it to " + setting.getValue() + " bytes."));
       }
     } else if (pass.kind().compares()) {
       issues.add(Map.entry(ImportIssueCode.DIFFERENT, subject + ": It differs from the source's."));
@@ -296,15 +294,17 @@ final class BucketPreparation {
         });
   }
 
-  /// Leaves the source's lifecycle rules out while copies are held, and for good once they are kept.
-  /// A mistaken rule may have caused the loss, and would repeat it here when the import ends.
+  /// Leaves the source's lifecycle rules out while copies are held, and for good once they are
+  /// kept. A mistaken rule may have caused the loss, and would repeat it here when the import ends.
   Future<?> settleLifecycle() {
     var rules = local.getOrDefault(LIFECYCLE, "");
     if (!pass.writes() || !digest(rules).equals(imported.get(LIFECYCLE))) {
       return Future.succeededFuture();
     }
     if (guard.policy().hold() == null && !guard.hasKeptCopies()) {
-      return pendingLifecycle == null ? Future.succeededFuture() : follow(LIFECYCLE, pendingLifecycle);
+      return pendingLifecycle == null
+          ? Future.succeededFuture()
+          : follow(LIFECYCLE, pendingLifecycle);
     }
     if (rules.isEmpty() && pendingLifecycle == null) {
       return Future.succeededFuture();

@@ -153,7 +153,8 @@ final class DeletionGuard {
         () -> new KeySynchronizer(bucket, key, source, local, losses.keySet()).run().mapEmpty();
     if (isSurveying()) {
       return (losses.containsValue(Loss.OVERWRITTEN)
-              ? readIdentity().map(current -> policy.mayHold(key) || policy.isRecreated(current, copyCreated))
+              ? readIdentity()
+                  .map(current -> policy.mayHold(key) || policy.isRecreated(current, copyCreated))
               : Future.succeededFuture(false))
           .compose(held -> {
             holdsWrites |= held;

@@ -53,7 +53,12 @@ record DeletionPolicy(String identity, @Nullable Hold hold, @Nullable RecentDele
   /// @param range null for all keys
   /// @param identity that of the source's bucket when the versions were counted
   /// @param deletes the operator's decision, until a pass has carried it out
-  record Hold(HoldReason reason, long versions, @Nullable LostKeyRange range, String identity, @Nullable Boolean deletes) {}
+  record Hold(
+      HoldReason reason,
+      long versions,
+      @Nullable LostKeyRange range,
+      String identity,
+      @Nullable Boolean deletes) {}
 
   /// Adds up the passes of one day. Objects that come and go within it do not count.
   ///
@@ -96,7 +101,9 @@ record DeletionPolicy(String identity, @Nullable Hold hold, @Nullable RecentDele
       throw KintsugiException.conflict(
           "An import never deletes a bucket. Delete " + decision.bucket() + " with an S3 client.");
     }
-    return withHold(new Hold(hold.reason(), hold.versions(), hold.range(), hold.identity(), decision.deletes()));
+    return withHold(
+        new Hold(
+            hold.reason(), hold.versions(), hold.range(), hold.identity(), decision.deletes()));
   }
 
   /// Without a recorded identity, a bucket that is younger than its copy is taken for another.

@@ -85,7 +85,9 @@ final class HistoryAssembler {
 
   private static long countChars(SourceVersion version) {
     var etag = version.etag();
-    return (long) version.key().length() + version.id().length() + (etag == null ? 0 : etag.length());
+    return (long) version.key().length()
+        + version.id().length()
+        + (etag == null ? 0 : etag.length());
   }
 
   /// The order of the listing decides, since times may be equal or even reversed. Only if a server

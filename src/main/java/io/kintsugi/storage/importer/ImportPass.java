@@ -87,7 +87,9 @@ final class ImportPass {
   /// Named buckets are imported even if the source reveals no identities.
   private Future<List<String>> listBuckets() {
     var named = pass.row().source().buckets();
-    return (named.isEmpty() ? pass.retry(this::listIdentities) : listIdentities().otherwise(Map.of()))
+    return (named.isEmpty()
+            ? pass.retry(this::listIdentities)
+            : listIdentities().otherwise(Map.of()))
         .map(found -> {
           identities = found;
           return List.copyOf(new TreeSet<>(named.isEmpty() ? found.keySet() : named));
@@ -229,7 +231,9 @@ final class ImportPass {
         .run()
         .compose(_ ->
             pass.writes()
-                ? bucket.guard().settle(bucket, new BucketWalker(bucket, bucketsDone, "", hidesKeys))
+                ? bucket
+                    .guard()
+                    .settle(bucket, new BucketWalker(bucket, bucketsDone, "", hidesKeys))
                 : Future.succeededFuture());
   }
 

@@ -254,7 +254,9 @@ final class ImportRequestHandler {
             scheduler.exclusively(() ->
                 find(id)
                     .compose(row ->
-                        decision == null ? control(row, action, reachable) : decide(row, decision))))
+                        decision == null
+                            ? control(row, action, reachable)
+                            : decide(row, decision))))
         .andThen(_ -> scheduler.wake(id))
         .map(scheduler::statusOf);
   }
@@ -302,12 +304,12 @@ final class ImportRequestHandler {
           .map(row);
     }
     if (next.state() == ImportState.RUNNING) {
-    if (action == ImportAction.FORCE_FINISH && row.state() == ImportState.PAUSED) {
-      // It may have been paused to protect the copy from a damaged source.
-      throw KintsugiException.conflict(
-          "Cannot finish %1$s: it is paused. To catch up with the source, run `kintsugi tasks resume %1$s` first. To keep the copy as it is, run `kintsugi tasks cancel %1$s` and `kintsugi import remove %1$s`."
-              .formatted(row.id()));
-    }
+      if (action == ImportAction.FORCE_FINISH && row.state() == ImportState.PAUSED) {
+        // It may have been paused to protect the copy from a damaged source.
+        throw KintsugiException.conflict(
+            "Cannot finish %1$s: it is paused. To catch up with the source, run `kintsugi tasks resume %1$s` first. To keep the copy as it is, run `kintsugi tasks cancel %1$s` and `kintsugi import remove %1$s`."
+                .formatted(row.id()));
+      }
       if (action == ImportAction.FORCE_FINISH) {
         // The catch-up replaces the running pass, which may be a long verification.
         scheduler.stop(row);

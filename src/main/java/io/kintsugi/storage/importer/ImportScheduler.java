@@ -48,7 +48,8 @@ final class ImportScheduler {
   private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(5);
   private static final int ATTEMPTS_UNTIL_FAILING = 3;
 
-  /// How long the pass of another import, which may be endless, can delay a following one unnoticed.
+  /// How long the pass of another import, which may be endless, can delay a following one
+  /// unnoticed.
   private static final Duration MAX_WAIT = Duration.ofHours(1);
 
   /// Why the last attempts at an import's pass were interrupted.
@@ -339,7 +340,8 @@ final class ImportScheduler {
             yield activeOf(status.id()) == null ? TaskState.WAITING : TaskState.RUNNING;
           }
         };
-    var reason = problem == null || status.state() == ImportState.FAILED ? status.reason() : problem;
+    var reason =
+        problem == null || status.state() == ImportState.FAILED ? status.reason() : problem;
     if (reason == null && status.state() == ImportState.IDLE) {
       reason = "for the next pass, or to be finished";
     }

@@ -1,22 +1,21 @@
 package io.kintsugi.storage.importer;
 
-import io.kintsugi.contract.access.AccessContract.Creator;
-import io.kintsugi.contract.access.IamImportContract.SourceLimits;
-import io.kintsugi.contract.access.AccessSyntax;
-import java.util.function.BiFunction;
-import java.util.stream.Collectors;
-import io.kintsugi.contract.access.IamImportContract.IamImportReport;
-import io.kintsugi.contract.access.Principal;
 import static java.util.Objects.requireNonNullElse;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.common.s3client.S3ClientRequest;
 import io.kintsugi.common.s3client.S3HttpClient;
+import io.kintsugi.contract.access.AccessContract.Creator;
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IamImportContract.IamImportReport;
 import io.kintsugi.contract.access.IamImportContract.IamItem;
 import io.kintsugi.contract.access.IamImportContract.IamItemKind;
 import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
 import io.kintsugi.contract.access.IamImportContract.ImportIam;
+import io.kintsugi.contract.access.IamImportContract.SourceLimits;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
@@ -33,6 +32,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BiFunction;
+import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 
@@ -42,8 +43,8 @@ final class MinioSource {
   private static final int MAX_ARCHIVE_BYTES = 4 << 20;
   private static final int MAX_POLICY_CHARS = 4 << 20;
 
-/// Keeps a list within the length of a note.
-private static final int MAX_LISTED_CHARS = 400;
+  /// Keeps a list within the length of a note.
+  private static final int MAX_LISTED_CHARS = 400;
 
   private final PassContext pass;
   private final SourceClient server;
@@ -135,9 +136,12 @@ private static final int MAX_LISTED_CHARS = 400;
                 "MinIO's root user cannot sign requests here. To keep it, set KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY to its credentials.");
           }
           report.items().forEach(item -> report(item, wanted));
-var keys = requireNonNullElse(report.keysOfSource(), List.<String>of());
-int longest = keys.stream().mapToInt(String::length).max().orElse(0);
-keys.stream().gather(Gatherers.windowFixed(MAX_LISTED_CHARS / (longest + 2))).forEach(some -> note("Keys that this source has created here: " + String.join(", ", some)));
+          var keys = requireNonNullElse(report.keysOfSource(), List.<String>of());
+          int longest = keys.stream().mapToInt(String::length).max().orElse(0);
+          keys.stream()
+              .gather(Gatherers.windowFixed(MAX_LISTED_CHARS / (longest + 2)))
+              .forEach(some ->
+                  note("Keys that this source has created here: " + String.join(", ", some)));
         })
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
@@ -157,22 +161,37 @@ keys.stream().gather(Gatherers.windowFixed(MAX_LISTED_CHARS / (longest + 2))).fo
   }
 
   /// `--users` consents to the users that the source has at the start, for the imported buckets.
-private Future<IamImportReport> importArchive(Buffer zip, List<String> buckets, String sourceKey) {
- var archive = Base64.getEncoder().encodeToString(zip.getBytes());
- var source = pass.row().source();
- var creator = new Creator(Principal.ADMIN_USER, "import:" + source.endpoint(), null);
- BiFunction<Boolean, SourceLimits, Future<IamImportReport>> run = (dryRun, limits) ->
-   pass.request(IamImportContract.IMPORT_IAM, new ImportIam(archive, sourceKey, dryRun, pass.writes() ? null : policies, creator, limits));
- boolean first = pass.row().pass() == 1;
- return run.apply(true, new SourceLimits(first || !source.users(), List.of(), List.of()))
-  .compose(report -> {
-    if (!source.users() || report.items().stream().noneMatch(item -> item.outcome() == IamItemOutcome.CREATED)) { return Future.succeededFuture(report); }
-    var users = report.items().stream().filter(item -> item.kind() == IamItemKind.USER).map(item -> AccessSyntax.toUserName(item.name())).collect(Collectors.toSet());
-    return new SourceLimitsReader(pass).read(buckets, users).compose(limits -> run.apply(!pass.writes(), limits));
-  });
-}
+  private Future<IamImportReport> importArchive(
+      Buffer zip, List<String> buckets, String sourceKey) {
+    var archive = Base64.getEncoder().encodeToString(zip.getBytes());
+    var source = pass.row().source();
+    var creator = new Creator(Principal.ADMIN_USER, "import:" + source.endpoint(), null);
+    BiFunction<Boolean, SourceLimits, Future<IamImportReport>> run =
+        (dryRun, limits) ->
+            pass.request(
+                IamImportContract.IMPORT_IAM,
+                new ImportIam(
+                    archive, sourceKey, dryRun, pass.writes() ? null : policies, creator, limits));
+    boolean first = pass.row().pass() == 1;
+    return run.apply(true, new SourceLimits(first || !source.users(), List.of(), List.of()))
+        .compose(report -> {
+          if (!source.users()
+              || report.items().stream()
+                  .noneMatch(item -> item.outcome() == IamItemOutcome.CREATED)) {
+            return Future.succeededFuture(report);
+          }
+          var users =
+              report.items().stream()
+                  .filter(item -> item.kind() == IamItemKind.USER)
+                  .map(item -> AccessSyntax.toUserName(item.name()))
+                  .collect(Collectors.toSet());
+          return new SourceLimitsReader(pass)
+              .read(buckets, users)
+              .compose(limits -> run.apply(!pass.writes(), limits));
+        });
+  }
 
-private Future<?> loadPolicy(String bucket) {
+  private Future<?> loadPolicy(String bucket) {
     return pass.request(
             CatalogAttributeContract.GET_BUCKET_DOCUMENTS,
             new GetBucketDocuments(bucket, List.of(BucketDocumentKind.POLICY)))

@@ -289,7 +289,8 @@ final class PassTally {
       incomplete =
           errors > 0
               || issues.stream()
-                  .anyMatch(each -> each.code() == ImportIssueCode.CHANGED && logged.contains(each));
+                  .anyMatch(
+                      each -> each.code() == ImportIssueCode.CHANGED && logged.contains(each));
       caughtUp = incomplete ? caughtUp : checkpoint.started();
     }
     return toReport(now, bucketsTotal, null, null, counts(), issues);

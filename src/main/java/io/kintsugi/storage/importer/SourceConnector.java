@@ -82,8 +82,8 @@ final class SourceConnector {
         .andThen(_ -> server.close());
   }
 
-  /// Returns the creation times of all buckets that the key may list, sorted by name. S3 has nothing
-  /// else that tells a bucket from an earlier one of its name.
+  /// Returns the creation times of all buckets that the key may list, sorted by name. S3 has
+  /// nothing else that tells a bucket from an earlier one of its name.
   Future<Map<String, String>> listIdentities(
       RuntimeEnvironment env, ImportSource source, SourceCredentials credentials) {
     var server = openServer(source, credentials);

@@ -26,7 +26,8 @@ public final class NativeLibraryUnpacker {
       throws IOException {
     var tcnative = "META-INF/native/libnetty_tcnative_linux_" + netty + ".so";
     unpack(lib, "netty-tcnative-*.jar", tcnative, /* remove= */ false);
-    unpack(lib, "jna-*.jar", "com/sun/jna/linux-" + jna + "/libjnidispatch.so", /* remove= */ false);
+    unpack(
+        lib, "jna-*.jar", "com/sun/jna/linux-" + jna + "/libjnidispatch.so", /* remove= */ false);
     // DuckDB looks beside its jar only if the jar lacks the library.
     unpack(lib, "duckdb_jdbc-*.jar", "libduckdb_java.so_linux_" + duckdb, /* remove= */ true);
   }

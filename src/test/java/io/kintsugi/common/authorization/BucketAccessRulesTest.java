@@ -214,17 +214,18 @@ class BucketAccessRulesTest {
         .isEqualTo(DENIED_BY_POLICY);
   }
 
-@Test
-void denyOfANameAppliesToEverySpellingOfItsUser() {
- var deny = "{'Effect':'Deny','Principal':'*','Action':'s3:*','Resource':'*','Condition':{'%s':{'aws:username':'%s'}}}";
- var spelled = BOB_READER.withSpelling("Bob");
- for (var name : List.of("Bob", "bob")) {
-  var rules = rules(PRIVATE, deny.formatted("StringEquals", name));
-  assertThat(decide(rules, spelled, GET_OBJECT).isAllowed()).isFalse();
-  assertThat(decide(rules, BOB_READER, GET_OBJECT).isAllowed()).isFalse();
-  assertThat(decide(rules, OWNER_KEY, GET_OBJECT).isAllowed()).isTrue();
- }
- var allButBob = rules(PRIVATE, deny.formatted("StringNotEquals", "Bob"));
- assertThat(decide(allButBob, spelled, GET_OBJECT).isAllowed()).isTrue();
-}
+  @Test
+  void denyOfANameAppliesToEverySpellingOfItsUser() {
+    var deny =
+        "{'Effect':'Deny','Principal':'*','Action':'s3:*','Resource':'*','Condition':{'%s':{'aws:username':'%s'}}}";
+    var spelled = BOB_READER.withSpelling("Bob");
+    for (var name : List.of("Bob", "bob")) {
+      var rules = rules(PRIVATE, deny.formatted("StringEquals", name));
+      assertThat(decide(rules, spelled, GET_OBJECT).isAllowed()).isFalse();
+      assertThat(decide(rules, BOB_READER, GET_OBJECT).isAllowed()).isFalse();
+      assertThat(decide(rules, OWNER_KEY, GET_OBJECT).isAllowed()).isTrue();
+    }
+    var allButBob = rules(PRIVATE, deny.formatted("StringNotEquals", "Bob"));
+    assertThat(decide(allButBob, spelled, GET_OBJECT).isAllowed()).isTrue();
+  }
 }

@@ -179,9 +179,9 @@ class MinioPolicyTranslatorTest {
     assertThat(translation.notes()).isNotEmpty();
   }
 
-@Test
-void denialOfSelfServiceIsNotDroppedSilently() throws IOException {
- assertThat(translate("{'Effect':'Deny','Action':['admin:CreateUser']}").notes()).hasSize(1);
- assertThat(translate("{'Effect':'Deny','Action':['admin:Create*']}").notes()).hasSize(2);
-}
+  @Test
+  void denialOfSelfServiceIsNotDroppedSilently() throws IOException {
+    assertThat(translate("{'Effect':'Deny','Action':['admin:CreateUser']}").notes()).hasSize(1);
+    assertThat(translate("{'Effect':'Deny','Action':['admin:Create*']}").notes()).hasSize(2);
+  }
 }

@@ -1,6 +1,5 @@
 package io.kintsugi.core.bus;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,6 +9,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.diagnostics.TraceContext;
 import io.kintsugi.core.stream.StreamOffer;
+import io.kintsugi.testing.ExpectedErrors;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;

@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.rest;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
@@ -12,6 +11,7 @@ import io.kintsugi.contract.metrics.MetricsContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.testing.ExpectedErrors;
 import io.vertx.core.json.JsonObject;
 import java.net.http.HttpClient;
 import java.util.Map;

@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.rest;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -10,6 +9,7 @@ import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.LogCapture;
+import io.kintsugi.testing.ExpectedErrors;
 import io.vertx.ext.web.RoutingContext;
 import java.net.InetAddress;
 import java.net.Socket;

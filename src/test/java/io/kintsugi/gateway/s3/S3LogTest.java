@@ -1,12 +1,12 @@
 package io.kintsugi.gateway.s3;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.core.LogCapture;
 import io.kintsugi.gateway.s3.http.S3ErrorLog;
+import io.kintsugi.testing.ExpectedErrors;
 import java.util.List;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterAll;

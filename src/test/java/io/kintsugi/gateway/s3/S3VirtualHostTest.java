@@ -76,16 +76,16 @@ class S3VirtualHostTest {
     }
   }
 
-/// The catalog of this fixture still accepts the name, as that of an older store did.
-@Test
-void existingBucketNamedMinioKeepsTheKeysThatLookLikeAdminCalls() throws IOException {
- var key = "/admin/v3/update-group-members";
- assertThat(send("PUT", "s3.test", "/minio", "").status()).isEqualTo(200);
- assertThat(send("PUT", "s3.test", "/minio" + key, "{}").status()).isEqualTo(200);
- assertThat(send("GET", "minio.s3.test", key, "").body()).isEqualTo("{}");
- try (var mc = new RawS3Client(gateway.port).inRegion("")) {
-  mc.send(mc.signedHead("GET", "/minio/admin/v3/unknown", Digests.EMPTY_SHA256, Map.of()));
-  assertThat(mc.receive().body()).contains("admin API");
- }
-}
+  /// The catalog of this fixture still accepts the name, as that of an older store did.
+  @Test
+  void existingBucketNamedMinioKeepsTheKeysThatLookLikeAdminCalls() throws IOException {
+    var key = "/admin/v3/update-group-members";
+    assertThat(send("PUT", "s3.test", "/minio", "").status()).isEqualTo(200);
+    assertThat(send("PUT", "s3.test", "/minio" + key, "{}").status()).isEqualTo(200);
+    assertThat(send("GET", "minio.s3.test", key, "").body()).isEqualTo("{}");
+    try (var mc = new RawS3Client(gateway.port).inRegion("")) {
+      mc.send(mc.signedHead("GET", "/minio/admin/v3/unknown", Digests.EMPTY_SHA256, Map.of()));
+      assertThat(mc.receive().body()).contains("admin API");
+    }
+  }
 }

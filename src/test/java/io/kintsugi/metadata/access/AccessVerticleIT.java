@@ -1,15 +1,5 @@
 package io.kintsugi.metadata.access;
 
-import io.kintsugi.contract.access.AccessContract.Creator;
-import io.kintsugi.contract.access.AccessContract.ListObtained;
-import io.kintsugi.contract.access.AccessContract.ObtainedCredential;
-import io.kintsugi.contract.access.IamImportContract.SourceLimits;
-import io.kintsugi.contract.access.LoginContract.ChangePassword;
-import java.util.function.Consumer;
-import io.kintsugi.contract.access.IamImportContract.IamImportReport;
-import io.kintsugi.contract.access.LoginContract.PasswordLogin;
-import io.kintsugi.contract.access.IdentityContract.PutKeyUser;
-import io.kintsugi.contract.access.LoginContract.SetPassword;
 import static io.kintsugi.contract.access.CredentialKind.S3_KEY;
 import static io.kintsugi.contract.access.CredentialKind.TOKEN;
 import static io.kintsugi.contract.access.Permission.ADMIN;
@@ -35,6 +25,7 @@ import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateUser;
+import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.AccessContract.FailedLogin;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
 import io.kintsugi.contract.access.AccessContract.FindToken;
@@ -42,7 +33,9 @@ import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.contract.access.AccessContract.IssuedCredential;
 import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
+import io.kintsugi.contract.access.AccessContract.ListObtained;
 import io.kintsugi.contract.access.AccessContract.ListUsers;
+import io.kintsugi.contract.access.AccessContract.ObtainedCredential;
 import io.kintsugi.contract.access.AccessContract.OpenBrowserSession;
 import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.RemoveUser;
@@ -52,9 +45,11 @@ import io.kintsugi.contract.access.AuditKind;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.IamImportContract;
+import io.kintsugi.contract.access.IamImportContract.IamImportReport;
 import io.kintsugi.contract.access.IamImportContract.IamItem;
 import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
 import io.kintsugi.contract.access.IamImportContract.ImportIam;
+import io.kintsugi.contract.access.IamImportContract.SourceLimits;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.AccessPolicyRef;
 import io.kintsugi.contract.access.IdentityContract.ChangeGroup;
@@ -65,11 +60,15 @@ import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
 import io.kintsugi.contract.access.IdentityContract.ListGroups;
 import io.kintsugi.contract.access.IdentityContract.NameChanges;
 import io.kintsugi.contract.access.IdentityContract.PutAccessPolicy;
+import io.kintsugi.contract.access.IdentityContract.PutKeyUser;
 import io.kintsugi.contract.access.IdentityContract.RemoveGroup;
 import io.kintsugi.contract.access.IdentityContract.SetKeyDisabled;
 import io.kintsugi.contract.access.LoginContract;
+import io.kintsugi.contract.access.LoginContract.ChangePassword;
 import io.kintsugi.contract.access.LoginContract.ParentKey;
+import io.kintsugi.contract.access.LoginContract.PasswordLogin;
 import io.kintsugi.contract.access.LoginContract.RevokeTemporaryKeys;
+import io.kintsugi.contract.access.LoginContract.SetPassword;
 import io.kintsugi.contract.access.LoginContract.TemporaryKeyRef;
 import io.kintsugi.contract.access.LoginContract.TemporaryKeyScope;
 import io.kintsugi.contract.access.LoginFailure;
@@ -96,6 +95,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -117,7 +117,7 @@ class AccessVerticleIT {
       client.create(() -> new CatalogFenceStub(client.env().bus()));
   private PgConnectionConfig database = TestPostgres.freshCatalog();
   private String deployment = "";
-private String configuredKey = "";
+  private String configuredKey = "";
   private FeatureVerticle<AccessVerticle.Settings> verticle;
   private Path data = Path.of("");
 
@@ -301,7 +301,7 @@ private String configuredKey = "";
     var harmless = "{\"Statement\":[]}";
     client.request(IdentityContract.PUT_ACCESS_POLICY, new PutAccessPolicy("no-delete", harmless));
     var files = MinioIamFixture.files();
-    
+
     files.compute(
         "iam-assets/user_mappings.json",
         (_, text) -> requireNonNull(text).replace("writeonly", "home"));
@@ -318,8 +318,8 @@ private String configuredKey = "";
             "bob-off",
             "root-app");
     assertFails(FailureCode.AUTH_ERROR, () -> findKey("ops"));
-assertThat(allows("Carol_CI", S3Action.PUT_OBJECT, "home", "Carol_CI/k")).isTrue();
-assertThat(allows("Carol_CI", S3Action.PUT_OBJECT, "home", "carol_ci/k")).isFalse();
+    assertThat(allows("Carol_CI", S3Action.PUT_OBJECT, "home", "Carol_CI/k")).isTrue();
+    assertThat(allows("Carol_CI", S3Action.PUT_OBJECT, "home", "carol_ci/k")).isFalse();
     assertThat(
             client
                 .request(IdentityContract.GET_ACCESS_POLICY, new AccessPolicyRef("no-delete"))
@@ -336,116 +336,177 @@ assertThat(allows("Carol_CI", S3Action.PUT_OBJECT, "home", "carol_ci/k")).isFals
   }
 
   @Test
-void sourceAddsNothingThatReachesOtherBucketsAndNothingLater() {
- var files = MinioIamFixture.files();
- files.compute("iam-assets/user_mappings.json", (_, text) -> requireNonNull(text).replace("writeonly", "home"));
- assertThat(importFromSource(files, new SourceLimits(true, List.of("payroll"), List.of("dave"))).keysOfSource()).containsExactly("Carol_CI");
- assertThat(listAudit(new ListAuditEntries(null, null, null, null, 10, "user=Carol_CI")).entries()).extracting(AuditEntry::credentialId).containsExactly("import:source");
+  void sourceAddsNothingThatReachesOtherBucketsAndNothingLater() {
+    var files = MinioIamFixture.files();
+    files.compute(
+        "iam-assets/user_mappings.json",
+        (_, text) -> requireNonNull(text).replace("writeonly", "home"));
+    assertThat(
+            importFromSource(files, new SourceLimits(true, List.of("payroll"), List.of("dave")))
+                .keysOfSource())
+        .containsExactly("Carol_CI");
+    assertThat(
+            listAudit(new ListAuditEntries(null, null, null, null, 10, "user=Carol_CI")).entries())
+        .extracting(AuditEntry::credentialId)
+        .containsExactly("import:source");
 
- files.compute("iam-assets/users.json", (_, text) -> requireNonNull(text).replace("Carol_CI", "planted"));
- var later = importFromSource(files, new SourceLimits(false, List.of(), List.of())).items();
- assertThat(namesOf(later, IamItemOutcome.CREATED)).isEmpty();
- assertThat(namesOf(later, IamItemOutcome.SKIPPED)).contains("planted", "root-app");
- assertThat(later.getLast().toString()).contains("Carol_CI", "works only here");
- assertThat(findKey("Carol_CI").principal().user()).isEqualTo("carol_ci");
-}
+    files.compute(
+        "iam-assets/users.json", (_, text) -> requireNonNull(text).replace("Carol_CI", "planted"));
+    var later = importFromSource(files, new SourceLimits(false, List.of(), List.of())).items();
+    assertThat(namesOf(later, IamItemOutcome.CREATED)).isEmpty();
+    assertThat(namesOf(later, IamItemOutcome.SKIPPED)).contains("planted", "root-app");
+    assertThat(later.getLast().toString()).contains("Carol_CI", "works only here");
+    assertThat(findKey("Carol_CI").principal().user()).isEqualTo("carol_ci");
+  }
 
-private IamImportReport importFromSource(Map<String, String> files, SourceLimits limits) {
- var archive = Base64.getEncoder().encodeToString(MinioIamFixture.zip(files));
- return client.request(IamImportContract.IMPORT_IAM, new ImportIam(archive, "minioadmin", false, null, new Creator("admin", "import:source", null), limits));
-}
+  private IamImportReport importFromSource(Map<String, String> files, SourceLimits limits) {
+    var archive = Base64.getEncoder().encodeToString(MinioIamFixture.zip(files));
+    return client.request(
+        IamImportContract.IMPORT_IAM,
+        new ImportIam(
+            archive,
+            "minioadmin",
+            false,
+            null,
+            new Creator("admin", "import:source", null),
+            limits));
+  }
 
-@Test
-void userOfThePreviousReleaseKeepsItsSpellingAndHasItsOwnKeysListed() throws SQLException {
- putUser("A+b", "first-secret");
- var own = createWith(signIn("a-b", "first-secret"), S3_KEY);
- query(database, "UPDATE access.app_user SET spelling = NULL; UPDATE access.credential SET lineage = NULL");
- assertThat(findKey(own).principal().nameInPolicies()).isEqualTo("A+b");
- remove(S3_KEY, "A+b");
- assertThat(findKey(own).principal().nameInPolicies()).isEqualTo("A+b");
- assertThat(listObtained("A+b")).containsExactly(own);
-}
+  @Test
+  void userOfThePreviousReleaseKeepsItsSpellingAndHasItsOwnKeysListed() throws SQLException {
+    putUser("A+b", "first-secret");
+    var own = createWith(signIn("a-b", "first-secret"), S3_KEY);
+    query(
+        database,
+        "UPDATE access.app_user SET spelling = NULL; UPDATE access.credential SET lineage = NULL");
+    assertThat(findKey(own).principal().nameInPolicies()).isEqualTo("A+b");
+    remove(S3_KEY, "A+b");
+    assertThat(findKey(own).principal().nameInPolicies()).isEqualTo("A+b");
+    assertThat(listObtained("A+b")).containsExactly(own);
+  }
 
-@Test
-void everyRevocationOfAKeyEndsThePasswordAndTheKeysThatItsSecretGave() {
- Map<String, Consumer<String>> revocations = Map.of(
-  "removed", id -> remove(S3_KEY, id),
-  "disabled", id -> client.request(IdentityContract.SET_KEY_DISABLED, new SetKeyDisabled(id, true)),
-  "rotated", id -> putUser(id, "second-secret"),
-  "declared", id -> declare(id, "readonly", "second-secret"));
- revocations.forEach((user, revoke) -> {
-  putUser(user, "leaked-secret");
-  var unrelated = issue(S3_KEY, user, null).credential().id();
-  changePassword(user, "leaked-secret", "chosen by a thief");
-  changePassword(user, "chosen by a thief", "chosen once more");
-  var thief = signIn(user, "chosen once more");
-  var own = createWith(thief, S3_KEY);
-  assertFails(FailureCode.CONFLICT, () -> client.request(AccessContract.REMOVE_CREDENTIAL, new RemoveCredential(S3_KEY, user, true)));
+  @Test
+  void everyRevocationOfAKeyEndsThePasswordAndTheKeysThatItsSecretGave() {
+    Map<String, Consumer<String>> revocations =
+        Map.of(
+            "removed", id -> remove(S3_KEY, id),
+            "disabled",
+                id ->
+                    client.request(IdentityContract.SET_KEY_DISABLED, new SetKeyDisabled(id, true)),
+            "rotated", id -> putUser(id, "second-secret"),
+            "declared", id -> declare(id, "readonly", "second-secret"));
+    revocations.forEach((user, revoke) -> {
+      putUser(user, "leaked-secret");
+      var unrelated = issue(S3_KEY, user, null).credential().id();
+      changePassword(user, "leaked-secret", "chosen by a thief");
+      changePassword(user, "chosen by a thief", "chosen once more");
+      var thief = signIn(user, "chosen once more");
+      var own = createWith(thief, S3_KEY);
+      assertFails(
+          FailureCode.CONFLICT,
+          () ->
+              client.request(
+                  AccessContract.REMOVE_CREDENTIAL, new RemoveCredential(S3_KEY, user, true)));
 
-  revoke.accept(user);
+      revoke.accept(user);
 
-  assertFails(FailureCode.AUTH_ERROR, () -> signIn(user, "chosen once more"));
-  assertFails(FailureCode.AUTH_ERROR, () -> findSession(requireNonNull(thief.session())));
-  assertFails(FailureCode.AUTH_ERROR, () -> createWith(thief, S3_KEY));
-  assertFails(FailureCode.AUTH_ERROR, () -> findKey(own));
-  assertThat(listObtained(user)).containsExactly(own);
-  assertThat(findKey(unrelated).principal().user()).isEqualTo(user);
- });
-}
+      assertFails(FailureCode.AUTH_ERROR, () -> signIn(user, "chosen once more"));
+      assertFails(FailureCode.AUTH_ERROR, () -> findSession(requireNonNull(thief.session())));
+      assertFails(FailureCode.AUTH_ERROR, () -> createWith(thief, S3_KEY));
+      assertFails(FailureCode.AUTH_ERROR, () -> findKey(own));
+      assertThat(listObtained(user)).containsExactly(own);
+      assertThat(findKey(unrelated).principal().user()).isEqualTo(user);
+    });
+  }
 
-@Test
-void whatATokenHasCreatedIsListedEvenIfALinkIsRemoved() {
- createUser("ops", ADMIN);
- createUser("app");
- var leaked = issue(TOKEN, "ops", null).credential().id();
- var link = new Creator("ops", createWith(new Creator("ops", leaked, null), TOKEN), null);
- client.request(LoginContract.SET_PASSWORD, new SetPassword("app", "chosen by a thief", link));
- var key = createWith(signIn("app", "chosen by a thief"), S3_KEY);
- remove(TOKEN, link.credentialId());
- client.request(AccessContract.REMOVE_USER, new RemoveUser("ops"));
+  @Test
+  void whatATokenHasCreatedIsListedEvenIfALinkIsRemoved() {
+    createUser("ops", ADMIN);
+    createUser("app");
+    var leaked = issue(TOKEN, "ops", null).credential().id();
+    var link = new Creator("ops", createWith(new Creator("ops", leaked, null), TOKEN), null);
+    client.request(LoginContract.SET_PASSWORD, new SetPassword("app", "chosen by a thief", link));
+    var key = createWith(signIn("app", "chosen by a thief"), S3_KEY);
+    remove(TOKEN, link.credentialId());
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("ops"));
 
- assertThat(listObtained(leaked)).containsExactly(key, "password:app");
- assertThat(listObtained("user:ops")).containsExactly(key, "password:app");
- assertThat(listObtained("password:app")).containsExactly(key);
- assertFails(FailureCode.AUTH_ERROR, () -> client.request(LoginContract.SET_PASSWORD, new SetPassword("app", "chosen once more", link)));
-}
+    assertThat(listObtained(leaked)).containsExactly(key, "password:app");
+    assertThat(listObtained("user:ops")).containsExactly(key, "password:app");
+    assertThat(listObtained("password:app")).containsExactly(key);
+    assertFails(
+        FailureCode.AUTH_ERROR,
+        () ->
+            client.request(
+                LoginContract.SET_PASSWORD, new SetPassword("app", "chosen once more", link)));
+  }
 
-@Test
-void concurrentRequestsCannotExceedTheLimitOnKeys() {
- var request = new CreateCredential(S3_KEY, "admin", "", null, Map.of(), null, null, null, null, 3);
- var calls = IntStream.range(0, 12).mapToObj(_ -> client.env().bus().request(AccessContract.CREATE_CREDENTIAL, request)).toList();
- Future.join(calls).otherwiseEmpty().await();
- assertThat(calls).filteredOn(Future::succeeded).hasSize(3);
-}
+  @Test
+  void concurrentRequestsCannotExceedTheLimitOnKeys() {
+    var request =
+        new CreateCredential(S3_KEY, "admin", "", null, Map.of(), null, null, null, null, 3);
+    var calls =
+        IntStream.range(0, 12)
+            .mapToObj(_ -> client.env().bus().request(AccessContract.CREATE_CREDENTIAL, request))
+            .toList();
+    Future.join(calls).otherwiseEmpty().await();
+    assertThat(calls).filteredOn(Future::succeeded).hasSize(3);
+  }
 
-@Test
-void configuredKeyCannotBeStoredAndItsTemporaryKeysCanBeRevoked() {
- configuredKey = "alice";
- configureToken(CONFIGURED_TOKEN);
- assertFails(FailureCode.CONFLICT, () -> declare("alice", "readonly", "some-secret"));
- assertThat(namesOf(importIam(MinioIamFixture.files(), null, true), IamItemOutcome.SKIPPED)).contains("alice");
- var temporary = issueTemporary("alice");
- client.request(LoginContract.REVOKE_TEMPORARY_KEYS, new RevokeTemporaryKeys(null, "alice"));
- assertThat(opens(temporary)).isFalse();
-}
+  @Test
+  void configuredKeyCannotBeStoredAndItsTemporaryKeysCanBeRevoked() {
+    configuredKey = "alice";
+    configureToken(CONFIGURED_TOKEN);
+    assertFails(FailureCode.CONFLICT, () -> declare("alice", "readonly", "some-secret"));
+    assertThat(namesOf(importIam(MinioIamFixture.files(), null, true), IamItemOutcome.SKIPPED))
+        .contains("alice");
+    var temporary = issueTemporary("alice");
+    client.request(LoginContract.REVOKE_TEMPORARY_KEYS, new RevokeTemporaryKeys(null, "alice"));
+    assertThat(opens(temporary)).isFalse();
+  }
 
-private void putUser(String accessKey, String secret) {
- client.request(IdentityContract.PUT_KEY_USER, new PutKeyUser(new ChosenKey(accessKey, secret), false, false, new Creator("admin", "root", null))); }
+  private void putUser(String accessKey, String secret) {
+    client.request(
+        IdentityContract.PUT_KEY_USER,
+        new PutKeyUser(
+            new ChosenKey(accessKey, secret), false, false, new Creator("admin", "root", null)));
+  }
 
-private void changePassword(String user, String current, String next) {
- client.request(LoginContract.CHANGE_PASSWORD, new ChangePassword(new PasswordLogin("s", "client", user, current), next)); }
+  private void changePassword(String user, String current, String next) {
+    client.request(
+        LoginContract.CHANGE_PASSWORD,
+        new ChangePassword(new PasswordLogin("s", "client", user, current), next));
+  }
 
-private Creator signIn(String user, String password) {
- var login = client.request(LoginContract.SIGN_IN_WITH_PASSWORD, new PasswordLogin("s", "client", user, password));
- return new Creator(user, login.principal().credentialId(), new BrowserSessionRef("s", login.session().secret())); }
+  private Creator signIn(String user, String password) {
+    var login =
+        client.request(
+            LoginContract.SIGN_IN_WITH_PASSWORD, new PasswordLogin("s", "client", user, password));
+    return new Creator(
+        user,
+        login.principal().credentialId(),
+        new BrowserSessionRef("s", login.session().secret()));
+  }
 
-private String createWith(Creator creator, CredentialKind kind) {
- return client.request(AccessContract.CREATE_CREDENTIAL, new CreateCredential(kind, creator.user(), "", null, Map.of(), null, null, null, creator, null)).credential().id(); }
+  private String createWith(Creator creator, CredentialKind kind) {
+    return client
+        .request(
+            AccessContract.CREATE_CREDENTIAL,
+            new CreateCredential(
+                kind, creator.user(), "", null, Map.of(), null, null, null, creator, null))
+        .credential()
+        .id();
+  }
 
-private List<String> listObtained(String source) {
- return client.request(AccessContract.LIST_OBTAINED, new ListObtained(source)).credentials().stream().map(ObtainedCredential::id).toList(); }
+  private List<String> listObtained(String source) {
+    return client
+        .request(AccessContract.LIST_OBTAINED, new ListObtained(source))
+        .credentials()
+        .stream()
+        .map(ObtainedCredential::id)
+        .toList();
+  }
 
-private List<IamItem> importIam(
+  private List<IamItem> importIam(
       Map<String, String> files, @Nullable String root, boolean dryRun) {
     var lasting = new TreeMap<>(files);
     lasting.replaceAll((_, text) -> text.replace("2027-06-01T00:00:00Z", FAR_EXPIRY.toString()));
@@ -869,7 +930,8 @@ private List<IamItem> importIam(
 
   private AccessVerticle.Settings settings(@Nullable String token) {
     var secret = token == null ? null : new Secret(token);
-    return new AccessVerticle.Settings(database, data.resolve("key"), true, configuredKey, secret, null);
+    return new AccessVerticle.Settings(
+        database, data.resolve("key"), true, configuredKey, secret, null);
   }
 
   private InitialCredentials createInitial() {

@@ -310,10 +310,15 @@ class BackupVerticleIT {
   private List<ChangeRetentionPolicy> recordExpiryChanges() {
     return client.create(() -> {
       var changes = new CopyOnWriteArrayList<ChangeRetentionPolicy>();
-      client.env().bus().handle(RetentionContract.CHANGE_RETENTION_POLICY, change -> {
-        changes.add(change);
-        return Future.succeededFuture(RetentionPolicy.DEFAULT);
-      });
+      client
+          .env()
+          .bus()
+          .handle(
+              RetentionContract.CHANGE_RETENTION_POLICY,
+              change -> {
+                changes.add(change);
+                return Future.succeededFuture(RetentionPolicy.DEFAULT);
+              });
       return changes;
     });
   }
@@ -324,9 +329,12 @@ class BackupVerticleIT {
   }
 
   private void saveExpiryPolicy(String name, long auditMillis, String ruleId) throws SQLException {
-    var rule = new RetentionRule(ruleId, true, "", HOUR_MILLIS, null, 0, false, null, null, null, false);
+    var rule =
+        new RetentionRule(ruleId, true, "", HOUR_MILLIS, null, 0, false, null, null, null, false);
     var policy = new RetentionPolicy(1, List.of(rule), 1, 1, auditMillis, 1, null);
-    sql("INSERT INTO policy (name, json, version) VALUES ('%s', '%s', 1)".formatted(name, StoredPolicyCodec.encode(policy)));
+    sql(
+        "INSERT INTO policy (name, json, version) VALUES ('%s', '%s', 1)"
+            .formatted(name, StoredPolicyCodec.encode(policy)));
   }
 
   @Test

@@ -335,11 +335,16 @@ class BucketQuotaIT {
   private Future<?> commit(String key, ObjectInfo info) {
     var segments = segments(0);
     var id = segments.getFirst().writeId();
-    return catalog.bus.request(COMMIT_OBJECT, new CommitObject(session, bucket, key, id, info, segments, WritePrecondition.NONE, 0, null));
+    return catalog.bus.request(
+        COMMIT_OBJECT,
+        new CommitObject(
+            session, bucket, key, id, info, segments, WritePrecondition.NONE, 0, null));
   }
 
   private Future<?> tag(String key, String value) {
-    return catalog.bus.request(UPDATE_VERSION_ATTRIBUTES, new UpdateVersionAttributes(bucket, key, null, List.of(), Map.of("tag:t", value), false));
+    return catalog.bus.request(
+        UPDATE_VERSION_ATTRIBUTES,
+        new UpdateVersionAttributes(bucket, key, null, List.of(), Map.of("tag:t", value), false));
   }
 
   private static long countWhile(IntPredicate accepted) {
@@ -351,7 +356,9 @@ class BucketQuotaIT {
     setQuota(1_000_000L, null);
     assertThat(countWhile(i -> fits(commit("k" + i, withTag(LARGE))))).isEqualTo(8);
     assertThat(usage().bytes()).isZero();
-    assertThat(fits(catalog.bus.request(CHECK_QUOTA, new CheckQuota(bucket, "new", 0, null, 0, 116)))).isFalse();
+    assertThat(
+            fits(catalog.bus.request(CHECK_QUOTA, new CheckQuota(bucket, "new", 0, null, 0, 116))))
+        .isFalse();
     catalog.call(CHECK_QUOTA, new CheckQuota(bucket, "k0", 0, null, 0, 116));
     assertThat(fits(commit("k0", withTag(LARGE)))).as("an overwrite").isTrue();
 
@@ -374,7 +381,8 @@ class BucketQuotaIT {
     catalog.call(COMPLETE_UPLOAD, completion(key, id));
     catalog.call(DELETE_OBJECTS, deletionOfMissingKeys(key, 400));
     assertThat(usage().markers()).isEqualTo(293);
-    assertThat(catalog.call(DELETE_OBJECTS, deletion(key, null)).keys().getFirst().failedCode()).isNull();
+    assertThat(catalog.call(DELETE_OBJECTS, deletion(key, null)).keys().getFirst().failedCode())
+        .isNull();
   }
 
   @Test
@@ -384,7 +392,10 @@ class BucketQuotaIT {
       assertThat(fits(commit(text, withTag(text)))).isTrue();
       assertThat(BucketUsageAudit.countMismatches(catalog)).as("code point %s", c).isZero();
     }
-    var everySize = IntStream.range(512, 768).mapToObj(size -> commit("k".repeat(size), CatalogFixture.info(0, MD5))).toList();
+    var everySize =
+        IntStream.range(512, 768)
+            .mapToObj(size -> commit("k".repeat(size), CatalogFixture.info(0, MD5)))
+            .toList();
     assertThat(everySize).allMatch(BucketQuotaIT::fits);
   }
 
@@ -392,7 +403,8 @@ class BucketQuotaIT {
   void metadataIsRecountedAfterThePreviousReleaseHasRun() {
     assertThat(fits(commit("a", withTag(LARGE)))).isTrue();
     var expected = usage();
-    catalog.sql("INSERT INTO node (name, generation, location, version, started, last_seen, running, level)"
+    catalog.sql(
+        "INSERT INTO node (name, generation, location, version, started, last_seen, running, level)"
             + " VALUES ('old', 1, '', '', now(), now(), false, 1)");
     catalog.sql("UPDATE bucket_usage SET extra_entries = -5");
     try (var _ = CatalogFixture.onSameDatabase(catalog)) {
@@ -402,14 +414,30 @@ class BucketQuotaIT {
   }
 
   private Future<?> setCors(String name, int sizeBytes) {
-    return catalog.bus.request(SET_BUCKET_DOCUMENT, new SetBucketDocument(name, BucketDocumentKind.CORS, "x".repeat(sizeBytes)));
+    return catalog.bus.request(
+        SET_BUCKET_DOCUMENT,
+        new SetBucketDocument(name, BucketDocumentKind.CORS, "x".repeat(sizeBytes)));
   }
 
   private Future<?> setLifecycle(int ruleCount) {
-    var rules = IntStream.range(0, ruleCount)
-            .mapToObj(i -> new RetentionRule("r" + i, true, "p".repeat(900) + i, 86_400_000L, null, 0, false, null, null, null, false))
+    var rules =
+        IntStream.range(0, ruleCount)
+            .mapToObj(i ->
+                new RetentionRule(
+                    "r" + i,
+                    true,
+                    "p".repeat(900) + i,
+                    86_400_000L,
+                    null,
+                    0,
+                    false,
+                    null,
+                    null,
+                    null,
+                    false))
             .toList();
-    return catalog.bus.request(CHANGE_RETENTION_POLICY, ChangeRetentionPolicy.ofBucket(bucket, rules));
+    return catalog.bus.request(
+        CHANGE_RETENTION_POLICY, ChangeRetentionPolicy.ofBucket(bucket, rules));
   }
 
   @Test
@@ -429,8 +457,16 @@ class BucketQuotaIT {
     createBucket();
     setQuota(1_000_000L, null);
     put("a", 0);
-    assertThat(countWhile(i -> CatalogFixture.await(request.apply(i).map(true)
-                        .recover(cause -> KintsugiException.from(cause).is(FailureReason.SLOW_DOWN) ? Future.succeededFuture(false) : Future.failedFuture(cause)))))
+    assertThat(
+            countWhile(i ->
+                CatalogFixture.await(
+                    request
+                        .apply(i)
+                        .map(true)
+                        .recover(cause ->
+                            KintsugiException.from(cause).is(FailureReason.SLOW_DOWN)
+                                ? Future.succeededFuture(false)
+                                : Future.failedFuture(cause)))))
         .isBetween(2L, (long) requests);
     assertThat(fits(setLifecycle(1))).as("a small change").isTrue();
     assertThat(put("a", 1)).isTrue();
@@ -442,9 +478,17 @@ class BucketQuotaIT {
     assertThrottledWithin(4, _ -> setLifecycle(200));
     assertThrottledWithin(4, _ -> setCors(bucket, 200_000));
     assertThrottledWithin(20, i -> tag("a", LARGE + i));
-    assertThrottledWithin(20, _ -> catalog.bus.request(CHECK_QUOTA, new CheckQuota(bucket, "a", 0, null, 0, 116)));
-    assertThrottledWithin(20, _ -> catalog.bus.request(CREATE_UPLOAD, new CreateUpload(bucket, "a", withTag(LARGE)))
-                .compose(upload -> catalog.bus.request(ABORT_UPLOAD, new AbortUpload(bucket, "a", upload.uploadId()))));
+    assertThrottledWithin(
+        20, _ -> catalog.bus.request(CHECK_QUOTA, new CheckQuota(bucket, "a", 0, null, 0, 116)));
+    assertThrottledWithin(
+        20,
+        _ ->
+            catalog
+                .bus
+                .request(CREATE_UPLOAD, new CreateUpload(bucket, "a", withTag(LARGE)))
+                .compose(upload ->
+                    catalog.bus.request(
+                        ABORT_UPLOAD, new AbortUpload(bucket, "a", upload.uploadId()))));
   }
 
   /// Asserts that a write waits, and goes on after a GC pass.
@@ -468,8 +512,11 @@ class BucketQuotaIT {
     catalog.call(DELETE_OBJECTS, deletion("overwritten", null));
     catalog.sql("UPDATE segment SET deleted_at = deleted_at - interval '6 seconds' WHERE NOT live");
     assertWriteWaitsForCollection();
-    assertThat(catalog.sql("SELECT sum(s.size_bytes) FROM segment s JOIN version ON version_id = owner_id"
-                    + " WHERE key = 'overwritten' AND retired")).isEqualTo(120_000_000);
+    assertThat(
+            catalog.sql(
+                "SELECT sum(s.size_bytes) FROM segment s JOIN version ON version_id = owner_id"
+                    + " WHERE key = 'overwritten' AND retired"))
+        .isEqualTo(120_000_000);
   }
 
   @Test

@@ -38,11 +38,13 @@ public final class BucketUsageAudit {
         UNION ALL SELECT bucket_id, %2$s FROM upload u JOIN part USING (upload_id)
         UNION ALL SELECT bucket_id, -extra_entries FROM bucket_usage) extra
        WHERE NOT EXISTS (SELECT FROM usage_recount) GROUP BY bucket_id HAVING sum(entries) <> 0
-      """.formatted(MetadataEntries.ofVersionRow("v"), MetadataEntries.ofUploadRow("u"));
+      """
+          .formatted(MetadataEntries.ofVersionRow("v"), MetadataEntries.ofUploadRow("u"));
 
   private BucketUsageAudit() {}
 
   static long countMismatches(CatalogFixture catalog) {
-    return catalog.sql("SELECT count(*) FROM (" + MISMATCHES + " UNION ALL " + EXTRA_ENTRY_MISMATCHES + ") m");
+    return catalog.sql(
+        "SELECT count(*) FROM (" + MISMATCHES + " UNION ALL " + EXTRA_ENTRY_MISMATCHES + ") m");
   }
 }

@@ -530,7 +530,8 @@ class JournalVerticleTest {
     startPool(4);
     syncWitnessed();
     disks.down.addAll(disks.withJournal());
-    // The first three listings behind the fence are the rebuild's, and the next is the comparison's.
+    // The first three listings behind the fence are the rebuild's, and the next is the
+    // comparison's.
     var listings = new AtomicInteger();
     disks.listingHangs =
         id ->

@@ -370,7 +370,17 @@ class DegradedStatusAlertTest {
 
   private static Credential token(Instant created, @Nullable Instant expires) {
     return new Credential(
-        "id", CredentialKind.TOKEN, "u", "", List.of(), Map.of(), created, expires, null, false, null);
+        "id",
+        CredentialKind.TOKEN,
+        "u",
+        "",
+        List.of(),
+        Map.of(),
+        created,
+        expires,
+        null,
+        false,
+        null);
   }
 
   /// Returns a healthy origin, and one in the given state.

@@ -30,7 +30,8 @@ import software.amazon.awssdk.services.s3.model.DeleteMarkerEntry;
 import software.amazon.awssdk.services.s3.model.LifecycleRule;
 import software.amazon.awssdk.services.s3.model.ObjectVersion;
 
-/// What a shard origin deletes stops costing money, or the operator is informed. Runs against MinIO.
+/// What a shard origin deletes stops costing money, or the operator is informed. Runs against
+/// MinIO.
 class S3RetentionIT {
   private static final AtomicInteger BUCKETS = new AtomicInteger();
   private static final String PACK = "packs/0123456789abcdef-1";

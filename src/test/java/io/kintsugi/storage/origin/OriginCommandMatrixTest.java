@@ -43,8 +43,20 @@ import org.junit.jupiter.params.provider.ValueSource;
 @ExtendWith(VertxExtension.class)
 class OriginCommandMatrixTest {
   private static final List<String> COMMANDS =
-      List.of("check", "health", "force unhealthy", "force measured", "replace", "set enabled=true",
-          "set enabled=false", "set write_enabled=false", "drain", "cancel", "rebalance", "remove", "remove --force");
+      List.of(
+          "check",
+          "health",
+          "force unhealthy",
+          "force measured",
+          "replace",
+          "set enabled=true",
+          "set enabled=false",
+          "set write_enabled=false",
+          "drain",
+          "cancel",
+          "rebalance",
+          "remove",
+          "remove --force");
   private static final Pattern ADVICE =
       Pattern.compile("'kintsugi (?:origins|tasks) (\\S+) (?:drain/)?disk-\\d+([^']*)'");
 
@@ -57,10 +69,27 @@ class OriginCommandMatrixTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"check", "drain", "force unhealthy", "set write_enabled=false", "fill", "safe-mode",
-    "blank, check", "missing, check", "occupied, check", "corrupt, check", "interrupted, check", "drain, blank, check",
-    "set enabled=false", "set enabled=false, drain", "set enabled=false, blank", "set enabled=false, missing",
-    "set enabled=false, occupied", "set enabled=false, corrupt"})
+  @ValueSource(
+      strings = {
+        "check",
+        "drain",
+        "force unhealthy",
+        "set write_enabled=false",
+        "fill",
+        "safe-mode",
+        "blank, check",
+        "missing, check",
+        "occupied, check",
+        "corrupt, check",
+        "interrupted, check",
+        "drain, blank, check",
+        "set enabled=false",
+        "set enabled=false, drain",
+        "set enabled=false, blank",
+        "set enabled=false, missing",
+        "set enabled=false, occupied",
+        "set enabled=false, corrupt"
+      })
   void everyCommandWorksOrNamesOneThatHelps(String state) throws Exception {
     for (int i = 0; i < COMMANDS.size(); i++) {
       fixture.origin("disk-" + i);
@@ -73,9 +102,15 @@ class OriginCommandMatrixTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"set enabled=false, blank, replace", "set enabled=false, blank, set enabled=true, replace",
-    "drain, blank, replace", "force unhealthy, blank, replace", "force unhealthy, drain, set enabled=false, blank, replace",
-    "missing, check, set path=PATH, replace"})
+  @ValueSource(
+      strings = {
+        "set enabled=false, blank, replace",
+        "set enabled=false, blank, set enabled=true, replace",
+        "drain, blank, replace",
+        "force unhealthy, blank, replace",
+        "force unhealthy, drain, set enabled=false, blank, replace",
+        "missing, check, set path=PATH, replace"
+      })
   void replacementReturnsTheOriginToService(String steps) throws Exception {
     var deployment = fixture.origin("disk-1").start();
     var oldIncarnation = fixture.incarnation("disk-1");
@@ -92,7 +127,8 @@ class OriginCommandMatrixTest {
     fixture.stop(fixture.origin("disk-1").origin("disk-2").start());
     fixture.withoutOrigins().origin("disk-1", "enabled", false).origin("disk-2").start();
     assertThatThrownBy(() -> run("disk-1", "occupied, replace")).hasMessageContaining("not empty");
-    assertThatThrownBy(() -> run("disk-2", "set path=PATH")).hasMessageContaining("marker is missing");
+    assertThatThrownBy(() -> run("disk-2", "set path=PATH"))
+        .hasMessageContaining("marker is missing");
     assertThat(fixture.state("disk-1").reason()).isEqualTo("the origin is disabled");
     assertThat(fixture.registry.definitions).isEmpty();
   }
@@ -136,20 +172,39 @@ class OriginCommandMatrixTest {
     for (var step : steps.split(", ", -1)) {
       switch (step) {
         case "check" -> fixture.check(id);
-        case "health" -> fixture.request(OriginHealthContract.GET_ORIGIN_HEALTH, new GetOriginHealth(id));
-        case "force unhealthy" -> fixture.request(OriginHealthContract.FORCE_HEALTH, new ForceHealth(id, HealthStatus.UNHEALTHY, Instant.now().plusSeconds(600)));
-        case "force measured" -> fixture.request(OriginHealthContract.FORCE_HEALTH, new ForceHealth(id, null, null));
+        case "health" ->
+            fixture.request(OriginHealthContract.GET_ORIGIN_HEALTH, new GetOriginHealth(id));
+        case "force unhealthy" ->
+            fixture.request(
+                OriginHealthContract.FORCE_HEALTH,
+                new ForceHealth(id, HealthStatus.UNHEALTHY, Instant.now().plusSeconds(600)));
+        case "force measured" ->
+            fixture.request(OriginHealthContract.FORCE_HEALTH, new ForceHealth(id, null, null));
         case "replace" -> fixture.replace(id);
         case "set enabled=true" -> change(id, "enabled", true);
         case "set enabled=false" -> change(id, "enabled", false);
         case "set write_enabled=false" -> change(id, "writeEnabled", false);
-        case "set path=PATH" -> change(id, "settings", JsonObject.of("path", Files.createDirectory(fixture.root(id + "-new")).toString()));
-        case "drain" -> fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin(id, DrainAction.START));
-        case "cancel" -> fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin(id, DrainAction.CANCEL));
-        case "rebalance" -> fixture.request(OriginRegistryContract.REBALANCE, new Rebalance(id, DrainAction.START));
-        case "remove", "remove --force" -> fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin(id, step.endsWith("force")));
+        case "set path=PATH" ->
+            change(
+                id,
+                "settings",
+                JsonObject.of("path", Files.createDirectory(fixture.root(id + "-new")).toString()));
+        case "drain" ->
+            fixture.request(
+                OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin(id, DrainAction.START));
+        case "cancel" ->
+            fixture.request(
+                OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin(id, DrainAction.CANCEL));
+        case "rebalance" ->
+            fixture.request(OriginRegistryContract.REBALANCE, new Rebalance(id, DrainAction.START));
+        case "remove", "remove --force" ->
+            fixture.request(
+                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin(id, step.endsWith("force")));
         case "fill" -> change(id, "reserveBytes", 1L << 50);
-        case "safe-mode" -> fixture.request(OriginGcContract.SET_SAFE_MODE.at(id), new OriginGcContract.SetSafeMode("corrupt shards"));
+        case "safe-mode" ->
+            fixture.request(
+                OriginGcContract.SET_SAFE_MODE.at(id),
+                new OriginGcContract.SetSafeMode("corrupt shards"));
         case "corrupt" -> Files.writeString(root.resolve(OriginMarker.FILE_NAME), "garbage");
         case "missing" -> Files.move(root, fixture.root(id + "-old"));
         case "blank" -> {
@@ -162,7 +217,17 @@ class OriginCommandMatrixTest {
         }
         case "interrupted" -> {
           Files.delete(root.resolve(OriginMarker.FILE_NAME));
-          fixture.rows.put(id, new OriginRow(id, OriginKind.LOCAL, root.toString(), OriginLifecycle.NEW, "9".repeat(16), OriginFixture.CREATED, null, false));
+          fixture.rows.put(
+              id,
+              new OriginRow(
+                  id,
+                  OriginKind.LOCAL,
+                  root.toString(),
+                  OriginLifecycle.NEW,
+                  "9".repeat(16),
+                  OriginFixture.CREATED,
+                  null,
+                  false));
         }
         default -> throw new AssertionError("Unknown step: " + step);
       }

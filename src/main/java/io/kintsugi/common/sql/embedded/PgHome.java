@@ -55,7 +55,8 @@ record PgHome(Path root) {
   void restorePermissions(PgOsAccount account) {
     OwnerOnlyFiles.tryRevoke(databaseDir(), OwnerOnlyFiles.GROUP_AND_OTHERS);
     OwnerOnlyFiles.tryRevoke(logFile(), OwnerOnlyFiles.GROUP_AND_OTHERS);
-    boolean needsTraversal = account instanceof PgOsAccount.OtherUser other && other.capability() == null;
+    boolean needsTraversal =
+        account instanceof PgOsAccount.OtherUser other && other.capability() == null;
     OwnerOnlyFiles.tryRevoke(
         root, needsTraversal ? GROUP_AND_OTHERS_READ_WRITE : OwnerOnlyFiles.GROUP_AND_OTHERS);
   }

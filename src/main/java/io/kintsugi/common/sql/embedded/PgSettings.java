@@ -54,7 +54,13 @@ final class PgSettings {
         .map(setting -> "-c " + setting.getKey() + "='" + setting.getValue() + "'")
         .collect(
             Collectors.joining(
-                " ", "", TUNING + " -c " + SHARED_MEMORY + " -c TimeZone=UTC -c log_timezone=UTC -c port=" + port));
+                " ",
+                "",
+                TUNING
+                    + " -c "
+                    + SHARED_MEMORY
+                    + " -c TimeZone=UTC -c log_timezone=UTC -c port="
+                    + port));
   }
 
   /// Describes every setting that differs from its required value.

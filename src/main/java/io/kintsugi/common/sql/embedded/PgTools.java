@@ -65,7 +65,8 @@ record PgTools(PgBinaries binaries, Path workDir, PgOsAccount account) {
   /// `pg_ctl start` passes paths to a shell in double quotes, without escaping them. An absolute
   /// path is preferred because it identifies the server in a process list.
   private String toShellPath(Path path) {
-    return (path.toString().matches("(?s).*[\"$`\\\\].*") ? workDir.relativize(path) : path).toString();
+    return (path.toString().matches("(?s).*[\"$`\\\\].*") ? workDir.relativize(path) : path)
+        .toString();
   }
 
   ProcessRunner.Result stop(Path directory, ShutdownMode mode, int timeoutSeconds)

@@ -16,8 +16,8 @@ public final class ImportAttributes {
   /// The version id at the source, which may be `null`. Clients see it instead of the internal one.
   public static final String ID = PREFIX + "id";
 
-  /// Identifies the source. A catch-up pass deletes only the versions of its own source.
-  /// A suffix marks a version that an operator has kept after the source lost it.
+  /// Identifies the source. A catch-up pass deletes only the versions of its own source. A suffix
+  /// marks a version that an operator has kept after the source lost it.
   public static final String SOURCE = PREFIX + "source";
 
   /// The [#stateOf] the version as it was last imported. It shows whether a client has changed it.

@@ -29,10 +29,19 @@ final class EventClient {
   ///
   /// @param channel the socket of a WebSocket, or null if the client uses HTTP requests
   /// @param roomCheck throws UNAVAILABLE if there are too many clients
-/// @param accessCheck fails once the client's credential no longer permits events
-  record Ticket(String user, @Nullable Channel channel, Runnable roomCheck, Supplier<Future<?>> accessCheck) {
-/// A client can delay its handshake, so others may have taken the room since its admission.
-boolean stillHasRoom() { try { roomCheck.run(); return true; } catch (KintsugiException _) { return false; } } }
+  /// @param accessCheck fails once the client's credential no longer permits events
+  record Ticket(
+      String user, @Nullable Channel channel, Runnable roomCheck, Supplier<Future<?>> accessCheck) {
+    /// A client can delay its handshake, so others may have taken the room since its admission.
+    boolean stillHasRoom() {
+      try {
+        roomCheck.run();
+        return true;
+      } catch (KintsugiException _) {
+        return false;
+      }
+    }
+  }
 
   private final String user;
   private final @Nullable Channel channel;

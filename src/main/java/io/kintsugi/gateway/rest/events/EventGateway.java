@@ -124,13 +124,16 @@ public final class EventGateway {
       throw KintsugiException.unavailable(
           "A user can have at most " + MAX_CLIENTS_PER_USER + " event clients");
     }
-    }
+  }
 
-private EventClient.Ticket admit(HttpServerRequest request, Principal caller) { SameOriginPolicy.require(request); requireRoom(caller);
-var credential = authenticator.credentialOf(request);
+  private EventClient.Ticket admit(HttpServerRequest request, Principal caller) {
+    SameOriginPolicy.require(request);
+    requireRoom(caller);
+    var credential = authenticator.credentialOf(request);
     return new EventClient.Ticket(
         caller.user(),
-        EventClient.channelOf(request), () -> requireRoom(caller),
+        EventClient.channelOf(request),
+        () -> requireRoom(caller),
         () ->
             credential
                 .get()

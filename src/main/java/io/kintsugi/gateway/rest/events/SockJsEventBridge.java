@@ -100,8 +100,10 @@ final class SockJsEventBridge {
     switch (event.type()) {
       case SOCKET_CREATED -> {
         EventClient.Ticket ticket = requireNonNull(socket.routingContext().get(HANDSHAKE_KEY));
-        if (!ticket.stillHasRoom()) { return false; }
-clients.put(socket, new EventClient(ticket, socket::write, socket::close));
+        if (!ticket.stillHasRoom()) {
+          return false;
+        }
+        clients.put(socket, new EventClient(ticket, socket::write, socket::close));
       }
       case SOCKET_CLOSED -> clients.remove(socket);
       case SOCKET_ERROR -> {

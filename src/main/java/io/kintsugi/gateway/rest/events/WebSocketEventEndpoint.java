@@ -44,7 +44,11 @@ final class WebSocketEventEndpoint {
                   ticket,
                   socket::writeTextMessage,
                   (status, reason) -> socket.close(status.shortValue(), reason));
-          if (ticket.stillHasRoom()) { register(new Subscriber(socket, client)); } else { client.close(EventClient.TRY_AGAIN_LATER, "Too many event clients"); }
+          if (ticket.stillHasRoom()) {
+            register(new Subscriber(socket, client));
+          } else {
+            client.close(EventClient.TRY_AGAIN_LATER, "Too many event clients");
+          }
           return new RestResponse.Upgraded();
         });
   }

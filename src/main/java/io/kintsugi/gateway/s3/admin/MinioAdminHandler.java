@@ -1,16 +1,15 @@
 package io.kintsugi.gateway.s3.admin;
 
-import io.kintsugi.contract.catalog.CatalogContract;
-import java.util.function.Predicate;
-import io.kintsugi.common.health.SharedCheck;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.common.health.SharedCheck;
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
@@ -38,6 +37,7 @@ import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /// Authenticates, audits and routes the calls of MinIO's admin API on the S3 port.
@@ -45,7 +45,7 @@ import java.util.function.Supplier;
 /// They need the permission `admin`, which among S3 keys only the configured one has.
 public final class MinioAdminHandler {
   private static final int MAX_BODY_BYTES = 64 * 1024;
-private static final String BUCKET = "minio";
+  private static final String BUCKET = "minio";
 
   /// The parameters and fields that say what a call changes. None of them holds a secret.
   private static final List<String> AUDITED =
@@ -69,7 +69,7 @@ private static final String BUCKET = "minio";
   private final RuntimeEnvironment env;
   private final S3Authenticator authenticator;
   private final AuditRecorder audit;
-private final SharedCheck<Boolean> bucketExists;
+  private final SharedCheck<Boolean> bucketExists;
   private final List<MinioAdminRoute> routes = new ArrayList<>();
   private final KeyedSerialExecutor decryptions = new KeyedSerialExecutor();
 
@@ -80,7 +80,7 @@ private final SharedCheck<Boolean> bucketExists;
     this.env = env;
     this.authenticator = authenticator;
     bucketExists = new SharedCheck<>(env);
-audit = new AuditRecorder(env, "s3");
+    audit = new AuditRecorder(env, "s3");
     hashing = vertx.createSharedWorkerExecutor("kintsugi-password", 1);
     routes.addAll(new MinioIdentityCalls(env.bus()).routes());
     routes.addAll(new MinioKeyCalls(env.bus()).routes());
@@ -88,15 +88,26 @@ audit = new AuditRecorder(env, "s3");
   }
 
   /// Returns whether a request with the path of a call is for an object in a bucket or tree named
-/// `minio`, which older stores can have. Unlike an S3 client, `mc admin` signs without a region.
-public Future<Boolean> addressesObject(S3RequestHead head, Predicate<String> isTree) {
- if (head.headers().getOrDefault("authorization", "").contains("//s3/aws4_request") || head.hasParam("bucket")) { return Future.succeededFuture(false); }
- if (isTree.test(BUCKET)) { return Future.succeededFuture(true); }
- return bucketExists.run(() -> env.bus().request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(BUCKET)).map(true)
-  .recover(cause -> KintsugiException.from(cause).is(FailureCode.NOT_FOUND) ? Future.succeededFuture(false) : Future.failedFuture(cause)));
-}
+  /// `minio`, which older stores can have. Unlike an S3 client, `mc admin` signs without a region.
+  public Future<Boolean> addressesObject(S3RequestHead head, Predicate<String> isTree) {
+    if (head.headers().getOrDefault("authorization", "").contains("//s3/aws4_request")
+        || head.hasParam("bucket")) {
+      return Future.succeededFuture(false);
+    }
+    if (isTree.test(BUCKET)) {
+      return Future.succeededFuture(true);
+    }
+    return bucketExists.run(() ->
+        env.bus()
+            .request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(BUCKET))
+            .map(true)
+            .recover(cause ->
+                KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                    ? Future.succeededFuture(false)
+                    : Future.failedFuture(cause)));
+  }
 
-public Future<Void> handle(S3Exchange exchange, S3RequestHead head) {
+  public Future<Void> handle(S3Exchange exchange, S3RequestHead head) {
     var path = String.valueOf(exchange.request().path());
     return Future.succeededFuture()
         .compose(_ ->

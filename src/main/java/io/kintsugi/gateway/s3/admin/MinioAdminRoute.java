@@ -1,11 +1,11 @@
 package io.kintsugi.gateway.s3.admin;
 
-import io.kintsugi.contract.access.AccessContract.Creator;
-import io.kintsugi.contract.access.Principal;
 import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.contract.access.AccessContract.Creator;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.StorableText;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
@@ -43,9 +43,11 @@ record MinioAdminRoute(
       return requireNonNullElse(head.param(name), "");
     }
 
-    Creator creator() { return new Creator(Principal.ADMIN_USER, rootKey, null); }
+    Creator creator() {
+      return new Creator(Principal.ADMIN_USER, rootKey, null);
+    }
 
-List<String> params(String name) {
+    List<String> params(String name) {
       return head.params().stream()
           .filter(param -> param.name().equals(name))
           .map(S3RequestHead.Param::value)

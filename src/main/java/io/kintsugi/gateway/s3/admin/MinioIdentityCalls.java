@@ -138,7 +138,8 @@ final class MinioIdentityCalls {
     }
     var key = new ChosenKey(accessKey, body.path("secretKey").asText());
     boolean disabled = isDisabled(body.path("status").asText("enabled"));
-    return bus.request(IdentityContract.PUT_KEY_USER, new PutKeyUser(key, disabled, false, call.creator()))
+    return bus.request(
+            IdentityContract.PUT_KEY_USER, new PutKeyUser(key, disabled, false, call.creator()))
         .recover(cause -> {
           if (!KintsugiException.from(cause).is(FailureReason.NAME_RESERVED)) {
             return Future.failedFuture(cause);
@@ -153,7 +154,8 @@ final class MinioIdentityCalls {
                           .formatted(found.place()));
                 }
                 return bus.request(
-                    IdentityContract.PUT_KEY_USER, new PutKeyUser(key, disabled, true, call.creator()));
+                    IdentityContract.PUT_KEY_USER,
+                    new PutKeyUser(key, disabled, true, call.creator()));
               });
         })
         .mapEmpty();

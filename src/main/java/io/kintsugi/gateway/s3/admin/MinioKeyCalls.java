@@ -90,7 +90,9 @@ final class MinioKeyCalls {
                 : Map.of(),
             toExpiry(body.path("expiration")),
             toPolicy(body.path("policy"), user, call),
-            new ChosenKey(accessKey, textOf(body, "secretKey")), call.creator(), null);
+            new ChosenKey(accessKey, textOf(body, "secretKey")),
+            call.creator(),
+            null);
     return bus.request(AccessContract.CREATE_CREDENTIAL, request)
         .map(issued ->
             JsonObject.of(
@@ -119,10 +121,13 @@ final class MinioKeyCalls {
                     toDescription(
                         body.path("newName").asText(old.getString("name")),
                         body.path("newDescription").asText(old.getString("description"))),
-                    body.hasNonNull("newPolicy") ? toPolicy(body.get("newPolicy"), key.user(), call) : key.policy(),
+                    body.hasNonNull("newPolicy")
+                        ? toPolicy(body.get("newPolicy"), key.user(), call)
+                        : key.policy(),
                     body.hasNonNull("newExpiration")
                         ? toExpiry(body.get("newExpiration"))
-                        : key.expires(), call.creator()));
+                        : key.expires(),
+                    call.creator()));
     return replaced.compose(_ ->
         status.isEmpty()
             ? Future.succeededFuture()
@@ -142,9 +147,12 @@ final class MinioKeyCalls {
   }
 
   private static @Nullable String toPolicy(JsonNode policy, String user, Call call) {
-if (user.equals(Principal.ADMIN_USER) && !user.equals(call.rootKey()) && MinioPolicyTranslator.usesUserName(policy.toString())) {
- throw KintsugiException.invalid("The root user is named admin here, which changes the meaning of aws:username. Write the policy without it.");
-}
+    if (user.equals(Principal.ADMIN_USER)
+        && !user.equals(call.rootKey())
+        && MinioPolicyTranslator.usesUserName(policy.toString())) {
+      throw KintsugiException.invalid(
+          "The root user is named admin here, which changes the meaning of aws:username. Write the policy without it.");
+    }
     return MinioPolicyTranslator.isEmpty(policy)
         ? null
         : MinioDirectory.translate(policy.toString());

@@ -114,7 +114,8 @@ public final class FormUploadHandler {
       return Future.succeededFuture(QuotaChecked.UNLIMITED);
     }
     context.documents().requireExists();
-    return env.bus().request(CatalogContract.CHECK_QUOTA, new CheckQuota(bucket, key, 0, null, 0, 0));
+    return env.bus()
+        .request(CatalogContract.CHECK_QUOTA, new CheckQuota(bucket, key, 0, null, 0, 0));
   }
 
   /// Only an anonymous form has no policy.

@@ -107,7 +107,13 @@ public record S3RequestHead(
   }
 
   /// Returns false for what only an S3 client sends, which then means an object of that name.
-public boolean isMinioAdminCall() { return path.startsWith("/minio/admin/v") && header("amz-sdk-invocation-id") == null && header("x-amz-copy-source") == null && !hasParam("x-id") && !hasParam("uploadId"); }
+  public boolean isMinioAdminCall() {
+    return path.startsWith("/minio/admin/v")
+        && header("amz-sdk-invocation-id") == null
+        && header("x-amz-copy-source") == null
+        && !hasParam("x-id")
+        && !hasParam("uploadId");
+  }
 
   public boolean hasParam(String param) {
     return param(param) != null;

@@ -10,8 +10,8 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Builds an S3 XML response. Like S3, it writes characters that XML 1.0 forbids as numeric
-/// references, so that keys are preserved exactly. Errors and settings replace them with
-/// U+FFFD, because a strict parser would otherwise lose the whole document.
+/// references, so that keys are preserved exactly. Errors and settings replace them with U+FFFD,
+/// because a strict parser would otherwise lose the whole document.
 @Pure
 public final class XmlWriter {
   public static final String PROLOGUE = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";

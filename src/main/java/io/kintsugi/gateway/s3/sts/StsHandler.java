@@ -186,8 +186,8 @@ public final class StsHandler {
     return null;
   }
 
-  /// The client is not authenticated yet, so the body counts as a request head does: by what has arrived,
-  /// against the budget that closes the slowest connections first.
+  /// The client is not authenticated yet, so the body counts as a request head does: by what has
+  /// arrived, against the budget that closes the slowest connections first.
   private static Future<Buffer> readBody(S3Exchange exchange) {
     var body = Buffer.buffer();
     Promise<Buffer> read = Promise.promise();

@@ -182,7 +182,7 @@ public final class BucketDocumentRepository {
     var change = new BucketDocumentSet(request.bucket(), request.kind().storedName(), content);
     return db.inTransaction(tx ->
             lockOwner(tx, name, request.kind())
-.compose(_ -> DocumentQuota.requireRoom(tx, name, change.kind(), content))
+                .compose(_ -> DocumentQuota.requireRoom(tx, name, change.kind(), content))
                 .compose(_ ->
                     applyIfUnchanged(
                         tx,
@@ -197,7 +197,8 @@ public final class BucketDocumentRepository {
         .map(_ -> new EmptyResponse());
   }
 
-  /// An absent row cannot be locked, so a new document is inserted only if no other transaction was faster.
+  /// An absent row cannot be locked, so a new document is inserted only if no other transaction was
+  /// faster.
   private static Future<RowSet<Row>> applyIfUnchanged(
       SqlConnection tx, BucketDocumentSet change, @Nullable String expected) {
     if (expected == null) {

@@ -113,8 +113,10 @@ public final class BucketRepository {
             .map(rows -> requireInserted(rows, request.name()))
             .compose(row ->
                 BucketDocumentRepository.awaitNameReleased(tx, request.name())
-                    .compose(_ -> DocumentQuota.requireRoom(tx, request.name(), "", String.join("", documents.values())))
-.compose(_ -> BucketDocumentRepository.insertAll(tx, request.name(), documents))
+                    .compose(_ ->
+                        DocumentQuota.requireRoom(
+                            tx, request.name(), "", String.join("", documents.values())))
+                    .compose(_ -> BucketDocumentRepository.insertAll(tx, request.name(), documents))
                     .compose(_ -> logChange(tx, row, ChangeKind.BUCKET_CREATED, documents)))
             .compose(row -> UserQuotaRepository.requireWithinBucketLimit(tx, request).map(row))
             .map(BucketRepository::toBucket));
@@ -264,7 +266,7 @@ public final class BucketRepository {
             tx,
             "DELETE FROM bucket b WHERE b.bucket_id = $1"
                 + " AND NOT EXISTS (SELECT FROM object o WHERE o.bucket_id = b.bucket_id)"
-+ " RETURNING owner, (SELECT part_bytes FROM bucket_usage WHERE bucket_id = $1)",
+                + " RETURNING owner, (SELECT part_bytes FROM bucket_usage WHERE bucket_id = $1)",
             bucketId)
         .compose(rows -> {
           if (rows.rowCount() == 0) {
@@ -281,7 +283,7 @@ public final class BucketRepository {
               })
               .compose(_ -> RetentionPolicyRepository.delete(tx, request.name()))
               .compose(_ -> chargeAbortedParts(tx, bucketId, rows.iterator().next()))
-.compose(_ -> BucketUsageCounters.delete(tx, bucketId))
+              .compose(_ -> BucketUsageCounters.delete(tx, bucketId))
               .map(_ -> new EmptyResponse());
         });
   }
@@ -343,7 +345,10 @@ public final class BucketRepository {
 
   private static Row requireInserted(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
-      throw KintsugiException.conflict("Bucket " + name + " already exists", FailureReason.BUCKET); } BucketValidator.requireNotReserved(name); return rows.iterator().next();
+      throw KintsugiException.conflict("Bucket " + name + " already exists", FailureReason.BUCKET);
+    }
+    BucketValidator.requireNotReserved(name);
+    return rows.iterator().next();
   }
 
   private static Row requireRow(RowSet<Row> rows, String name) {

@@ -51,10 +51,14 @@ public final class BucketValidator {
   }
 
   /// The paths of this bucket are those of MinIO's admin API. One that exists already stays usable.
-public static void requireNotReserved(String name) {
- if (name.equals("minio")) { throw KintsugiException.invalid("Invalid bucket name: minio is reserved for MinIO's admin API. Choose another name."); } }
+  public static void requireNotReserved(String name) {
+    if (name.equals("minio")) {
+      throw KintsugiException.invalid(
+          "Invalid bucket name: minio is reserved for MinIO's admin API. Choose another name.");
+    }
+  }
 
-static void requireClass(String bucketClass) {
+  static void requireClass(String bucketClass) {
     requireOneOf("class", bucketClass, CLASSES);
   }
 

@@ -52,14 +52,21 @@ public final class CatalogBucketHandlers {
     var rate = dispatcher.metadataRate();
     var create = rate.byUser(CreateBucket::owner, buckets::create);
     // A change of the quota is how an administrator ends the throttling.
-    var update = rate.<UpdateBucket, Bucket>byBucket(request -> request.quota() == null ? request.name() : null, buckets::update);
-    dispatcher.handle(CatalogContract.CREATE_BUCKET, JOURNAL_SYNC, request -> create.apply(request).onSuccess(_ -> rate.invalidate(request.name())));
+    var update =
+        rate.<UpdateBucket, Bucket>byBucket(
+            request -> request.quota() == null ? request.name() : null, buckets::update);
+    dispatcher.handle(
+        CatalogContract.CREATE_BUCKET,
+        JOURNAL_SYNC,
+        request -> create.apply(request).onSuccess(_ -> rate.invalidate(request.name())));
     dispatcher.handle(
         CatalogContract.UPDATE_BUCKET,
         JOURNAL_SYNC,
         request ->
-            update.apply(request).onSuccess(bucket -> {
-rate.invalidate(bucket.name());
+            update
+                .apply(request)
+                .onSuccess(bucket -> {
+                  rate.invalidate(bucket.name());
                   if (request.layout() != null || request.strategy() != null) {
                     dispatcher.env().bus().publish(CatalogContract.LAYOUT_CHANGED, bucket);
                   }
@@ -90,7 +97,12 @@ rate.invalidate(bucket.name());
         CatalogAttributeContract.SET_BUCKET_DOCUMENT,
         JOURNAL_SYNC,
         // Deleting a document is never refused.
-dispatcher.metadataRate().byBucket(request -> request.content() == null ? null : request.bucket(), request -> dispatcher.invalidateDocuments(request.bucket(), documents.set(request))));
+        dispatcher
+            .metadataRate()
+            .byBucket(
+                request -> request.content() == null ? null : request.bucket(),
+                request ->
+                    dispatcher.invalidateDocuments(request.bucket(), documents.set(request))));
   }
 
   /// Adding the block here covers every way in which a bucket or tree is created or recovered.

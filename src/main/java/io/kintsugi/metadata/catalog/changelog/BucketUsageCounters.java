@@ -95,7 +95,7 @@ public final class BucketUsageCounters {
       """;
 
   private final Map<Integer, BucketUsage> deltas = new HashMap<>();
-  
+
   /// What the transaction has stored anew. Whatever the growth lacks of that has become garbage.
   private final Map<Integer, BucketUsage> written = new HashMap<>();
 
@@ -129,7 +129,15 @@ public final class BucketUsageCounters {
     }
     var params = new UnnestParameters(INT, LONG, LONG, LONG, LONG, LONG, LONG, LONG);
     deltas.forEach((id, d) ->
-        params.add(id, d.objects(), d.bytes(), d.partBytes(), d.markers(), d.uploads(), d.parts(), d.extraEntries()));
+        params.add(
+            id,
+            d.objects(),
+            d.bytes(),
+            d.partBytes(),
+            d.markers(),
+            d.uploads(),
+            d.parts(),
+            d.extraEntries()));
     return Database.run(tx, APPLY, params.values((Object) deletedVersions.toArray(UUID[]::new)))
         .compose(rows -> {
           // Buckets with the same owner share a quota.
@@ -164,10 +172,11 @@ public final class BucketUsageCounters {
   /// Computes all counters from the versions and uploads, which a rebuild restores without them.
   public static Future<?> recount(SqlConnection tx) {
     return Future.all(
-        Database.run(tx, "SELECT FROM usage_recount FOR UPDATE"),
-        Database.run(tx, "SELECT FROM change_sequence FOR UPDATE"),
-        Database.run(tx, "DELETE FROM bucket_usage"),
-        Database.run(tx, RECOUNT)).compose(_ -> ExtraEntryRecount.recount(tx));
+            Database.run(tx, "SELECT FROM usage_recount FOR UPDATE"),
+            Database.run(tx, "SELECT FROM change_sequence FOR UPDATE"),
+            Database.run(tx, "DELETE FROM bucket_usage"),
+            Database.run(tx, RECOUNT))
+        .compose(_ -> ExtraEntryRecount.recount(tx));
   }
 
   /// Reads a row with [#COLUMNS].
@@ -184,7 +193,8 @@ public final class BucketUsageCounters {
     var counts = row.getArrayOfLongs(column);
     return counts == null || counts[0] == null
         ? BucketUsage.ZERO
-        : new BucketUsage(counts[0], counts[1], counts[2], counts[3], counts[4], counts[5], counts[6]);
+        : new BucketUsage(
+            counts[0], counts[1], counts[2], counts[3], counts[4], counts[5], counts[6]);
   }
 
   /// Returns null unless the row has [#OWNER_QUOTA] and the owner has a limit.

@@ -24,9 +24,9 @@ import java.util.Set;
 /// The epoch is part of a unique key. The key-share lock of [#requireEpoch] therefore delays a
 /// takeover, which changes the epoch, but not a renewal.
 ///
-/// A node that owns its database has no other node to hand over to, and a restart frees its leases. Its
-/// renewals therefore do not wait for the disk, and last longer while it is idle. A change of the
-/// holder or the epoch is always durable.
+/// A node that owns its database has no other node to hand over to, and a restart frees its leases.
+/// Its renewals therefore do not wait for the disk, and last longer while it is idle. A change of
+/// the holder or the epoch is always durable.
 public final class LeaseRepository {
   private static final long IDLE_LEASE_MILLIS = 120_000;
 

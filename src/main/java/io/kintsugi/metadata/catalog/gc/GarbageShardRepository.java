@@ -155,12 +155,15 @@ public final class GarbageShardRepository {
     return db.inTransaction(WriteSessionRepository::closeAndLogExpired)
         .compose(_ -> db.inTransaction(tx -> purgeObsoleteOrigins(tx)))
         .compose(_ ->
-            db.inTransaction(
-                tx -> TombstonePurger.purgeMarkersAndUploads(tx, Math.min(orphanGraceMillis.getAsLong(), MAX_TOMBSTONE_MILLIS))))
+            db.inTransaction(tx ->
+                TombstonePurger.purgeMarkersAndUploads(
+                    tx, Math.min(orphanGraceMillis.getAsLong(), MAX_TOMBSTONE_MILLIS))))
         .compose(moreTombstones ->
             db.inTransaction(TaskHistoryPurger::purge)
                 .map(moreHistory -> moreTombstones || moreHistory))
-        .compose(more -> GarbageQuota.expedite(db, effectiveGraceMillis(false), effectiveGraceMillis(true)).map(moreGarbage -> more || moreGarbage))
+        .compose(more ->
+            GarbageQuota.expedite(db, effectiveGraceMillis(false), effectiveGraceMillis(true))
+                .map(moreGarbage -> more || moreGarbage))
         .compose(more ->
             db.inTransaction(tx ->
                     LeaseRepository.requireEpoch(tx, GC_LEASE, request.epoch())

@@ -36,7 +36,11 @@ public final class CatalogNotificationHandlers {
         CHECK_FENCE,
         setting(dispatcher, request -> collector.collect().compose(_ -> targets.delete(request))));
     dispatcher.handle(
-        CatalogNotificationContract.SET_BUCKET_RULES, CHECK_FENCE, dispatcher.metadataRate().byBucket(SetBucketRules::bucket, setting(dispatcher, rules::set)));
+        CatalogNotificationContract.SET_BUCKET_RULES,
+        CHECK_FENCE,
+        dispatcher
+            .metadataRate()
+            .byBucket(SetBucketRules::bucket, setting(dispatcher, rules::set)));
     dispatcher.handle(
         CatalogNotificationContract.COLLECT_EVENTS,
         CHECK_FENCE,

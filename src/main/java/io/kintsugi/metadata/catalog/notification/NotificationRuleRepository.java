@@ -177,7 +177,7 @@ final class NotificationRuleRepository {
             throw CatalogErrors.bucketNotFound(bucket);
           }
           return DocumentQuota.requireRoom(tx, bucket, DocumentQuota.NOTIFICATION, textOf(request))
-.compose(_ -> EventCollector.lock(tx))
+              .compose(_ -> EventCollector.lock(tx))
               .compose(_ -> Database.run(tx, FIND, bucket))
               .compose(stored -> write(tx, request, owner, stored));
         });
@@ -186,14 +186,18 @@ final class NotificationRuleRepository {
   private static String textOf(SetBucketRules request) {
     var text = new StringBuilder();
     for (var rule : request.rules()) {
-      text.append(rule.id()).append(rule.arn()).append(rule.filter().prefix()).append(rule.filter().suffix());
+      text.append(rule.id())
+          .append(rule.arn())
+          .append(rule.filter().prefix())
+          .append(rule.filter().suffix());
       rule.filter().events().forEach(text::append);
     }
     return text.toString();
   }
 
-  /// A rule that is unchanged stays that of the user who set it. The owner can thus edit a configuration
-  /// that has an administrator's rule, and an administrator's edit does not adopt the owner's.
+  /// A rule that is unchanged stays that of the user who set it. The owner can thus edit a
+  /// configuration that has an administrator's rule, and an administrator's edit does not adopt the
+  /// owner's.
   private static Future<?> write(
       SqlConnection tx, SetBucketRules request, Row owner, RowSet<Row> stored) {
     var old = toRules(stored);

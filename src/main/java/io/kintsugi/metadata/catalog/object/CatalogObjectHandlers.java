@@ -64,8 +64,13 @@ public final class CatalogObjectHandlers {
         JOURNAL_ASYNC,
         request -> sessions.discard(request).onSuccess(_ -> announceGarbage(dispatcher)));
     dispatcher.handle(
-        CatalogContract.CHECK_QUOTA, CHECK_FENCE, new QuotaCheckQuery(databases.lookups(), env, dispatcher.metadataRate())::check);
-    dispatcher.handle(CatalogContract.CHARGE_GARBAGE, CHECK_FENCE, request -> GarbageQuota.addFailedWrite(databases.general(), request));
+        CatalogContract.CHECK_QUOTA,
+        CHECK_FENCE,
+        new QuotaCheckQuery(databases.lookups(), env, dispatcher.metadataRate())::check);
+    dispatcher.handle(
+        CatalogContract.CHARGE_GARBAGE,
+        CHECK_FENCE,
+        request -> GarbageQuota.addFailedWrite(databases.general(), request));
     var commits = new CommitBatcher(databases.commits(), commitQueue, env, cap);
     dispatcher.handle(
         CatalogContract.COMMIT_OBJECT,
@@ -100,7 +105,12 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(
         CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
         JOURNAL_SYNC,
-        dispatcher.metadataRate().byBucket(UpdateVersionAttributes::bucket, new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap)::update));
+        dispatcher
+            .metadataRate()
+            .byBucket(
+                UpdateVersionAttributes::bucket,
+                new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap)
+                    ::update));
   }
 
   private static void registerUploads(
@@ -125,7 +135,10 @@ public final class CatalogObjectHandlers {
           int queue = Math.floorMod(partCount.getAndIncrement(), CONCURRENT_PART_COMMITS);
           return partQueues.submit(Integer.toString(queue), () -> uploads.commitPart(part));
         });
-    dispatcher.handle(CatalogMultipartContract.CREATE_UPLOAD, JOURNAL_SYNC, dispatcher.metadataRate().byBucket(CreateUpload::bucket, uploads::create));
+    dispatcher.handle(
+        CatalogMultipartContract.CREATE_UPLOAD,
+        JOURNAL_SYNC,
+        dispatcher.metadataRate().byBucket(CreateUpload::bucket, uploads::create));
     dispatcher.handle(
         CatalogMultipartContract.COMPLETE_UPLOAD,
         JOURNAL_SYNC,

@@ -374,7 +374,10 @@ public final class MultipartCompleter {
             transition.nullVersion(),
             transition.deleted().stream().map(SqlIds::hex).toList()));
     sequencer.addVersion(newVersion);
-    sequencer.subtractUsage(newVersion.bucketId(), BucketUsage.UPLOAD.withExtraEntries(MultipartUploadRepository.extraEntriesOf(locked.upload())));
+    sequencer.subtractUsage(
+        newVersion.bucketId(),
+        BucketUsage.UPLOAD.withExtraEntries(
+            MultipartUploadRepository.extraEntriesOf(locked.upload())));
     // A completion always fits, although it can add a checksum and a retention.
     sequencer.exempt(BucketUsage.ZERO.withExtraEntries(newVersion.usage().extraEntries()));
     transition.deleted().forEach(sequencer::deleteVersion);

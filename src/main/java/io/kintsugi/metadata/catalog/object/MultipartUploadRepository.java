@@ -92,7 +92,8 @@ public final class MultipartUploadRepository {
       RETURNING part_id, size_bytes, bucket_id, extra_entries
       """;
 
-  private static final String EXTRA_ENTRIES = MetadataEntries.ofUploadRow("u") + " AS extra_entries";
+  private static final String EXTRA_ENTRIES =
+      MetadataEntries.ofUploadRow("u") + " AS extra_entries";
 
   private static final int MAX_PAGE_SIZE = 1000;
   private static final String LAST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
@@ -157,7 +158,10 @@ public final class MultipartUploadRepository {
                     ChangeSequencer.toSortedJson(info.attributes()))
                 .onSuccess(rows -> {
                   if (rows.rowCount() > 0) {
-                    sequencer.addUsage(bucket.id(), BucketUsage.UPLOAD.withExtraEntries(MetadataEntries.of(request.key(), info)));
+                    sequencer.addUsage(
+                        bucket.id(),
+                        BucketUsage.UPLOAD.withExtraEntries(
+                            MetadataEntries.of(request.key(), info)));
                   }
                 });
           })
@@ -333,7 +337,10 @@ public final class MultipartUploadRepository {
                 .compose(_ -> {
                   sequencer.addChange(
                       ChangeKind.PART_COMMITTED, StoredObjectMapper.toStored(request));
-                  sequencer.addUsage(bucketId, BucketUsage.ofPart(request.sizeBytes()).withExtraEntries(extraEntriesOf(upload)));
+                  sequencer.addUsage(
+                      bucketId,
+                      BucketUsage.ofPart(request.sizeBytes())
+                          .withExtraEntries(extraEntriesOf(upload)));
                   sequencer.markDataWritten();
                   return sequencer.append(tx);
                 })
@@ -404,7 +411,7 @@ public final class MultipartUploadRepository {
     var sql =
         "UPDATE upload u SET state = 'aborted' FROM bucket b WHERE b.bucket_id = u.bucket_id"
             + " AND state = 'open' AND %s RETURNING upload_id, key, b.bucket_id, name, %s"
-.formatted(where, EXTRA_ENTRIES);
+                .formatted(where, EXTRA_ENTRIES);
     return Database.run(tx, sql, values)
         .compose(rows ->
             rows.size() == 0
@@ -419,7 +426,8 @@ public final class MultipartUploadRepository {
       SqlConnection tx, ChangeSequencer sequencer, int bucketId, String bucket) {
     var sql =
         "UPDATE upload u SET state = 'aborted' WHERE bucket_id = $1 AND state = 'open'"
-            + " RETURNING upload_id, key, bucket_id, $2::text AS name, " + EXTRA_ENTRIES;
+            + " RETURNING upload_id, key, bucket_id, $2::text AS name, "
+            + EXTRA_ENTRIES;
     return Database.run(tx, sql, bucketId, bucket)
         .compose(rows -> discardAborted(tx, sequencer, rows));
   }
@@ -430,13 +438,15 @@ public final class MultipartUploadRepository {
     for (var row : rows) {
       var id = row.getUUID("upload_id");
       ids.add(id);
-      sequencer.subtractUsage(row.getInteger("bucket_id"), BucketUsage.UPLOAD.withExtraEntries(row.getLong("extra_entries")));
+      sequencer.subtractUsage(
+          row.getInteger("bucket_id"),
+          BucketUsage.UPLOAD.withExtraEntries(row.getLong("extra_entries")));
       sequencer.addChange(
           ChangeKind.UPLOAD_ABORTED,
           new UploadAborted(row.getString("name"), row.getString("key"), SqlIds.hex(id)));
     }
-    return deleteParts(
-            tx, sequencer, ids, null).compose(parts -> DeadSegmentMarker.markDead(tx, parts));
+    return deleteParts(tx, sequencer, ids, null)
+        .compose(parts -> DeadSegmentMarker.markDead(tx, parts));
   }
 
   static Future<List<UUID>> removeParts(
@@ -444,14 +454,17 @@ public final class MultipartUploadRepository {
     return deleteParts(tx, sequencer, List.of(uploadId), null);
   }
 
-  /// Deletes one or all parts of the uploads, subtracts them from their bucket's usage and
-  /// returns their ids.
+  /// Deletes one or all parts of the uploads, subtracts them from their bucket's usage and returns
+  /// their ids.
   private static Future<List<UUID>> deleteParts(
       SqlConnection tx, ChangeSequencer sequencer, List<UUID> uploads, @Nullable Integer number) {
-    return Database.run(tx, DELETE_PARTS.formatted(EXTRA_ENTRIES), uploads.toArray(UUID[]::new), number)
+    return Database.run(
+            tx, DELETE_PARTS.formatted(EXTRA_ENTRIES), uploads.toArray(UUID[]::new), number)
         .map(rows -> {
           rows.forEach(row ->
-              sequencer.subtractUsage(row.getInteger(2), BucketUsage.ofPart(row.getLong(1)).withExtraEntries(row.getLong(3))));
+              sequencer.subtractUsage(
+                  row.getInteger(2),
+                  BucketUsage.ofPart(row.getLong(1)).withExtraEntries(row.getLong(3))));
           return SqlRows.uuids(rows);
         });
   }

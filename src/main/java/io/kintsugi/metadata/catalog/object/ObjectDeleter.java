@@ -168,7 +168,13 @@ public final class ObjectDeleter {
         .compose(_ -> {
           var now = ObjectRowMapper.truncateToMicros(env.clock().instant());
           var plan =
-              new DeletePlan(request.bucket(), bucket, now, this::newMarkerId, expiry, marker -> quotas.admitMarker(request.bucket(), marker, markerRate));
+              new DeletePlan(
+                  request.bucket(),
+                  bucket,
+                  now,
+                  this::newMarkerId,
+                  expiry,
+                  marker -> quotas.admitMarker(request.bucket(), marker, markerRate));
           heads
               .result()
               .forEach(

@@ -105,8 +105,11 @@ final class QuotaAdmission {
     }
     var info =
         ImportedVersionRules.toStored(
-            Objects.requireNonNull(state.bucket()), ObjectRowMapper.truncateToMicros(request.info()));
-    var growth = BucketUsage.ofVersion(info.sizeBytes()).withExtraEntries(MetadataEntries.of(request.key(), info));
+            Objects.requireNonNull(state.bucket()),
+            ObjectRowMapper.truncateToMicros(request.info()));
+    var growth =
+        BucketUsage.ofVersion(info.sizeBytes())
+            .withExtraEntries(MetadataEntries.of(request.key(), info));
     if (decision instanceof Replace replace) {
       growth = growth.minus(overwritten(state, replace.transition().deleted()));
     } else if (existingKeys.contains(new BucketKey(request.bucket(), request.key()))) {
@@ -122,8 +125,9 @@ final class QuotaAdmission {
         .filter(version -> deleted.contains(version.versionId()))
         .map(version ->
             (version.etag() == null
-                ? BucketUsage.MARKER
-                : BucketUsage.ofVersion(version.sizeBytes())).withExtraEntries(extraEntries.getOrDefault(version.versionId(), 0L)))
+                    ? BucketUsage.MARKER
+                    : BucketUsage.ofVersion(version.sizeBytes()))
+                .withExtraEntries(extraEntries.getOrDefault(version.versionId(), 0L)))
         .reduce(BucketUsage.ZERO, BucketUsage::plus);
   }
 }

@@ -42,7 +42,9 @@ public final class QuotaCheckQuery {
         FROM bucket WHERE name = $1
       """
           .formatted(
-              BucketUsageCounters.QUOTAS, GarbageQuota.IS_EXCEEDED, MetadataEntries.ofUploadRow("u"));
+              BucketUsageCounters.QUOTAS,
+              GarbageQuota.IS_EXCEEDED,
+              MetadataEntries.ofUploadRow("u"));
 
   private final Database db;
   private final RuntimeEnvironment env;
@@ -57,13 +59,13 @@ public final class QuotaCheckQuery {
   /// Selects the null version of a key in the row of `bucket` that is in scope.
   static String findNullVersion(String keyExpression) {
     return """
-        SELECT version_id, size_bytes, marker, %1$s AS extra_entries FROM version v
-         WHERE version_id = coalesce(
-           (SELECT version_id FROM object
-             WHERE bucket_id = bucket.bucket_id AND key = %2$s AND null_version),
-           (SELECT version_id FROM version
-             WHERE bucket_id = bucket.bucket_id AND key = %2$s AND noncurrent AND null_version))
-        """
+    SELECT version_id, size_bytes, marker, %1$s AS extra_entries FROM version v
+     WHERE version_id = coalesce(
+       (SELECT version_id FROM object
+         WHERE bucket_id = bucket.bucket_id AND key = %2$s AND null_version),
+       (SELECT version_id FROM version
+         WHERE bucket_id = bucket.bucket_id AND key = %2$s AND noncurrent AND null_version))
+    """
         .formatted(MetadataEntries.ofVersionRow("v"), keyExpression);
   }
 

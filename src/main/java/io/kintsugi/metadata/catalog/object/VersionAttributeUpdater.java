@@ -118,7 +118,8 @@ public final class VersionAttributeUpdater {
         .map(head);
   }
 
-  private static @Nullable AttributeEvent toEvent(UpdateVersionAttributes request, ObjectHead head) {
+  private static @Nullable AttributeEvent toEvent(
+      UpdateVersionAttributes request, ObjectHead head) {
     if (request.removedPrefixes().contains(ImportAttributes.SOURCE)) {
       return null;
     }

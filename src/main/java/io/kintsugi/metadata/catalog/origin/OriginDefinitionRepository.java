@@ -208,7 +208,8 @@ public final class OriginDefinitionRepository {
                             "segments",
                             Long.toString(segments),
                             "hint",
-                            "Drain the origin first with 'kintsugi origins drain %s --watch', or use --force (REST: force=true) if its data is lost.".formatted(id)));
+                            "Drain the origin first with 'kintsugi origins drain %s --watch', or use --force (REST: force=true) if its data is lost."
+                                .formatted(id)));
               }
               var removed = new OriginReference(id);
               return drop(tx, removed)

@@ -55,7 +55,8 @@ public final class ExtraEntryRecount {
             pending.size() == 0
                 ? Future.succeededFuture(true)
                 : databases.counts().inTransaction(ExtraEntryRecount::tryRecount))
-        .onFailure(cause -> LOG.info("Usage not recounted yet error={}", KintsugiException.from(cause).text()))
+        .onFailure(cause ->
+            LOG.info("Usage not recounted yet error={}", KintsugiException.from(cause).text()))
         .onComplete(done -> {
           if (done.failed() || !done.result()) {
             env.after(RETRY_DELAY, () -> start(databases, env));
@@ -65,7 +66,8 @@ public final class ExtraEntryRecount {
 
   private static Future<Boolean> tryRecount(SqlConnection tx) {
     return Database.run(tx, CLAIM)
-        .compose(claimed -> claimed.size() == 0 ? Future.succeededFuture(false) : recount(tx).map(true));
+        .compose(
+            claimed -> claimed.size() == 0 ? Future.succeededFuture(false) : recount(tx).map(true));
   }
 
   /// The transaction must have locked the row of `usage_recount`, if there is one.

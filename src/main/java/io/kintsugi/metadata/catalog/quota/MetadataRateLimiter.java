@@ -138,6 +138,7 @@ public final class MetadataRateLimiter {
   private void charge(Account account, long entries) {
     // A request above the limit is refused before it is stored.
     double share = Math.min(1.0, (double) entries / account.maxEntries()) / 2;
-    refilledNanos.put(account, env.nanos() + debtNanos(account) + (long) (share * REFILL_TIME.toNanos()));
+    refilledNanos.put(
+        account, env.nanos() + debtNanos(account) + (long) (share * REFILL_TIME.toNanos()));
   }
 }

@@ -60,12 +60,16 @@ public final class CatalogRetentionHandlers {
     dispatcher.handle(
         RetentionContract.CHANGE_RETENTION_POLICY,
         JOURNAL_SYNC,
-        dispatcher.metadataRate().byBucket(ChangeRetentionPolicy::bucket, request ->
-            request.bucket() == null
-                ? policies.change(request)
-                : dispatcher.invalidateDocuments(
-                    request.bucket(),
-                    inTurn(env, queue, request.bucket(), () -> policies.change(request)))));
+        dispatcher
+            .metadataRate()
+            .byBucket(
+                ChangeRetentionPolicy::bucket,
+                request ->
+                    request.bucket() == null
+                        ? policies.change(request)
+                        : dispatcher.invalidateDocuments(
+                            request.bucket(),
+                            inTurn(env, queue, request.bucket(), () -> policies.change(request)))));
   }
 
   /// Keeps the requests for one owner's rules, which can be large, to one database connection.

@@ -96,8 +96,11 @@ public final class RetentionPolicyRepository {
     return env.compute(() -> StoredPolicyCodec.encode(policy))
         .compose(json ->
             requireRoom(tx, bucket, json.getBytes(StandardCharsets.UTF_8).length)
-                .compose(_ -> bucket == null ? Future.succeededFuture() : DocumentQuota.requireRoom(tx, bucket, DocumentQuota.LIFECYCLE, json))
-.compose(_ -> Database.run(tx, SAVE, rowName(bucket), json, policy.version())))
+                .compose(_ ->
+                    bucket == null
+                        ? Future.succeededFuture()
+                        : DocumentQuota.requireRoom(tx, bucket, DocumentQuota.LIFECYCLE, json))
+                .compose(_ -> Database.run(tx, SAVE, rowName(bucket), json, policy.version())))
         .compose(_ -> JournaledTables.append(tx));
   }
 

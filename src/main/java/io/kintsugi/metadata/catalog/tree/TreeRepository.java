@@ -90,8 +90,10 @@ public final class TreeRepository {
               + request.name()
               + (existing == null ? ": it does not exist" : ": it was modified concurrently"));
     }
-    if (existing == null) { BucketValidator.requireNotReserved(request.name()); }
-// An unchanged definition retains its version, which makes retries idempotent.
+    if (existing == null) {
+      BucketValidator.requireNotReserved(request.name());
+    }
+    // An unchanged definition retains its version, which makes retries idempotent.
     if (existing != null
         && existing.sources().equals(request.sources())
         && existing.conflicts().equals(request.conflicts())

@@ -20,8 +20,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/// The journals that an operator has ordered a rebuild to discard, because they hold changes that an
-/// earlier rebuild went on without.
+/// The journals that an operator has ordered a rebuild to discard, because they hold changes that
+/// an earlier rebuild went on without.
 ///
 /// Naming them gives up the changes that they hold, but no others. The rebuild still has to prove
 /// that nothing else is missing, and deletes them only after it has.

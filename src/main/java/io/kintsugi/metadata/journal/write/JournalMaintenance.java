@@ -224,8 +224,8 @@ public final class JournalMaintenance {
     return membershipLoads.submit(this::startPublication).compose(Publication::written);
   }
 
-  /// Tells the witnesses if the journal is now written to other origins than they know. A
-  /// change must not be acknowledged before, or its loss could go unnoticed.
+  /// Tells the witnesses if the journal is now written to other origins than they know. A change
+  /// must not be acknowledged before, or its loss could go unnoticed.
   public Future<Void> announceWriters() {
     return areWritersAnnounced()
         ? announcement

@@ -1,7 +1,7 @@
 package io.kintsugi.metadata.journal.write;
 
 import static io.kintsugi.core.diagnostics.InvariantCheck.holds;
-import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
+
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
@@ -18,6 +18,7 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.KeyRing;

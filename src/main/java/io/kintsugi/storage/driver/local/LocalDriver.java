@@ -45,8 +45,8 @@ import org.jspecify.annotations.Nullable;
 
 /// A [StorageDriver] for a directory on a local file system.
 ///
-/// Each operation reopens the root, so that a lost or swapped disk is noticed and can be
-/// unmounted, and resolves its name from there through a [PathHandle].
+/// Each operation reopens the root, so that a lost or swapped disk is noticed and can be unmounted,
+/// and resolves its name from there through a [PathHandle].
 public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   private static final int FILE_MODE = 0666;
   private static final int DIRECTORY_MODE = 0777;

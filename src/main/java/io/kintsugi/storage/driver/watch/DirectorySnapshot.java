@@ -49,7 +49,8 @@ final class DirectorySnapshot implements AutoCloseable {
   }
 
   static DirectorySnapshot create() throws IOException {
-    var path = Files.createTempFile(HostEnvironment.temporaryDirectory(), "kintsugi-watch-", ".seen");
+    var path =
+        Files.createTempFile(HostEnvironment.temporaryDirectory(), "kintsugi-watch-", ".seen");
     try {
       return new DirectorySnapshot(FileChannel.open(path, READ, WRITE));
     } finally {

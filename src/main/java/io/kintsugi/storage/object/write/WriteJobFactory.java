@@ -103,7 +103,16 @@ public final class WriteJobFactory {
               info.contentType(), VersionAttributes.toFooterHeaders(info), info.metadata());
       var created = env.clock().instant().truncatedTo(ChronoUnit.MILLIS);
       return Future.succeededFuture(
-          new WriteJob(bucket, key, sizeBytes, attributes, upload, created, env.nanos(), dataKey, MetadataEntries.of(key, info)));
+          new WriteJob(
+              bucket,
+              key,
+              sizeBytes,
+              attributes,
+              upload,
+              created,
+              env.nanos(),
+              dataKey,
+              MetadataEntries.of(key, info)));
     } catch (IllegalArgumentException e) {
       return Future.failedFuture(
           KintsugiException.invalid(String.valueOf(e.getMessage())).withCause(e));

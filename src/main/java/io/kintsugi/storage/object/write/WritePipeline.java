@@ -58,7 +58,13 @@ public final class WritePipeline {
     this.memoryLimiter = memoryLimiter;
     this.quotaReservations = quotaReservations;
     databaseSpace = new DatabaseSpaceGuard(context.env());
-    checkedBuckets = Caffeine.newBuilder().ticker(context.env()::nanos).executor(Runnable::run).expireAfterWrite(QUOTA_CHECK_PERIOD).maximumSize(MAX_CHECKED_BUCKETS).build();
+    checkedBuckets =
+        Caffeine.newBuilder()
+            .ticker(context.env()::nanos)
+            .executor(Runnable::run)
+            .expireAfterWrite(QUOTA_CHECK_PERIOD)
+            .maximumSize(MAX_CHECKED_BUCKETS)
+            .build();
   }
 
   /// Supplies the data of a write and commits it.
@@ -110,12 +116,14 @@ public final class WritePipeline {
     sessions.discard(reservation, reservation.takeShardsOutside(committed));
   }
 
-  private void discardFailedWrite(WriteJob job, @Nullable Bucket bucket, WriteSession.Reservation reservation) {
+  private void discardFailedWrite(
+      WriteJob job, @Nullable Bucket bucket, WriteSession.Reservation reservation) {
     var shards = reservation.takeShardsOutside(List.of());
     sessions.discard(reservation, shards);
     if (!shards.isEmpty() && bucket != null && hasQuota(bucket)) {
       long writtenBytes = shards.stream().mapToLong(WrittenShard::sizeBytes).sum();
-      var charge = new ChargeGarbage(job.bucket(), Math.min(writtenBytes, job.sizeBytes() + OVERHEAD_BYTES));
+      var charge =
+          new ChargeGarbage(job.bucket(), Math.min(writtenBytes, job.sizeBytes() + OVERHEAD_BYTES));
       checkedBuckets.invalidate(job.bucket());
       var _ = context.env().bus().request(CatalogContract.CHARGE_GARBAGE, charge);
     }
@@ -139,11 +147,16 @@ public final class WritePipeline {
             job.key(),
             job.sizeBytes(),
             upload == null ? null : upload.id(),
-            upload == null ? 0 : upload.part(), job.extraEntries());
+            upload == null ? 0 : upload.part(),
+            job.extraEntries());
     var cached = bucket.quota().appliedTo(job.bucket(), bucket.usage(), bucket.ownerQuota());
-    boolean smallAndFits = job.storedBytes() <= context.config().maxPackedBytes()
-        && cached.stream().allMatch(quota -> quota.check(request.usage()) == null);
-    if (smallAndFits && upload == null && job.extraEntries() == 0 && checkedBuckets.getIfPresent(job.bucket()) != null) {
+    boolean smallAndFits =
+        job.storedBytes() <= context.config().maxPackedBytes()
+            && cached.stream().allMatch(quota -> quota.check(request.usage()) == null);
+    if (smallAndFits
+        && upload == null
+        && job.extraEntries() == 0
+        && checkedBuckets.getIfPresent(job.bucket()) != null) {
       return transfer.get();
     }
     return context

@@ -1,10 +1,10 @@
 package io.kintsugi.storage.object.write;
 
-import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.kintsugi.core.format.PartialManifest;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.kintsugi.storage.object.support.OriginStateCache;

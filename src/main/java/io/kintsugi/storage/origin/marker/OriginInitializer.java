@@ -358,7 +358,9 @@ public final class OriginInitializer {
               new KintsugiException(
                   FailureCode.CONFLICT,
                   "Origin " + liveConfig.id() + " cannot be replaced: " + reason,
-                  Map.of("hint", attempt.cluster().fenceCode() == null ? withAlternatives(hint) : hint)));
+                  Map.of(
+                      "hint",
+                      attempt.cluster().fenceCode() == null ? withAlternatives(hint) : hint)));
       case Step.Finish _ -> Future.succeededFuture(attempt);
     };
   }

@@ -195,7 +195,8 @@ public final class OriginMarkerPolicy {
   /// [#nextStep] completes it.
   static Step firstReplacementStep(CatalogFacts facts, Observation observation) {
     if (facts.catalogFenced()) {
-      return new Step.Reject("the catalog is fenced", "Recover it first; see 'kintsugi system catalog'.");
+      return new Step.Reject(
+          "the catalog is fenced", "Recover it first; see 'kintsugi system catalog'.");
     }
     var row = facts.row();
     if (observation instanceof Observation.MarkerMissing missing) {
@@ -218,8 +219,7 @@ public final class OriginMarkerPolicy {
     if (step instanceof Step.Finish(var markerState, var reason)
         && markerState != MarkerState.OURS) {
       return new Step.Reject(
-          reason == null ? markerState.label() : reason,
-          describeRemedy(markerState, observation));
+          reason == null ? markerState.label() : reason, describeRemedy(markerState, observation));
     }
     return step;
   }

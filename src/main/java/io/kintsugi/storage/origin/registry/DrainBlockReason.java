@@ -58,7 +58,8 @@ final class DrainBlockReason {
     }
     var rebuild = ", or rebuild its shards with 'kintsugi origins mark-lost %s'.".formatted(id);
     if (!definition.enabled()) {
-      return "The origin is disabled: run 'kintsugi origins set %s enabled=true'%s".formatted(id, rebuild);
+      return "The origin is disabled: run 'kintsugi origins set %s enabled=true'%s"
+          .formatted(id, rebuild);
     }
     if (!definition.readEnabled()) {
       return "Reading is disabled: run 'kintsugi origins set %s read_enabled=true'.".formatted(id);

@@ -1,8 +1,7 @@
 package io.kintsugi.storage.origin.registry;
 
-import java.util.Collections;
 import static io.kintsugi.core.diagnostics.InvariantCheck.holds;
-import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
+
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.ClaimOrigins;
@@ -24,6 +23,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.PeerEvent;
+import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.origin.config.DriverFactory;
 import io.kintsugi.storage.origin.config.OriginConfig;
@@ -40,6 +40,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -405,7 +406,8 @@ public final class OriginDirectory {
                 registry
                     .openTrialDriver(definition, file.origins())
                     .compose(driver ->
-                        preflight.checkAndClose(definition, driver, registry.transitionTo(definition))))
+                        preflight.checkAndClose(
+                            definition, driver, registry.transitionTo(definition))))
             .toList());
   }
 

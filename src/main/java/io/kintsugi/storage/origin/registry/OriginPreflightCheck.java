@@ -85,8 +85,7 @@ public final class OriginPreflightCheck {
     driver.requestLoginRetry();
     Future<Void> checked =
         definition.holdsFiles()
-            ? checkFileOrigin(definition, driver)
-                .compose(root -> registerRoot(root, transition))
+            ? checkFileOrigin(definition, driver).compose(root -> registerRoot(root, transition))
             : checkShardOrigin(definition, driver, transition);
     return checked.recover(cause -> Future.failedFuture(withUntrustedHostKey(cause, driver)));
   }
@@ -141,15 +140,18 @@ public final class OriginPreflightCheck {
         .mapEmpty();
   }
 
-  /// Like [#check], but leaves the catalog unchanged, and closes the driver. A file origin that
-  /// has moved must have its known root.
-  Future<Void> checkAndClose(OriginDefinition definition, StorageDriver driver, Transition transition) {
+  /// Like [#check], but leaves the catalog unchanged, and closes the driver. A file origin that has
+  /// moved must have its known root.
+  Future<Void> checkAndClose(
+      OriginDefinition definition, StorageDriver driver, Transition transition) {
     driver.requestLoginRetry();
     Future<?> checked =
         definition.holdsFiles()
             ? checkFileOrigin(definition, driver)
-                .compose(
-                    root -> transition.moved() ? requireKnownRoot(definition, root) : Future.succeededFuture())
+                .compose(root ->
+                    transition.moved()
+                        ? requireKnownRoot(definition, root)
+                        : Future.succeededFuture())
             : checkShardOrigin(definition, driver, transition);
     return checked.andThen(_ -> closeQuietly(driver)).mapEmpty();
   }
@@ -180,7 +182,8 @@ public final class OriginPreflightCheck {
                 cause instanceof DriverException e ? e.error().describe() : cause.toString()));
   }
 
-  private Future<Void> checkShardOrigin(OriginDefinition definition, StorageDriver driver, Transition transition) {
+  private Future<Void> checkShardOrigin(
+      OriginDefinition definition, StorageDriver driver, Transition transition) {
     var cluster = env.bus().request(CatalogOriginContract.GET_CLUSTER, new GetCluster());
     var rows = env.bus().request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
     var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
@@ -210,8 +213,8 @@ public final class OriginPreflightCheck {
                       ShardOriginProbeResult.failed(KintsugiException.from(cause).text())))
               .compose(probe -> {
                 if (row == null || facts.catalogFenced() || !transition.accepts(probe)) {
-requireUsable(definition, facts, row, probe);
-}
+                  requireUsable(definition, facts, row, probe);
+                }
                 return row == null
                     ? testWrite(definition, driver, executor, probe)
                     : Future.<Void>succeededFuture();

@@ -165,7 +165,9 @@ public final class RegistryRequestHandler {
   private Future<OriginView> createNew(OriginDefinition definition, CreateOrigin request) {
     var id = definition.id();
     if (registry.contains(id)) {
-      throw conflict("Origin " + id + " already exists", "Choose another id, or change it with 'kintsugi origins set %s'.".formatted(id));
+      throw conflict(
+          "Origin " + id + " already exists",
+          "Choose another id, or change it with 'kintsugi origins set %s'.".formatted(id));
     }
     requireNoOverlap(definition);
     var findings = new ArrayList<OriginFinding>();
@@ -178,7 +180,7 @@ public final class RegistryRequestHandler {
                     .compose(driver ->
                         preflightCheck
                             .check(definition, driver, registry.transitionTo(definition))
-.compose(_ -> preflightCheck.survey(definition, driver))
+                            .compose(_ -> preflightCheck.survey(definition, driver))
                             .onSuccess(findings::addAll)
                             .compose(_ -> registry.save(definition, request.credentials(), 0))
                             .onFailure(_ -> preflightCheck.closeQuietly(driver))
@@ -238,8 +240,9 @@ public final class RegistryRequestHandler {
           "Location %s overlaps %s"
               .formatted(DriverFactory.location(definition), OriginRegistry.describe(other)),
           other.holdsFiles()
-? "Give each origin a separate location. A tree can use a subdirectory of an existing origin."
-: "Give each origin a separate location. If this is its new disk, run 'kintsugi origins replace %s'.".formatted(other.id()));
+              ? "Give each origin a separate location. A tree can use a subdirectory of an existing origin."
+              : "Give each origin a separate location. If this is its new disk, run 'kintsugi origins replace %s'."
+                  .formatted(other.id()));
     }
   }
 
@@ -328,7 +331,7 @@ public final class RegistryRequestHandler {
         .compose(driver ->
             preflightCheck
                 .check(definition, driver, registry.transitionTo(definition))
-.compose(_ -> registry.save(definition, credentials, entry.version()))
+                .compose(_ -> registry.save(definition, credentials, entry.version()))
                 .onFailure(_ -> preflightCheck.closeQuietly(driver))
                 .compose(version ->
                     registry
@@ -351,7 +354,8 @@ public final class RegistryRequestHandler {
     if (entry.definition().holdsFiles() && (registry.isConfigured(id) || entry.version() == 0)) {
       throw conflict(
           "Cannot remove origin " + id + ": it is defined in the configuration file",
-          "Remove it from the file and reload, or run 'kintsugi origins set %s enabled=false'.".formatted(id));
+          "Remove it from the file and reload, or run 'kintsugi origins set %s enabled=false'."
+              .formatted(id));
     }
     // The disk of a node that is down reports no incarnation.
     boolean initialized =
@@ -374,7 +378,8 @@ public final class RegistryRequestHandler {
                               "segments",
                               Long.toString(view.usage().segments()),
                               "hint",
-                              "Drain it first with 'kintsugi origins drain %s', or use --force (REST: force=true) if its data is lost.".formatted(id)))));
+                              "Drain it first with 'kintsugi origins drain %s', or use --force (REST: force=true) if its data is lost."
+                                  .formatted(id)))));
     }
     return removeFromCatalog(request);
   }
@@ -454,7 +459,8 @@ public final class RegistryRequestHandler {
         ? cause
         : conflict(
                 failure.text(),
-                "Rebuild them with 'kintsugi origins mark-lost %s' first, or use --force (REST: force=true) if its data is lost.".formatted(id))
+                "Rebuild them with 'kintsugi origins mark-lost %s' first, or use --force (REST: force=true) if its data is lost."
+                    .formatted(id))
             .withDetails(failure.details());
   }
 
@@ -493,7 +499,8 @@ public final class RegistryRequestHandler {
       DrainOrigin request, @Nullable Drain existing) {
     if (existing == null && request.action() != DrainAction.START) {
       throw conflict(
-          "Origin " + request.originId() + " is not being drained", "Run 'kintsugi origins drain %s' first.".formatted(request.originId()));
+          "Origin " + request.originId() + " is not being drained",
+          "Run 'kintsugi origins drain %s' first.".formatted(request.originId()));
     }
     return switch (request.action()) {
       case START, RESUME -> DrainState.RUNNING;

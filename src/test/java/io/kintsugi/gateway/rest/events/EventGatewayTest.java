@@ -1,7 +1,5 @@
 package io.kintsugi.gateway.rest.events;
 
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -41,7 +39,9 @@ import io.vertx.core.http.WebSocketConnectOptions;
 import io.vertx.core.http.WebSocketFrame;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -381,21 +381,26 @@ class EventGatewayTest {
   }
 
   @Test
-void clientThatDelaysItsHandshakeCannotExceedTheLimit() throws IOException {
- int otherPort = deploy(JsonObject.of("maxClients", 1), 1);
- try (var slow = new Socket(InetAddress.getLoopbackAddress(), otherPort)) {
-  slow.setSoTimeout(5_000);
-  var head = "POST /eventbus/000/a/xhr_streaming HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + TOKEN + "\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n";
-  slow.getOutputStream().write(head.getBytes(US_ASCII));
-  var response = new BufferedReader(new InputStreamReader(slow.getInputStream(), US_ASCII));
-  assertThat(response.readLine()).contains("100");
-  connect(options(WEBSOCKET, TOKEN).setPort(otherPort));
-  slow.getOutputStream().write('x');
-  assertThat(response.lines().anyMatch(line -> line.startsWith("c["))).as("a close frame").isTrue();
- }
-}
+  void clientThatDelaysItsHandshakeCannotExceedTheLimit() throws IOException {
+    int otherPort = deploy(JsonObject.of("maxClients", 1), 1);
+    try (var slow = new Socket(InetAddress.getLoopbackAddress(), otherPort)) {
+      slow.setSoTimeout(5_000);
+      var head =
+          "POST /eventbus/000/a/xhr_streaming HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer "
+              + TOKEN
+              + "\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n";
+      slow.getOutputStream().write(head.getBytes(US_ASCII));
+      var response = new BufferedReader(new InputStreamReader(slow.getInputStream(), US_ASCII));
+      assertThat(response.readLine()).contains("100");
+      connect(options(WEBSOCKET, TOKEN).setPort(otherPort));
+      slow.getOutputStream().write('x');
+      assertThat(response.lines().anyMatch(line -> line.startsWith("c[")))
+          .as("a close frame")
+          .isTrue();
+    }
+  }
 
-private static void handshake(OutputStream out) throws IOException {
+  private static void handshake(OutputStream out) throws IOException {
     var lines =
         List.of(
             "GET " + WEBSOCKET + " HTTP/1.1",

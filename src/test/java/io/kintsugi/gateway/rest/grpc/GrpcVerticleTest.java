@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.rest.grpc;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -39,6 +38,7 @@ import io.kintsugi.gateway.web.TenantScheduler.Lane;
 import io.kintsugi.gateway.web.auth.ApiSettings;
 import io.kintsugi.gateway.web.connection.ListenerShare;
 import io.kintsugi.gateway.web.connection.RawHttpClient;
+import io.kintsugi.testing.ExpectedErrors;
 import io.kintsugi.testing.TestBusClient;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;

@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.rest.resource.access;
 
-import io.kintsugi.contract.access.AccessContract.ListObtained;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
@@ -14,6 +13,7 @@ import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.CredentialList;
 import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
+import io.kintsugi.contract.access.AccessContract.ListObtained;
 import io.kintsugi.contract.access.AccessContract.ListUsers;
 import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.RemoveUser;
@@ -172,7 +172,12 @@ public final class AccessResource {
                 && change.equals(new ChangeUser(name, null, NameChanges.NONE, NameChanges.NONE))
             ? Future.succeededFuture(JsonObject.of("name", name))
             : env.bus().request(IdentityContract.CHANGE_USER, change).map(this::user);
-    return changed.compose(user -> applyQuota(user, quota)).compose(user -> Boolean.TRUE.equals(change.disabled()) ? withObtained(user, ListObtained.ofUser(name)) : Future.succeededFuture(RestResponse.data(user)));
+    return changed
+        .compose(user -> applyQuota(user, quota))
+        .compose(user ->
+            Boolean.TRUE.equals(change.disabled())
+                ? withObtained(user, ListObtained.ofUser(name))
+                : Future.succeededFuture(RestResponse.data(user)));
   }
 
   private static boolean isExternal(String name) {
@@ -219,10 +224,12 @@ public final class AccessResource {
     return env.bus()
         .request(
             IdentityContract.SET_KEY_DISABLED,
-            new SetKeyDisabled(request.pathParam("id"), disabled)).compose(changed -> withObtained(credential(changed), new ListObtained(changed.id())));
-}
+            new SetKeyDisabled(request.pathParam("id"), disabled))
+        .compose(changed -> withObtained(credential(changed), new ListObtained(changed.id())));
+  }
 
-private Future<RestResponse> withObtained(JsonObject data, ListObtained source) { return LineageFields.withObtained(env.bus(), data, source);
+  private Future<RestResponse> withObtained(JsonObject data, ListObtained source) {
+    return LineageFields.withObtained(env.bus(), data, source);
   }
 
   /// Reads the fields `add_NAME` and `remove_NAME`.
@@ -238,7 +245,8 @@ private Future<RestResponse> withObtained(JsonObject data, ListObtained source) 
     var lifted = new SetUserQuota(name, QuotaChange.NO_LIMIT, null);
     return env.bus()
         .request(AccessContract.REMOVE_USER, new RemoveUser(name))
-        .compose(user -> applyQuota(user(user), Optional.of(lifted))).compose(user -> withObtained(user, ListObtained.ofUser(name)));
+        .compose(user -> applyQuota(user(user), Optional.of(lifted)))
+        .compose(user -> withObtained(user, ListObtained.ofUser(name)));
   }
 
   private Future<RestResponse> list(ListCredentials filter) {
@@ -266,7 +274,9 @@ private Future<RestResponse> withObtained(JsonObject data, ListObtained source) 
                 body.text("policy"),
                 body.has("access_key") || body.has("secret_key")
                     ? new ChosenKey(body.text("access_key"), body.text("secret_key"))
-                    : null, LineageFields.creatorOf(request), null));
+                    : null,
+                LineageFields.creatorOf(request),
+                null));
     return create(create);
   }
 
@@ -309,7 +319,11 @@ private Future<RestResponse> withObtained(JsonObject data, ListObtained source) 
                 null,
                 Map.of(),
                 readExpiry(CredentialKind.S3_KEY, body),
-                body.text("policy"), null, LineageFields.creatorOf(request), MAX_OWN_KEYS)); return create(create);
+                body.text("policy"),
+                null,
+                LineageFields.creatorOf(request),
+                MAX_OWN_KEYS));
+    return create(create);
   }
 
   private Future<RestResponse> removeOwnKey(RestRequest request) {
@@ -319,7 +333,12 @@ private Future<RestResponse> withObtained(JsonObject data, ListObtained source) 
           if (keys.stream().noneMatch(key -> key.id().equals(id))) {
             throw KintsugiException.notFound("You have no key with this access key");
           }
-          return env.bus().request(AccessContract.REMOVE_CREDENTIAL, new RemoveCredential(CredentialKind.S3_KEY, id, true)); }).map(removed -> RestResponse.data(credential(removed)));
+          return env.bus()
+              .request(
+                  AccessContract.REMOVE_CREDENTIAL,
+                  new RemoveCredential(CredentialKind.S3_KEY, id, true));
+        })
+        .map(removed -> RestResponse.data(credential(removed)));
   }
 
   private Future<RestResponse> setGrants(CredentialKind kind, RestRequest request) {
@@ -427,8 +446,10 @@ private Future<RestResponse> withObtained(JsonObject data, ListObtained source) 
       json.put("disabled", credential.disabled())
           .put("declared", declaredKeys.contains(credential.id()));
     }
-    if (credential.createdBy() != null) { json.put("created_by", credential.createdBy()); }
-if (credential.policy() != null) {
+    if (credential.createdBy() != null) {
+      json.put("created_by", credential.createdBy());
+    }
+    if (credential.policy() != null) {
       json.put("policy", credential.policy());
     }
     var grants = new JsonObject();

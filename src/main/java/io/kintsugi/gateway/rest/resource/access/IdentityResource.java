@@ -98,7 +98,12 @@ public final class IdentityResource {
     var call =
         request.query(query ->
             new ImportIam(
-                archive, query.text("root_user"), Boolean.TRUE.equals(query.flag("dry_run")), null, LineageFields.creatorOf(request), null));
+                archive,
+                query.text("root_user"),
+                Boolean.TRUE.equals(query.flag("dry_run")),
+                null,
+                LineageFields.creatorOf(request),
+                null));
     return bus.request(IamImportContract.IMPORT_IAM, call)
         .map(report -> {
           var counts = new JsonObject();

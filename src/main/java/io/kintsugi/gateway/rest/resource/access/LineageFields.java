@@ -1,35 +1,53 @@
 package io.kintsugi.gateway.rest.resource.access;
 
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
 import io.kintsugi.contract.access.AccessContract.Creator;
 import io.kintsugi.contract.access.AccessContract.ListObtained;
 import io.kintsugi.contract.access.AccessContract.ObtainedCredential;
-import io.kintsugi.contract.access.AccessContract;
-import io.kintsugi.contract.access.AccessContract.BrowserSessionRef;
-import io.vertx.core.Future;
-import io.vertx.core.json.JsonObject;
-import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.web.auth.SessionCredentials;
-import static java.util.Objects.requireNonNull;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+
 /// Passes on who creates a credential, and reports what was obtained with a revoked one.
 final class LineageFields {
-private LineageFields() {}
+  private LineageFields() {}
 
-static Creator creatorOf(RestRequest request) {
- var caller = requireNonNull(request.principal());
- var session = caller.credentialId().startsWith(Principal.PASSWORD_ID_PREFIX) ? SessionCredentials.read(request.http()) : null;
- return new Creator(caller.user(), caller.credentialId(), session == null ? null : new BrowserSessionRef(session.sessionId(), session.cookie()));
-}
+  static Creator creatorOf(RestRequest request) {
+    var caller = requireNonNull(request.principal());
+    var session =
+        caller.credentialId().startsWith(Principal.PASSWORD_ID_PREFIX)
+            ? SessionCredentials.read(request.http())
+            : null;
+    return new Creator(
+        caller.user(),
+        caller.credentialId(),
+        session == null ? null : new BrowserSessionRef(session.sessionId(), session.cookie()));
+  }
 
-/// Returns the response to a revocation, with the field `obtained` unless that would be empty.
-static Future<RestResponse> withObtained(MessageBus bus, JsonObject data, ListObtained source) {
- return bus.request(AccessContract.LIST_OBTAINED, source).map(list -> RestResponse.data(
-   list.credentials().isEmpty() ? data : data.put("obtained", AccessResource.array(list.credentials(), LineageFields::toJson))));
-}
+  /// Returns the response to a revocation, with the field `obtained` unless that would be empty.
+  static Future<RestResponse> withObtained(MessageBus bus, JsonObject data, ListObtained source) {
+    return bus.request(AccessContract.LIST_OBTAINED, source)
+        .map(list ->
+            RestResponse.data(
+                list.credentials().isEmpty()
+                    ? data
+                    : data.put(
+                        "obtained",
+                        AccessResource.array(list.credentials(), LineageFields::toJson))));
+  }
 
-private static JsonObject toJson(ObtainedCredential credential) {
- return new JsonObject().put("kind", credential.kind() == null ? "password" : credential.kind().label()).put("id", credential.id()).put("user", credential.user()).put("disabled", credential.disabled());
-}
+  private static JsonObject toJson(ObtainedCredential credential) {
+    return new JsonObject()
+        .put("kind", credential.kind() == null ? "password" : credential.kind().label())
+        .put("id", credential.id())
+        .put("user", credential.user())
+        .put("disabled", credential.disabled());
+  }
 }

@@ -1,8 +1,8 @@
 package io.kintsugi.gateway.rest.resource.access;
 
-import io.kintsugi.contract.access.AccessContract.ListObtained;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.contract.access.AccessContract.ListObtained;
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.LoginContract.ChangePassword;
@@ -195,13 +195,20 @@ public final class LoginResource {
 
   private Future<RestResponse> setPassword(RestRequest request, @Nullable String password) {
     return env.bus()
-        .request(LoginContract.SET_PASSWORD, new SetPassword(request.pathParam("name"), password, LineageFields.creatorOf(request))).compose(status -> LineageFields.withObtained(env.bus(), toJson(status), new ListObtained(Principal.PASSWORD_ID_PREFIX + status.user())));
+        .request(
+            LoginContract.SET_PASSWORD,
+            new SetPassword(request.pathParam("name"), password, LineageFields.creatorOf(request)))
+        .compose(status ->
+            LineageFields.withObtained(
+                env.bus(),
+                toJson(status),
+                new ListObtained(Principal.PASSWORD_ID_PREFIX + status.user())));
   }
 
-  private static JsonObject toJson(PasswordStatus status) { return
-        new JsonObject()
-            .put("user", status.user())
-            .put("has_password", status.changed() != null)
-            .put("changed_at", ResponseEnvelope.timeOrNull(status.changed()));
+  private static JsonObject toJson(PasswordStatus status) {
+    return new JsonObject()
+        .put("user", status.user())
+        .put("has_password", status.changed() != null)
+        .put("changed_at", ResponseEnvelope.timeOrNull(status.changed()));
   }
 }

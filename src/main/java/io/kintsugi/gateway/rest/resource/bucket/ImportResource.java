@@ -155,7 +155,8 @@ public final class ImportResource {
   }
 
   private Future<RestResponse> remove(RestRequest request) {
-    return call(ImportContract.CONTROL_IMPORT, new ControlImport(id(request), ImportAction.REMOVE, null));
+    return call(
+        ImportContract.CONTROL_IMPORT, new ControlImport(id(request), ImportAction.REMOVE, null));
   }
 
   private <Q extends Record> Future<RestResponse> call(

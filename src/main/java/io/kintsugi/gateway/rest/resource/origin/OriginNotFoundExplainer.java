@@ -32,7 +32,10 @@ final class OriginNotFoundExplainer {
         route.path(),
         route.bodyType(),
         request ->
-            route.handler().apply(request).recover(cause -> explain(env, request.pathParam("id"), cause)),
+            route
+                .handler()
+                .apply(request)
+                .recover(cause -> explain(env, request.pathParam("id"), cause)),
         route.reader());
   }
 
@@ -51,9 +54,11 @@ final class OriginNotFoundExplainer {
               return notFound("Origin " + id + " is " + origin.reason());
             }
           }
-          return Stream.of(files, shards).anyMatch(list -> list.succeeded() && list.result().byId().containsKey(id))
+          return Stream.of(files, shards)
+                  .anyMatch(list -> list.succeeded() && list.result().byId().containsKey(id))
               ? notFound(
-                  "Origin %1$s holds no shards, so this does not apply. To stop using it, run 'kintsugi origins remove %1$s'.".formatted(id))
+                  "Origin %1$s holds no shards, so this does not apply. To stop using it, run 'kintsugi origins remove %1$s'."
+                      .formatted(id))
               : Future.failedFuture(cause);
         });
   }

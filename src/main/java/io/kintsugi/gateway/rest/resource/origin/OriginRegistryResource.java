@@ -77,7 +77,9 @@ public final class OriginRegistryResource {
             views.origins().stream()
                 .filter(view -> view.definition().id().equals(id))
                 .findFirst()
-                .orElseThrow(() -> KintsugiException.notFound("Origin " + id + " not found", FailureReason.ORIGIN)));
+                .orElseThrow(() ->
+                    KintsugiException.notFound(
+                        "Origin " + id + " not found", FailureReason.ORIGIN)));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {

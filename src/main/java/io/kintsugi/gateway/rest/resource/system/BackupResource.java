@@ -142,7 +142,9 @@ public final class BackupResource {
             RestResponse.data(
                 toJson(summary)
                     .put("dry_run", dryRun)
-.put("warnings", new JsonArray(Objects.requireNonNullElse(summary.warnings(), List.of())))
+                    .put(
+                        "warnings",
+                        new JsonArray(Objects.requireNonNullElse(summary.warnings(), List.of())))
                     .put("changed_policies", new JsonArray(summary.changedPolicies()))));
   }
 

@@ -1,11 +1,11 @@
 package io.kintsugi.tool.cli.command.access;
 
-import java.io.PrintStream;
-import io.kintsugi.tool.cli.output.TextTable;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.support.InputFiles;
+import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -118,12 +118,18 @@ final class CredentialCommandSupport {
     return credential.hasNonNull("expires_at") ? credential.path("expires_at").asText() : "never";
   }
 
-/// Prints what was obtained with a revoked credential, and returns the response.
-static JsonNode reportObtained(JsonNode data, PrintStream out) {
- if (data.has("obtained")) {
-  out.println("These credentials were obtained with it. After a leak, remove those that you do not know:");
-  TextTable.of(data.path("obtained")).column("KIND", "kind").column("ID", "id").column("USER", "user").column("STATE", CredentialCommandSupport::formatState).print(out, "");
- }
- return data;
-}
+  /// Prints what was obtained with a revoked credential, and returns the response.
+  static JsonNode reportObtained(JsonNode data, PrintStream out) {
+    if (data.has("obtained")) {
+      out.println(
+          "These credentials were obtained with it. After a leak, remove those that you do not know:");
+      TextTable.of(data.path("obtained"))
+          .column("KIND", "kind")
+          .column("ID", "id")
+          .column("USER", "user")
+          .column("STATE", CredentialCommandSupport::formatState)
+          .print(out, "");
+    }
+    return data;
+  }
 }

@@ -80,7 +80,9 @@ public final class KeysCommand extends CollectionCommand {
 
   @Command(description = "Revokes an S3 key or a temporary key.")
   int remove(@Parameters(paramLabel = "ACCESS_KEY") String id) {
-    return printMessage(CredentialCommandSupport.reportObtained(api().delete(path(id)), err()), "Removed key " + id);
+    return printMessage(
+        CredentialCommandSupport.reportObtained(api().delete(path(id)), err()),
+        "Removed key " + id);
   }
 
   @Command(
@@ -112,6 +114,7 @@ public final class KeysCommand extends CollectionCommand {
         .column("USER", "user")
         .column("GRANTS", CredentialCommandSupport::formatGrants)
         .column("EXPIRES", CredentialCommandSupport::formatExpiry)
-        .column("CREATED BY", row -> row.path("created_by").asText("-")).column("DESCRIPTION", "description");
+        .column("CREATED BY", row -> row.path("created_by").asText("-"))
+        .column("DESCRIPTION", "description");
   }
 }

@@ -33,7 +33,9 @@ public final class PasswordsCommand extends Subcommand {
   @Command(description = "Sets a user's password, and ends the sessions of the previous one.")
   int set(@Parameters(paramLabel = "USER") String user) throws IOException {
     var body = AdminApiClient.object().put("password", readNew());
-    return printMessage(CredentialCommandSupport.reportObtained(api().put(pathOf(user), body, null), err()), "Set the password of " + user);
+    return printMessage(
+        CredentialCommandSupport.reportObtained(api().put(pathOf(user), body, null), err()),
+        "Set the password of " + user);
   }
 
   @Command(description = "Changes your own password, given the current one. Needs no token.")
@@ -49,7 +51,9 @@ public final class PasswordsCommand extends Subcommand {
 
   @Command(description = "Removes a user's password and ends its sessions.")
   int remove(@Parameters(paramLabel = "USER") String user) {
-    return printMessage(CredentialCommandSupport.reportObtained(api().delete(pathOf(user)), err()), "Removed the password of " + user);
+    return printMessage(
+        CredentialCommandSupport.reportObtained(api().delete(pathOf(user)), err()),
+        "Removed the password of " + user);
   }
 
   private static String pathOf(String user) {

@@ -66,7 +66,9 @@ public final class TokensCommand extends CollectionCommand {
 
   @Command(description = "Revokes a token.")
   int remove(@Parameters(paramLabel = "ID") String id) {
-    return printMessage(CredentialCommandSupport.reportObtained(api().delete(path(id)), err()), "Removed token " + id);
+    return printMessage(
+        CredentialCommandSupport.reportObtained(api().delete(path(id)), err()),
+        "Removed token " + id);
   }
 
   private static TextTable table(Iterable<JsonNode> tokens) {
@@ -76,6 +78,7 @@ public final class TokensCommand extends CollectionCommand {
         .column("PERMISSIONS", CredentialCommandSupport::formatPermissions)
         .column("GRANTS", CredentialCommandSupport::formatGrants)
         .column("EXPIRES", CredentialCommandSupport::formatExpiry)
-        .column("CREATED BY", row -> row.path("created_by").asText("-")).column("DESCRIPTION", "description");
+        .column("CREATED BY", row -> row.path("created_by").asText("-"))
+        .column("DESCRIPTION", "description");
   }
 }

@@ -46,7 +46,9 @@ public final class UsersCommand extends CollectionCommand {
 
   @Command(description = "Removes a user and revokes the user's tokens and S3 keys.")
   int remove(@Parameters(paramLabel = "NAME") String name) {
-    return printMessage(CredentialCommandSupport.reportObtained(api().delete(path(name)), err()), "Removed user " + name);
+    return printMessage(
+        CredentialCommandSupport.reportObtained(api().delete(path(name)), err()),
+        "Removed user " + name);
   }
 
   @Command(description = "Replaces a user's own permissions, or changes the user's quota.")

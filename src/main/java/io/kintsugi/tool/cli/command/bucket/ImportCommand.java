@@ -205,7 +205,9 @@ public final class ImportCommand extends Subcommand {
       description = "Catches up, verifies and ends an import. Lifecycle rules apply from then on.")
   int finish(
       @Parameters(paramLabel = "ID") String id,
-      @Option(names = "--force", description = "Catches up if the source is reachable, and accepts all differences.")
+      @Option(
+              names = "--force",
+              description = "Catches up if the source is reachable, and accepts all differences.")
           boolean force,
       @Option(
               names = "--quick",
