@@ -165,7 +165,8 @@
         <executions><execution><id>postgresql</id><phase>generate-resources</phase><goals><goal>exec</goal></goals>
           <configuration><executable>${project.basedir}/bin/fetch-postgresql</executable><arguments><argument>target/lib/postgresql</argument></arguments></configuration></execution>
           <execution><id>native-libraries</id><phase>package</phase><goals><goal>exec</goal></goals>
-          <configuration><executable>java</executable><commandlineArgs>-cp target/classes io.kintsugi.tool.install.NativeLibraryUnpacker target/lib</commandlineArgs></configuration></execution></executions>
+          <configuration><executable>bash</executable><arguments><argument>-ec</argument>
+            <argument>. bin/jdk.sh; find_jdk25; "$JAVA_HOME/bin/java" -cp target/classes io.kintsugi.tool.install.NativeLibraryUnpacker target/lib</argument></arguments></configuration></execution></executions>
       </plugin>
       <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
       <plugin>
