@@ -113,8 +113,10 @@ paths:
                     unreachable
                 confirm_deletions:
                   type: string
-                  pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"
-                  description: With sync, the bucket whose held deletions are carried out
+                  pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}(:[0-9]{1,15})?$"
+                  description: >-
+                    With sync, carries out held deletions. It is BUCKET:VERSIONS, as in held_buckets.
+                    If over a tenth more are gone by then, all stay held
                 keep_copies:
                   type: string
                   pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"
@@ -233,9 +235,9 @@ components:
             updated: {type: integer, description: Versions whose tags or lock were changed}
             deleted: {type: integer}
             held_buckets:
-              type: array
-              description: The buckets whose deletions wait for a decision
-              items: {type: string}
+              type: object
+              description: The number of versions that wait for a decision, by bucket
+              additionalProperties: {type: integer}
             errors: {type: integer}
             notes: {type: integer}
             issues:

@@ -1,5 +1,6 @@
 package io.kintsugi.node;
 
+import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.common.filesystem.RealPaths;
@@ -54,7 +55,7 @@ final class DataDirectoryPreparer {
           "tls/retired");
 
   /// Clients that run as other users read the certificate.
-  private static final List<String> PUBLIC_ENTRIES = List.of("tls", "tls/cert.pem");
+  private static final List<String> PUBLIC_ENTRIES = List.of("tls", "tls/cert.pem", "format-" + FormatMismatch.CURRENT);
 
   private DataDirectoryPreparer() {}
 

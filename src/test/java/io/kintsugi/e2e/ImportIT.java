@@ -388,7 +388,7 @@ class ImportIT {
     var before = history("books");
     source.removeBucket("books");
     assertHeld("sync " + id, "no longer lists");
-    assertThat(cli("import sync " + id + " --confirm-deletions books").err()).contains("never");
+    assertThat(cli("import sync " + id + " --confirm-deletions books:2").err()).contains("never");
 
     // Only the missing versioning shows that this is another bucket.
     var again = fill(source.bucket("books"), 1);
@@ -420,11 +420,13 @@ class ImportIT {
         };
 
     assertHeld("sync " + id, "created again");
-    assertHeld("sync " + id + " --confirm-deletions swapped", "5 of 5");
+    assertHeld("sync " + id + " --confirm-deletions swapped:2", "5 of 5");
+    assertHeld("sync " + id + " --confirm-deletions swapped:2", "swapped:5");
+    assertThat(cli("import sync " + id + " --confirm-deletions swapped").err()).contains("number");
     assertHeld("finish --force " + id, "created again");
 
     assertThat(history("swapped")).isEqualTo(before);
-    run(0, "sync " + id + " --confirm-deletions swapped");
+    run(0, "sync " + id + " --confirm-deletions swapped:5");
     assertEqualToSource("swapped");
   }
 
@@ -448,6 +450,33 @@ class ImportIT {
     fill(bucket, 7);
     run(0, "sync " + id);
     assertEqualToSource("emptied");
+  }
+
+  @Test
+  void firstWriteToAnEmptiedBucketReplacesNothing() {
+    var bucket = fill(source.bucket("initialized"), 5);
+    var id = begin(0, "initialized");
+    bucket.entries.clear();
+    bucket.add("k0", "null", bytes("new"));
+
+    assertHeld("sync " + id, "5 of 5");
+    assertHeld("sync " + id, "5 of 5");
+
+    assertThat(store.get("initialized", "k0")).isEqualTo(bytes("old"));
+  }
+
+  @Test
+  void mergeDoesNotExtendToBucketsThatTheSourceNamesLater() throws Exception {
+    try (var other = new ScriptedS3Source()) {
+      var id = run(0, "start --merge " + other.url()).path("id").asText();
+      store.createBucket("private");
+      store.put("private", "own", bytes("own"));
+      fill(other.bucket("private"), 1);
+
+      assertThat(run(1, "sync " + id).toString()).contains("exists here");
+
+      assertThat(history("private")).hasSize(1);
+    }
   }
 
   @Test
@@ -476,7 +505,7 @@ class ImportIT {
       bucket.entries.removeFirst();
       assertThat(run(0, "sync " + id).at("/pass/deleted").asInt()).isOne();
     }
-    assertThat(cli("import sync " + id + " --confirm-deletions shrinking").err())
+    assertThat(cli("import sync " + id + " --confirm-deletions shrinking:1").err())
         .contains("No deletion is held");
     bucket.entries.removeFirst();
     assertHeld("sync " + id, "Unusually many");
@@ -484,6 +513,7 @@ class ImportIT {
 
     assertThat(run(0, "finish --force " + id).path("state").asText()).isEqualTo("finished");
 
+    begin(0, "shrinking --merge");
     assertThat(history("shrinking")).hasSize(3);
   }
 
@@ -504,7 +534,11 @@ class ImportIT {
     run(0, "sync " + id);
     readRules.run();
 
-    bucket.entries.clear();
+    source.removeBucket("expired");
+    assertHeld("sync " + id, "no longer lists");
+    assertThatThrownBy(readRules::run).hasMessageContaining("404");
+
+    source.bucket("expired").settings.putAll(bucket.settings);
     assertHeld("sync " + id, "3 of 3");
     run(0, "sync " + id + " --keep-copies expired");
     run(0, "finish " + id);

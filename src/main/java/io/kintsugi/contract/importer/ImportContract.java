@@ -1,5 +1,6 @@
 package io.kintsugi.contract.importer;
 
+import java.util.Map;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -217,7 +218,8 @@ public final class ImportContract {
   /// Ends the hold on a bucket's deletions.
   ///
   /// @param deletes true to follow the source, false to keep the copies for good
-  public record HoldDecision(String bucket, boolean deletes) {}
+  /// @param versions how many the operator agrees to delete; 0 if they are kept
+  public record HoldDecision(String bucket, boolean deletes, long versions) {}
 
   /// The state of an import, without its credentials.
   ///
@@ -251,7 +253,7 @@ public final class ImportContract {
   /// @param caughtUp the start of the last copy pass without errors. All older versions are here.
   /// @param space what the copies of a dry run would need
   /// @param incomplete whether the last copy pass that ended has left something out
-  /// @param heldBuckets the buckets whose deletions wait for a [HoldDecision]
+  /// @param heldBuckets the number of versions that wait for a [HoldDecision], by bucket
   /// @param survey of `bucket`, up to `afterKey`
   public record PassReport(
       int number,
@@ -268,7 +270,7 @@ public final class ImportContract {
       @Nullable Instant caughtUp,
       @Nullable SpaceEstimate space,
       @Nullable Boolean incomplete,
-      @Nullable List<String> heldBuckets,
+      @Nullable Map<String, Long> heldBuckets,
       @Nullable LossSurvey survey) {
     public PassReport {
       issues = List.copyOf(issues);
@@ -293,6 +295,11 @@ public final class ImportContract {
       long newestIntactMillis,
       @Nullable LostKeyRange range) {
     public static final LossSurvey EMPTY = new LossSurvey(0, 0, 0, 0, Long.MAX_VALUE, 0, null);
+
+    /// Returns a survey that counts nothing, but extends the range to the key.
+    public static LossSurvey covering(String key) {
+      return new LossSurvey(0, 0, 0, 0, Long.MAX_VALUE, 0, new LostKeyRange(key, key));
+    }
 
     public LossSurvey plus(LossSurvey other) {
       return new LossSurvey(

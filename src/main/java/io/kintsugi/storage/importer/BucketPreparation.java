@@ -178,7 +178,11 @@ final class BucketPreparation {
             && (claim.bucketCreated() == null
                 ? bucket.usage().objects() == 0
                 : bucket.created().equals(claim.bucketCreated()));
-    if (!(own && same) && !pass.row().source().merge()) {
+    // A source must not get at the objects of another bucket by listing its name later.
+    boolean merges =
+        pass.row().source().merge()
+            && (same || pass.row().pass() == 1 || bucket.usage().objects() == 0 || pass.row().source().buckets().contains(name));
+    if (!(own && same) && !merges) {
       throw conflict(
           "A bucket of this name exists here. Delete it, or cancel the import and start one with merge.");
     }
@@ -315,6 +319,23 @@ final class BucketPreparation {
       return replace(LIFECYCLE, "").onSuccess(_ -> imported.put(LIFECYCLE, KEPT));
     }
     return rules.isEmpty() ? Future.succeededFuture() : replace(LIFECYCLE, "");
+  }
+
+  /// Does what [#settleLifecycle] does for a bucket that the source no longer has. Returns the claim
+  /// to store.
+  static Future<BucketClaim> removeImportedLifecycle(PassContext pass, BucketClaim claim) {
+    var name = claim.bucket();
+    return pass.request(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(name))
+        .compose(policy -> {
+          var rules = new SourceSettingsReader.LifecycleRules(policy.rules()).encode();
+          var settings = new HashMap<>(claim.settings());
+          if (rules.isEmpty() || !settings.replace(LIFECYCLE, digest(rules), "")) {
+            return Future.succeededFuture(claim);
+          }
+          return pass.request(
+                  RetentionContract.CHANGE_RETENTION_POLICY, ChangeRetentionPolicy.ofBucket(name, List.of()))
+              .map(new BucketClaim(name, claim.importId(), claim.bucketCreated(), settings, false));
+        });
   }
 
   /// Sets the quota after the last copies, since MinIO lets a bucket exceed it.

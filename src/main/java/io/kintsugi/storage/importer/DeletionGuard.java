@@ -55,6 +55,7 @@ final class DeletionGuard {
   private @Nullable Future<String> identity;
   private boolean remembersAll;
   private long deferredVersions;
+  private long deferredOverwrites;
   private long sampled;
   private int heldSettings;
   private String decidedIdentity = "";
@@ -157,10 +158,20 @@ final class DeletionGuard {
                   .map(current -> policy.mayHold(key) || policy.isRecreated(current, copyCreated))
               : Future.succeededFuture(false))
           .compose(held -> {
-            holdsWrites |= held;
-            losses.values().removeIf(loss -> loss == Loss.OVERWRITTEN && !held);
+            var lost = new LinkedHashMap<>(losses);
+            lost.values().removeIf(loss -> loss == Loss.OVERWRITTEN && !held);
+            // After a deletion, an overwrite may be the first write to an emptied bucket.
+            if (policy.hold() != null || pass.tally().survey().lost() == 0) {
+              losses.keySet().retainAll(lost.keySet());
+            }
+            holdsWrites |= losses.containsValue(Loss.OVERWRITTEN);
             if (counts) {
-              survey(key, comparison, losses);
+              pass.tally().addToSurvey(comparison.survey(key, lost));
+              if (losses.size() > lost.size()) {
+                deferredOverwrites++;
+                pass.tally().addToSurvey(LossSurvey.covering(key));
+              }
+              remember(key, comparison, losses);
             }
             return follow.get();
           });
@@ -196,8 +207,7 @@ final class DeletionGuard {
     }
   }
 
-  private void survey(String key, KeyComparison comparison, Map<LocalVersion, Loss> losses) {
-    pass.tally().addToSurvey(comparison.survey(key, losses));
+  private void remember(String key, KeyComparison comparison, Map<LocalVersion, Loss> losses) {
     comparison.copies().values().stream().filter(copy -> copy.etag() != null).forEach(this::sample);
     if (!losses.isEmpty()) {
       deferredVersions += 1 + comparison.source().size();
@@ -263,7 +273,13 @@ final class DeletionGuard {
           if (reason == null) {
             return deleteUnlessShrinking(bucket, walker);
           }
-          hold(bucket, new Hold(reason, survey.lost(), survey.range(), current, null));
+          if (ImportTransitions.isForced(pass.row()) && !holdsWrites) {
+            // A hold would end with the import, and a later import might delete the copies.
+            var message = reason.describe() + " " + survey.lost() + " versions were kept here.";
+            bucket.report(ImportIssueCode.CHANGED, null, null, message);
+            return revisit(Phase.KEEP, walker).onSuccess(_ -> release(current, null));
+          }
+          hold(bucket, new Hold(reason, survey.lost() + deferredOverwrites, survey.range(), current, null));
           return Future.succeededFuture();
         });
   }
@@ -282,6 +298,9 @@ final class DeletionGuard {
                     .onSuccess(missing -> gone[0] += missing ? 1 : 0))
         .compose(_ -> {
           if (gone[0] >= SAMPLES / 4) {
+            if (holdsWrites) {
+              pass.tally().recordHeldWrites();
+            }
             var message = "The source is still losing versions. Deletions wait for the next pass.";
             bucket.report(ImportIssueCode.CHANGED, null, null, message);
             return Future.succeededFuture();
@@ -303,17 +322,17 @@ final class DeletionGuard {
 
   private void release(String followedIdentity, @Nullable RecentDeletions recent) {
     policy = new DeletionPolicy(followedIdentity, null, recent);
-    pass.tally().setHeld(name, false);
+    pass.tally().clearHold(name);
   }
 
   private void hold(BucketContext bucket, Hold hold) {
     policy = policy.withHold(hold);
-    pass.tally().setHeld(name, true);
+    pass.tally().recordHold(name, hold.versions());
     if (holdsWrites) {
       pass.tally().recordHeldWrites();
     }
     var message =
-        "%s The deletion or replacement of %s of %s versions%s is held. Restore them at the source, or run `kintsugi import sync %s` with `--confirm-deletions %s` or `--keep-copies %s`."
+        "%s The deletion or replacement of %s of %s versions%s is held. Restore them at the source, or run `kintsugi import sync %s` with `--confirm-deletions %s:%s` or `--keep-copies %s`."
             .formatted(
                 hold.reason().describe(),
                 hold.versions(),
@@ -321,6 +340,7 @@ final class DeletionGuard {
                 heldSettings > 0 ? " and of the bucket's settings" : "",
                 pass.row().id(),
                 name,
+                hold.versions(),
                 name);
     bucket.report(ImportIssueCode.CONFLICT, null, null, message);
   }

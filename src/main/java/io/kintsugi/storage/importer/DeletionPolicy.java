@@ -60,7 +60,7 @@ record DeletionPolicy(String identity, @Nullable Hold hold, @Nullable RecentDele
       String identity,
       @Nullable Boolean deletes) {}
 
-  /// Adds up the passes of one day. Objects that come and go within it do not count.
+  /// Adds up the passes of one day.
   ///
   /// @param peak the most copies that the bucket had before a deletion
   /// @param deleted the deleted versions that were written before `since`
@@ -103,7 +103,7 @@ record DeletionPolicy(String identity, @Nullable Hold hold, @Nullable RecentDele
     }
     return withHold(
         new Hold(
-            hold.reason(), hold.versions(), hold.range(), hold.identity(), decision.deletes()));
+            hold.reason(), decision.deletes() ? decision.versions() : hold.versions(), hold.range(), hold.identity(), decision.deletes()));
   }
 
   /// Without a recorded identity, a bucket that is younger than its copy is taken for another.
@@ -119,11 +119,12 @@ record DeletionPolicy(String identity, @Nullable Hold hold, @Nullable RecentDele
   }
 
   /// Returns whether the operator wants the versions deleted, or null if that is open. A decision
-  /// covers neither another bucket of the name, nor a further large deletion.
+  /// does not cover another bucket of the name. A confirmation allows for a tenth more versions,
+  /// because ordinary deletions go on.
   @Nullable Boolean decisionOn(String current, LossSurvey survey) {
     return hold == null
             || !hold.identity().equals(current)
-            || isLarge(survey.lost() - hold.versions(), survey.copies() - hold.versions())
+            || (Boolean.TRUE.equals(hold.deletes()) && survey.lost() > hold.versions() + hold.versions() / 10)
         ? null
         : hold.deletes();
   }
@@ -154,8 +155,8 @@ record DeletionPolicy(String identity, @Nullable Hold hold, @Nullable RecentDele
             recent.since(), Math.max(recent.peak(), survey.copies()), recent.deleted());
   }
 
-  /// A fifth of the versions is large. Of a few, it takes three and more than half.
+  /// A fifth of the versions is large. Of a few, it takes half and at least three, or both of two.
   private static boolean isLarge(long lost, long total) {
-    return lost > FEW_VERSIONS ? lost * 5 >= total : lost >= 3 && lost * 2 > total;
+    return lost > FEW_VERSIONS ? lost * 5 >= total : (lost >= 3 && lost * 2 >= total) || (lost == 2 && total == 2);
   }
 }

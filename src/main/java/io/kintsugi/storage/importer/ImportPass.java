@@ -255,19 +255,20 @@ final class ImportPass {
   private Future<?> reportVanished(BucketClaim claim) {
     var name = claim.bucket();
     var policy = DeletionPolicy.of(claim.settings()).afterVanishing();
-    pass.tally().setHeld(name, false);
+    pass.tally().clearHold(name);
     if (policy.hold() != null && policy.hold().deletes() != null) {
       return Future.succeededFuture();
     }
     var message =
-        "%s It was kept here. Restore it, delete it here, or run `kintsugi import sync %s --keep-copies %s`."
+        "%s It was kept here, without imported lifecycle rules. Restore it, delete it here, or run `kintsugi import sync %s --keep-copies %s`."
             .formatted(DeletionPolicy.HoldReason.VANISHED.describe(), pass.row().id(), name);
     var code = pass.kind().compares() ? ImportIssueCode.DIFFERENT : ImportIssueCode.CONFLICT;
     return pass.request(CatalogContract.GET_BUCKET, new GetBucket(name))
-        .compose(_ -> {
-          pass.tally().setHeld(name, true);
+        .compose(_ -> BucketPreparation.removeImportedLifecycle(pass, claim))
+        .compose(withoutRules -> {
+          pass.tally().recordHold(name, 0);
           pass.tally().report(code, name, null, null, message);
-          var next = new SaveBucketClaim(policy.storeIn(claim), pass.env().epoch());
+          var next = new SaveBucketClaim(policy.storeIn(withoutRules), pass.env().epoch());
           return next.claim().equals(claim)
               ? Future.succeededFuture()
               : pass.request(CatalogImportContract.SAVE_BUCKET_CLAIM, next).mapEmpty();

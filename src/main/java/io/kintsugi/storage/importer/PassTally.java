@@ -1,5 +1,7 @@
 package io.kintsugi.storage.importer;
 
+import java.util.TreeMap;
+import java.util.Map;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
@@ -48,7 +50,7 @@ final class PassTally {
   /// The issues of the previous pass, which are not logged again.
   private final Set<ImportIssue> logged;
 
-  private final Set<String> heldBuckets = new TreeSet<>();
+  private final Map<String, Long> heldBuckets = new TreeMap<>();
   private boolean incomplete;
   private LossSurvey survey;
   private LossSurvey checkpointSurvey;
@@ -95,7 +97,7 @@ final class PassTally {
                 null);
     checkpoint = start;
     incomplete = Boolean.TRUE.equals(start.incomplete());
-    heldBuckets.addAll(requireNonNullElse(start.heldBuckets(), List.of()));
+    heldBuckets.putAll(requireNonNullElse(start.heldBuckets(), Map.of()));
     survey = requireNonNullElse(start.survey(), LossSurvey.EMPTY);
     checkpointSurvey = survey;
     logged = saved == null ? Set.of() : Set.copyOf(saved.issues());
@@ -126,10 +128,12 @@ final class PassTally {
     survey = survey.plus(ofKey);
   }
 
-  void setHeld(String bucket, boolean held) {
-    if (!held) {
-      heldBuckets.remove(bucket);
-    } else if (heldBuckets.add(bucket)) {
+  void clearHold(String bucket) {
+    heldBuckets.remove(bucket);
+  }
+
+  void recordHold(String bucket, long versions) {
+    if (heldBuckets.put(bucket, versions) == null) {
       LOG.warn("Import holds deletions import={} bucket={}", importId, bucket);
     }
   }
@@ -358,7 +362,7 @@ final class PassTally {
         caughtUp,
         space,
         incomplete,
-        List.copyOf(heldBuckets),
+        new TreeMap<>(heldBuckets),
         afterKey == null ? null : checkpointSurvey);
   }
 }

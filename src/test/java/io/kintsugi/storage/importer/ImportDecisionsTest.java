@@ -84,7 +84,9 @@ class ImportDecisionsTest {
     var now = Instant.EPOCH;
     assertThat(policy.reasonToHold(losing(199, 1_000), now)).isNull();
     assertThat(policy.reasonToHold(losing(200, 1_000), now)).isEqualTo(HoldReason.LARGE);
-    assertThat(policy.reasonToHold(losing(2, 2), now)).isNull();
+    assertThat(policy.reasonToHold(losing(1, 1), now)).isNull();
+    assertThat(policy.reasonToHold(losing(2, 2), now)).isEqualTo(HoldReason.LARGE);
+    assertThat(policy.reasonToHold(losing(10, 20), now)).isEqualTo(HoldReason.LARGE);
     assertThat(policy.reasonToHold(losing(3, 5), now)).isEqualTo(HoldReason.LARGE);
     assertThat(policy.reasonToHold(new LossSurvey(1_000, 11, 0, 0, 3, 2, null), now))
         .isEqualTo(HoldReason.ROLLED_BACK);

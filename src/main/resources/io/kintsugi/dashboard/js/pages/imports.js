@@ -152,16 +152,16 @@ function Space({ space: { layout, free_bytes: free, buckets } }) {
     <//>`;
 }
 
-function HeldDeletions({ id, bucket }) {
-  const decide = (field) => () => request('POST', url`/api/v1/imports/${id}/actions`, { action: 'sync', [field]: bucket });
+function HeldDeletions({ id, bucket, versions }) {
+  const decide = (field, value = bucket) => () => request('POST', url`/api/v1/imports/${id}/actions`, { action: 'sync', [field]: value });
   return html`
     <div class="alert alert-danger" role="status">
       <p>The source has lost data of <span class="name">${bucket}</span>, and this may be its last copy. The errors below have the details.</p>
       <${ConfirmButton} style="btn-default" label="Keep the copies" title="Keep the copies in ${bucket}?" action=${decide('keep_copies')}>
-        They stay until you delete them here. Later changes at the source are followed again.
+        They stay until you delete them here, or the source writes their keys again. Later changes at the source are followed again.
       <//>${' '}
-      <${ConfirmButton} style="btn-default" label="Confirm the deletions" title="Delete the copies in ${bucket}?" confirmName=${bucket} action=${decide('confirm_deletions')}>
-        What the source no longer has is deleted here too. This cannot be undone.
+      <${ConfirmButton} style="btn-default" label="Confirm the deletions" title="Delete the copies in ${bucket}?" confirmName=${bucket} action=${decide('confirm_deletions', `${bucket}:${versions}`)}>
+        The ${versions} versions that the source no longer has are deleted here too. This cannot be undone.
       <//>
     </div>`;
 }
@@ -171,7 +171,7 @@ function ImportReport({ job }) {
   const next = job.steps.slice(1).map((step) => ACTIVITIES[step].toLowerCase());
   return html`
     ${conclusion && html`<div class="alert alert-${tone}" id="conclusion" role="status">${conclusion}</div>`}
-    ${!hasEnded(job) && job.pass?.held_buckets?.map((bucket) => html`<${HeldDeletions} key=${bucket} id=${job.id} bucket=${bucket} />`)}
+    ${!hasEnded(job) && Object.entries(job.pass?.held_buckets ?? {}).map(([bucket, versions]) => html`<${HeldDeletions} key=${bucket} id=${job.id} bucket=${bucket} versions=${versions} />`)}
     <${Card} id="import">
       <${Facts} items=${[
         ['State', html`<${State} job=${job} /><${Detail}>${next.length > 0 && `Then ${next.join(', ')}`}<//>`],

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
+import java.util.Map;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.units.DurationFormat;
@@ -77,12 +78,17 @@ public final class ImportResource {
     var confirmed = body.text("confirm_deletions");
     var kept = body.text("keep_copies");
     if (confirmed == null) {
-      return kept == null ? null : new HoldDecision(kept, false);
+      return kept == null ? null : new HoldDecision(kept, false, 0);
     }
     if (kept != null) {
       throw KintsugiException.invalid("Either confirm the deletions or keep the copies, not both.");
     }
-    return new HoldDecision(confirmed, true);
+    var parts = confirmed.split(":", -1);
+    if (parts.length != 2) {
+      throw KintsugiException.invalid(
+          "Add the number of held versions from the import's status, as in " + confirmed + ":140.");
+    }
+    return new HoldDecision(parts[0], true, Long.parseLong(parts[1]));
   }
 
   private Future<RestResponse> list() {
@@ -229,7 +235,7 @@ public final class ImportResource {
             .put("copied_bytes", counts.copiedBytes())
             .put("updated", counts.updated())
             .put("deleted", counts.deleted())
-            .put("held_buckets", requireNonNullElse(pass.heldBuckets(), List.of()))
+            .put("held_buckets", requireNonNullElse(pass.heldBuckets(), Map.of()))
             .put("errors", counts.errors())
             .put("notes", counts.notes());
     return withIssues

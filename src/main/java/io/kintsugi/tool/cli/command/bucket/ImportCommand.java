@@ -174,8 +174,8 @@ public final class ImportCommand extends Subcommand {
       @Parameters(paramLabel = "ID") String id,
       @Option(
               names = "--confirm-deletions",
-              paramLabel = "BUCKET",
-              description = "Carries out the deletions that are held in this bucket.")
+              paramLabel = "BUCKET:VERSIONS",
+              description = "Carries out the held deletions, if they are still about this many.")
           @Nullable String confirmed,
       @Option(
               names = "--keep-copies",
