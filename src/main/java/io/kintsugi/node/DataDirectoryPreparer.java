@@ -1,11 +1,11 @@
 package io.kintsugi.node;
 
-import io.kintsugi.core.format.FormatMismatch;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.common.filesystem.RealPaths;
 import io.kintsugi.common.host.HostEnvironment;
 import io.kintsugi.common.sql.DataDirectoryLock;
+import io.kintsugi.core.format.FormatMismatch;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -55,7 +55,8 @@ final class DataDirectoryPreparer {
           "tls/retired");
 
   /// Clients that run as other users read the certificate.
-  private static final List<String> PUBLIC_ENTRIES = List.of("tls", "tls/cert.pem", "format-" + FormatMismatch.CURRENT);
+  private static final List<String> PUBLIC_ENTRIES =
+      List.of("tls", "tls/cert.pem", "format-" + FormatMismatch.CURRENT);
 
   private DataDirectoryPreparer() {}
 

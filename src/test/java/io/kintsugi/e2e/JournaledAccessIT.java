@@ -124,7 +124,8 @@ class JournaledAccessIT {
     var text = new StringBuilder();
     try (var files = Files.walk(root)) {
       for (var file : files.filter(path -> path.toString().contains("/journal/")).toList()) {
-        text.append(Files.isRegularFile(file) && !file.endsWith("ballast") ? StoredText.read(file) : "");
+        text.append(
+            Files.isRegularFile(file) && !file.endsWith("ballast") ? StoredText.read(file) : "");
       }
     }
     return text.toString();

@@ -1,6 +1,5 @@
 package io.kintsugi.contract.importer;
 
-import java.util.Map;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -8,6 +7,7 @@ import io.kintsugi.contract.retention.RetentionRule;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// The bus API of imports from other S3 servers. The node that holds the [#LEASE] runs them.

@@ -181,7 +181,10 @@ final class BucketPreparation {
     // A source must not get at the objects of another bucket by listing its name later.
     boolean merges =
         pass.row().source().merge()
-            && (same || pass.row().pass() == 1 || bucket.usage().objects() == 0 || pass.row().source().buckets().contains(name));
+            && (same
+                || pass.row().pass() == 1
+                || bucket.usage().objects() == 0
+                || pass.row().source().buckets().contains(name));
     if (!(own && same) && !merges) {
       throw conflict(
           "A bucket of this name exists here. Delete it, or cancel the import and start one with merge.");
@@ -321,8 +324,8 @@ final class BucketPreparation {
     return rules.isEmpty() ? Future.succeededFuture() : replace(LIFECYCLE, "");
   }
 
-  /// Does what [#settleLifecycle] does for a bucket that the source no longer has. Returns the claim
-  /// to store.
+  /// Does what [#settleLifecycle] does for a bucket that the source no longer has. Returns the
+  /// claim to store.
   static Future<BucketClaim> removeImportedLifecycle(PassContext pass, BucketClaim claim) {
     var name = claim.bucket();
     return pass.request(RetentionContract.GET_RETENTION_POLICY, new GetRetentionPolicy(name))
@@ -333,7 +336,8 @@ final class BucketPreparation {
             return Future.succeededFuture(claim);
           }
           return pass.request(
-                  RetentionContract.CHANGE_RETENTION_POLICY, ChangeRetentionPolicy.ofBucket(name, List.of()))
+                  RetentionContract.CHANGE_RETENTION_POLICY,
+                  ChangeRetentionPolicy.ofBucket(name, List.of()))
               .map(new BucketClaim(name, claim.importId(), claim.bucketCreated(), settings, false));
         });
   }

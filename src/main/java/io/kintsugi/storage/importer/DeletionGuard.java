@@ -279,7 +279,9 @@ final class DeletionGuard {
             bucket.report(ImportIssueCode.CHANGED, null, null, message);
             return revisit(Phase.KEEP, walker).onSuccess(_ -> release(current, null));
           }
-          hold(bucket, new Hold(reason, survey.lost() + deferredOverwrites, survey.range(), current, null));
+          hold(
+              bucket,
+              new Hold(reason, survey.lost() + deferredOverwrites, survey.range(), current, null));
           return Future.succeededFuture();
         });
   }

@@ -103,7 +103,11 @@ record DeletionPolicy(String identity, @Nullable Hold hold, @Nullable RecentDele
     }
     return withHold(
         new Hold(
-            hold.reason(), decision.deletes() ? decision.versions() : hold.versions(), hold.range(), hold.identity(), decision.deletes()));
+            hold.reason(),
+            decision.deletes() ? decision.versions() : hold.versions(),
+            hold.range(),
+            hold.identity(),
+            decision.deletes()));
   }
 
   /// Without a recorded identity, a bucket that is younger than its copy is taken for another.
@@ -124,7 +128,8 @@ record DeletionPolicy(String identity, @Nullable Hold hold, @Nullable RecentDele
   @Nullable Boolean decisionOn(String current, LossSurvey survey) {
     return hold == null
             || !hold.identity().equals(current)
-            || (Boolean.TRUE.equals(hold.deletes()) && survey.lost() > hold.versions() + hold.versions() / 10)
+            || (Boolean.TRUE.equals(hold.deletes())
+                && survey.lost() > hold.versions() + hold.versions() / 10)
         ? null
         : hold.deletes();
   }
@@ -157,6 +162,8 @@ record DeletionPolicy(String identity, @Nullable Hold hold, @Nullable RecentDele
 
   /// A fifth of the versions is large. Of a few, it takes half and at least three, or both of two.
   private static boolean isLarge(long lost, long total) {
-    return lost > FEW_VERSIONS ? lost * 5 >= total : (lost >= 3 && lost * 2 >= total) || (lost == 2 && total == 2);
+    return lost > FEW_VERSIONS
+        ? lost * 5 >= total
+        : (lost >= 3 && lost * 2 >= total) || (lost == 2 && total == 2);
   }
 }

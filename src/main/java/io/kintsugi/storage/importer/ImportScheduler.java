@@ -131,7 +131,11 @@ final class ImportScheduler {
     var held = report.heldBuckets();
     if (held != null && !held.isEmpty()) {
       var others = held.size() > 1 ? " and others" : "";
-      return "Deletions are held in bucket " + Collections.min(held.keySet()) + others + "." + advice;
+      return "Deletions are held in bucket "
+          + Collections.min(held.keySet())
+          + others
+          + "."
+          + advice;
     }
     return row.pace().intervalMillis() > 0 && Boolean.TRUE.equals(report.incomplete())
         ? "The last pass has left something out." + advice

@@ -1,7 +1,5 @@
 package io.kintsugi.storage.importer;
 
-import java.util.TreeMap;
-import java.util.Map;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
@@ -21,8 +19,9 @@ import io.kintsugi.core.format.ErasureGeometry;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

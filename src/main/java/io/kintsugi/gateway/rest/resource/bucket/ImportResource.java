@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
-import java.util.Map;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.units.DurationFormat;
@@ -34,6 +33,7 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
