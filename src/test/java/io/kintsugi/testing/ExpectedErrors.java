@@ -11,6 +11,6 @@ import java.lang.annotation.Target;
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
 public @interface ExpectedErrors {
-  /// Regular expressions, searched for in the message and its stack trace.
+  /// Regular expressions, searched for in `During TEST: MESSAGE` and the stack trace.
   String[] value();
 }

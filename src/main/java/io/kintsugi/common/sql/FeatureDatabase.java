@@ -57,7 +57,7 @@ public final class FeatureDatabase {
                         poolSize,
                         Map.of("search_path", schema),
                         READ_TIMEOUT,
-                        SqlConnection::close)));
+                        Future::succeededFuture)));
   }
 
   /// Runs one statement. Fails with UNAVAILABLE if the database cannot be reached.

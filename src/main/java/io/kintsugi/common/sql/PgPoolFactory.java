@@ -1,5 +1,6 @@
 package io.kintsugi.common.sql;
 
+import java.util.function.Function;
 import static java.util.Objects.requireNonNull;
 
 import io.netty.channel.ChannelPipeline;
@@ -57,7 +58,7 @@ public final class PgPoolFactory {
   /// Opens a pool that connects on demand. The caller must close it.
   public static Pool open(Vertx vertx, PgConnectionConfig address, int maxSize) {
     return new PgPoolFactory(vertx, address)
-        .open("default", maxSize, Map.of(), DEFAULT_READ_TIMEOUT, SqlConnection::close);
+        .open("default", maxSize, Map.of(), DEFAULT_READ_TIMEOUT, Future::succeededFuture);
   }
 
   /// Opens a pool whose connections use the given session settings.
@@ -66,13 +67,13 @@ public final class PgPoolFactory {
   /// @param readTimeout closes a connection that receives nothing for this long. It ends the
   ///   statements that [FailoverMonitor] does not, because no other primary has appeared. It spares
   ///   those that wait for a standby
-  /// @param connectHandler called for each new connection; must close it to release it to the pool
+  /// @param check runs on each new connection before the pool gets it
   public Pool open(
       String name,
       int maxSize,
       Map<String, String> settings,
       Duration readTimeout,
-      Handler<SqlConnection> connectHandler) {
+      Function<SqlConnection, Future<?>> check) {
     var options =
         new PoolOptions()
             .setName(name)
@@ -94,7 +95,15 @@ public final class PgPoolFactory {
     return builder
         .withConnectHandler(connection -> {
           setReadTimeout(connection, readTimeout);
-          watchForFailover(connection).onComplete(_ -> connectHandler.handle(connection));
+          var channel = pipelineOf(connection).channel();
+          watchForFailover(connection)
+              .transform(_ -> check.apply(connection).mapEmpty())
+              .onComplete(_ -> {
+                // The pool drops a lost connection by itself, and would throw if it got it too.
+                if (channel.isActive()) {
+                  connection.close();
+                }
+              });
         })
         .using(vertx)
         .build();

@@ -158,7 +158,7 @@ final class PolicyBackup {
         target = global;
         if (!target.rules().equals(saved.rules())) {
           warnings.add(
-              "Global expiry rules return disabled, because they would also delete from bucket %s. Enable them with 'kintsugi expiry add'."
+              "Global expiry rules return disabled, because they would also delete from bucket %s. Enable them with 'kintsugi expiry add ID --prefix PREFIX --set FIELD=VALUE'."
                   .formatted(unknown));
         }
       } else {

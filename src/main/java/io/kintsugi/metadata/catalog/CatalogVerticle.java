@@ -198,10 +198,10 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
 
   /// Checks for a rollback or failover, since each new connection may reach a different server. A
   /// connection to a standby is terminated so that the next one can reach the primary.
-  private void checkNewConnection(SqlConnection connection) {
+  private Future<?> checkNewConnection(SqlConnection connection) {
     var watermark = rollbackDetector.watermark();
     var version = requireNonNullElse(rollbackDetector.newestVersion(), new CommittedVersion(0, ""));
-    Database.run(connection, CHECK_CONNECTION, version.seq(), version.versionId())
+    return Database.run(connection, CHECK_CONNECTION, version.seq(), version.versionId())
         .compose(rows -> {
           var row = rows.iterator().next();
           if (row.getBoolean(1)) {
@@ -213,8 +213,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
             rollbackDetector.onChangeReplaced(version.seq(), watermark);
           }
           return Future.succeededFuture();
-        })
-        .onComplete(_ -> connection.close());
+        });
   }
 
   private Future<Void> registerHandlers(PgConnectionConfig connectionConfig) {

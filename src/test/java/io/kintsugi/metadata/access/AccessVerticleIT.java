@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.access;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static io.kintsugi.contract.access.CredentialKind.S3_KEY;
 import static io.kintsugi.contract.access.CredentialKind.TOKEN;
 import static io.kintsugi.contract.access.Permission.ADMIN;
@@ -106,6 +107,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Tests the access verticle alone, through its contract and with a real database (E7).
+@ExpectedErrors({"credential_id_check", "no_key"})
 class AccessVerticleIT {
   private static final String CONFIGURED_TOKEN = "configured-admin-token";
   private static final Instant FAR_EXPIRY = Instant.parse("2999-06-01T00:00:00Z");

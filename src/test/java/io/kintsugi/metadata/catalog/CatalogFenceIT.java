@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.GET_JOURNAL_STATE;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
@@ -20,6 +21,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /// Checks which methods a fenced catalog still serves.
+@ExpectedErrors("During fencedCatalogServesOnlyTheListedMethods")
 class CatalogFenceIT {
   private static final SetFence FENCE = new SetFence(FenceCode.BEHIND, "it was restored", null);
 

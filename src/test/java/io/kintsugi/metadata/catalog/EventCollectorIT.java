@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.access.Principal;
@@ -32,6 +33,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /// Tests which changes reach the backlog of a target, with no dispatcher running.
+@ExpectedErrors("During failedCollectionIsRepeated")
 class EventCollectorIT {
   private final CatalogFixture catalog = new CatalogFixture();
   private final String session = catalog.openSession();

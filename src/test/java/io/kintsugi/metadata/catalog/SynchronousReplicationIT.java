@@ -135,7 +135,7 @@ class SynchronousReplicationIT {
     var readTimeout = Duration.ofMillis(700);
     var pool =
         new PgPoolFactory(catalog.vertx, catalog.address)
-            .open("test", 2, Map.of("application_name", "test"), readTimeout, SqlConnection::close);
+            .open("test", 2, Map.of("application_name", "test"), readTimeout, Future::succeededFuture);
     var sessions = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'test'";
 
     // The first waits for the standby, the second for its lock, and the others for a connection.

@@ -1,5 +1,6 @@
 package io.kintsugi.monitoring.alert;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static io.kintsugi.monitoring.alert.AlertFixtures.channelChange;
 import static io.kintsugi.monitoring.alert.AlertFixtures.manualAlert;
 import static io.kintsugi.monitoring.alert.AlertFixtures.ruleChange;
@@ -72,6 +73,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Deploys the alert verticle alone, with PostgreSQL, fake metrics and real receivers (D1, D2, D7).
 @Timeout(180)
+@ExpectedErrors("no status")
 class AlertVerticleIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final String TRUST_STORE = "javax.net.ssl.trustStore";

@@ -82,6 +82,9 @@ public final class MultipartUploadRepository {
           + " LEFT JOIN object o USING (bucket_id, key, version_id)"
           + " WHERE u.upload_id = $1 AND starts_with(b.name, $2) AND u.key = $3";
 
+  private static final String EXTRA_ENTRIES =
+      MetadataEntries.ofUploadRow("u") + " AS extra_entries";
+
   /// Measures the metadata once per upload, not once per part.
   private static final String DELETE_PARTS =
       """
@@ -90,10 +93,7 @@ public final class MultipartUploadRepository {
       DELETE FROM part p USING owner
        WHERE p.upload_id = owner.upload_id AND ($2::int IS NULL OR number = $2)
       RETURNING part_id, size_bytes, bucket_id, extra_entries
-      """;
-
-  private static final String EXTRA_ENTRIES =
-      MetadataEntries.ofUploadRow("u") + " AS extra_entries";
+      """.formatted(EXTRA_ENTRIES);
 
   private static final int MAX_PAGE_SIZE = 1000;
   private static final String LAST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
@@ -459,7 +459,7 @@ public final class MultipartUploadRepository {
   private static Future<List<UUID>> deleteParts(
       SqlConnection tx, ChangeSequencer sequencer, List<UUID> uploads, @Nullable Integer number) {
     return Database.run(
-            tx, DELETE_PARTS.formatted(EXTRA_ENTRIES), uploads.toArray(UUID[]::new), number)
+            tx, DELETE_PARTS, uploads.toArray(UUID[]::new), number)
         .map(rows -> {
           rows.forEach(row ->
               sequencer.subtractUsage(

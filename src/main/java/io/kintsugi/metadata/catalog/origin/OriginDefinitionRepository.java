@@ -230,7 +230,7 @@ public final class OriginDefinitionRepository {
                 .withDetails(
                     Map.of(
                         "hint",
-                        "Remove it from their sources with 'kintsugi trees add' first, or use --force (REST: force=true)."));
+                        "Remove it from their sources with 'kintsugi trees add BUCKET ORIGIN...' first, or use --force (REST: force=true)."));
           }
           return names;
         });

@@ -411,7 +411,7 @@ public final class RegistryRequestHandler {
                 conflict(
                         "Cannot remove origin %s: the journal is not yet on the remaining origins (%s)"
                             .formatted(id, KintsugiException.from(cause).text()),
-                        "Make the remaining origins writable, or add one with 'kintsugi origins add', and try again.")
+                        "Make the remaining origins writable, or add one with 'kintsugi origins add ID KIND FIELD=VALUE', and try again.")
                     .withCause(cause)));
   }
 
@@ -490,7 +490,7 @@ public final class RegistryRequestHandler {
     if (entry.definition().holdsFiles()) {
       throw conflict(
           "Origin " + entry.definition().id() + " is a file origin and has no shards to move",
-          "Change the sources of its trees with 'kintsugi trees add'.");
+          "Change the sources of its trees with 'kintsugi trees add BUCKET ORIGIN...'.");
     }
   }
 

@@ -381,7 +381,7 @@ class EventGatewayTest {
   }
 
   @Test
-  void clientThatDelaysItsHandshakeCannotExceedTheLimit() throws IOException {
+  void clientThatDelaysItsHandshakeCannotExceedTheLimit() throws Exception {
     int otherPort = deploy(JsonObject.of("maxClients", 1), 1);
     try (var slow = new Socket(InetAddress.getLoopbackAddress(), otherPort)) {
       slow.setSoTimeout(5_000);
@@ -392,10 +392,11 @@ class EventGatewayTest {
       slow.getOutputStream().write(head.getBytes(US_ASCII));
       var response = new BufferedReader(new InputStreamReader(slow.getInputStream(), US_ASCII));
       assertThat(response.readLine()).contains("100");
-      connect(options(WEBSOCKET, TOKEN).setPort(otherPort));
+      connect(options(BRIDGE, TOKEN).setPort(otherPort)).subscribe();
       slow.getOutputStream().write('x');
-      assertThat(response.lines().anyMatch(line -> line.startsWith("c[")))
-          .as("a close frame")
+      // The 100 precedes the admission, so the other client may even be admitted first.
+      assertThat(response.lines().anyMatch(line -> line.matches("c\\[.*|HTTP/1.1 503.*")))
+          .as("a close frame or a refusal")
           .isTrue();
     }
   }

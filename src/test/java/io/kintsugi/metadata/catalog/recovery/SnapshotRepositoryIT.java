@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.recovery;
 
+import io.vertx.core.Future;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.BEGIN_REBUILD;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.CREATE_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_SNAPSHOT;
@@ -112,7 +113,7 @@ class SnapshotRepositoryIT {
       var settings = Map.of("idle_in_transaction_session_timeout", "1s");
       var pool =
           new PgPoolFactory(catalog.vertx, catalog.address)
-              .open("test", 1, settings, Duration.ofMinutes(1), SqlConnection::close);
+              .open("test", 1, settings, Duration.ofMinutes(1), Future::succeededFuture);
       var time = new SimulatedTime(null);
       var cursor =
           new SnapshotCursor(new Database(pool, time, new CatalogRollbackDetector()), time);
