@@ -39,10 +39,10 @@ public final class UnexpectedErrorCheck
   private static final String AFTER_SHUTDOWN =
       "RejectedExecutionException: (event executor terminated|.*\\[(Shutting down|Terminated))";
 
-  /// When a connection of the clustered event bus closes, Vert.x 5.2 fails its unsent messages
-  /// twice.
-  private static final String WRITE_FAILED_TWICE =
-      "Promise already completed(\\s+at io\\.vertx\\S+)+DelegatingChannelPromise";
+  /// Vert.x 5.2 logs this after each failed write to another node, because `SendContext.tryFail`
+  /// always returns false. The sender has received the failure by then.
+  private static final String FAILED_BUS_WRITE =
+      "Promise already completed\\s+at \\S+Promise.fail\\S+\\s+at \\S+Promise.complete\\S+\\s+at \\S+FutureBase";
 
   private static final int MAX_ERRORS = 10_000;
   private static final int MAX_SHOWN = 5;
@@ -113,7 +113,7 @@ public final class UnexpectedErrorCheck
         Pattern.compile(
             AFTER_SHUTDOWN
                 + "|"
-                + WRITE_FAILED_TWICE
+                + FAILED_BUS_WRITE
                 + (declared == null ? "" : "|" + String.join("|", declared.value())));
     var unexpected = new ArrayList<String>();
     for (var error = ERRORS.poll(); error != null; error = ERRORS.poll()) {

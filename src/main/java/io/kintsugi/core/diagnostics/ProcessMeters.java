@@ -103,7 +103,7 @@ public final class ProcessMeters {
   public static void countUnhandledExceptions(Vertx vertx) {
     var counter =
         Counter.builder("kintsugi.unhandled.exceptions")
-            .description("Exceptions that no code handled; each is a bug")
+            .description("Exceptions that no code handled")
             .register(registry(vertx));
     // LibraryLogFilter limits the rate of this logger.
     var log = LoggerFactory.getLogger(Vertx.class);
