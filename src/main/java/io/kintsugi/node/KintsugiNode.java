@@ -1,5 +1,6 @@
 package io.kintsugi.node;
 
+import io.vertx.core.file.FileSystemOptions;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.NodeMode;
 import io.kintsugi.common.config.StartupException;
@@ -449,7 +450,10 @@ public final class KintsugiNode {
 
   /// Uses one event loop per core; more would only add context switches.
   private static VertxOptions vertxOptions() {
+    // Vert.x deletes its file cache in a shutdown hook, which would fail the last requests.
+    var files = new FileSystemOptions().setClassPathResolvingEnabled(false).setFileCachingEnabled(false);
     return new VertxOptions()
+        .setFileSystemOptions(files)
         .setEventLoopPoolSize(Math.max(2, Runtime.getRuntime().availableProcessors()));
   }
 }
