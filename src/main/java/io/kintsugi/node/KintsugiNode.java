@@ -1,6 +1,5 @@
 package io.kintsugi.node;
 
-import io.vertx.core.file.FileSystemOptions;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.NodeMode;
 import io.kintsugi.common.config.StartupException;
@@ -31,6 +30,7 @@ import io.kintsugi.node.cluster.StoreGuard;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
+import io.vertx.core.file.FileSystemOptions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -451,7 +451,8 @@ public final class KintsugiNode {
   /// Uses one event loop per core; more would only add context switches.
   private static VertxOptions vertxOptions() {
     // Vert.x deletes its file cache in a shutdown hook, which would fail the last requests.
-    var files = new FileSystemOptions().setClassPathResolvingEnabled(false).setFileCachingEnabled(false);
+    var files =
+        new FileSystemOptions().setClassPathResolvingEnabled(false).setFileCachingEnabled(false);
     return new VertxOptions()
         .setFileSystemOptions(files)
         .setEventLoopPoolSize(Math.max(2, Runtime.getRuntime().availableProcessors()));

@@ -1,11 +1,9 @@
 package io.kintsugi.common.sql;
 
-import java.util.function.Function;
 import static java.util.Objects.requireNonNull;
 
 import io.netty.channel.ChannelPipeline;
 import io.vertx.core.Future;
-import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
 import io.vertx.pgclient.PgConnection;
 import io.vertx.sqlclient.ClientBuilder;
@@ -19,6 +17,7 @@ import java.net.ConnectException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /// Creates Vert.x PostgreSQL connection pools with a bounded wait queue and a read timeout. The
 /// pools of one factory share a [FailoverMonitor], so each verticle creates one factory.

@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.access;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static io.kintsugi.contract.access.CredentialKind.S3_KEY;
 import static io.kintsugi.contract.access.CredentialKind.TOKEN;
 import static io.kintsugi.contract.access.Permission.ADMIN;
@@ -81,6 +80,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.metadata.catalog.CatalogFenceStub;
+import io.kintsugi.testing.ExpectedErrors;
 import io.kintsugi.testing.TestBusClient;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Future;

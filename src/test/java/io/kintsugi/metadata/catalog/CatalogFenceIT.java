@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.GET_JOURNAL_STATE;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
@@ -15,6 +14,7 @@ import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.testing.ExpectedErrors;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;

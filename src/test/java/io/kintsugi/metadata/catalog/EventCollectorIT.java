@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.access.Principal;
@@ -24,6 +23,7 @@ import io.kintsugi.contract.notification.EventFilter;
 import io.kintsugi.contract.notification.NotificationRule;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.testing.ExpectedErrors;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

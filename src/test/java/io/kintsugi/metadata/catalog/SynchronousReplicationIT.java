@@ -21,7 +21,6 @@ import io.kintsugi.contract.metadata.JournalContract.JournalSynced;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
-import io.vertx.sqlclient.SqlConnection;
 import java.time.Duration;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -135,7 +134,12 @@ class SynchronousReplicationIT {
     var readTimeout = Duration.ofMillis(700);
     var pool =
         new PgPoolFactory(catalog.vertx, catalog.address)
-            .open("test", 2, Map.of("application_name", "test"), readTimeout, Future::succeededFuture);
+            .open(
+                "test",
+                2,
+                Map.of("application_name", "test"),
+                readTimeout,
+                Future::succeededFuture);
     var sessions = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'test'";
 
     // The first waits for the standby, the second for its lock, and the others for a connection.

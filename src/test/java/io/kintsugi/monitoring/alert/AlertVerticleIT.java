@@ -1,6 +1,5 @@
 package io.kintsugi.monitoring.alert;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static io.kintsugi.monitoring.alert.AlertFixtures.channelChange;
 import static io.kintsugi.monitoring.alert.AlertFixtures.manualAlert;
 import static io.kintsugi.monitoring.alert.AlertFixtures.ruleChange;
@@ -43,6 +42,7 @@ import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.metadata.catalog.CatalogFenceStub;
 import io.kintsugi.storage.driver.FaultyTcpProxy;
 import io.kintsugi.storage.driver.FaultyTcpProxy.FaultMode;
+import io.kintsugi.testing.ExpectedErrors;
 import io.kintsugi.testing.FakeLeases;
 import io.kintsugi.testing.TestBusClient;
 import io.kintsugi.testing.TestVerticles;

@@ -93,7 +93,8 @@ public final class MultipartUploadRepository {
       DELETE FROM part p USING owner
        WHERE p.upload_id = owner.upload_id AND ($2::int IS NULL OR number = $2)
       RETURNING part_id, size_bytes, bucket_id, extra_entries
-      """.formatted(EXTRA_ENTRIES);
+      """
+          .formatted(EXTRA_ENTRIES);
 
   private static final int MAX_PAGE_SIZE = 1000;
   private static final String LAST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
@@ -458,8 +459,7 @@ public final class MultipartUploadRepository {
   /// their ids.
   private static Future<List<UUID>> deleteParts(
       SqlConnection tx, ChangeSequencer sequencer, List<UUID> uploads, @Nullable Integer number) {
-    return Database.run(
-            tx, DELETE_PARTS, uploads.toArray(UUID[]::new), number)
+    return Database.run(tx, DELETE_PARTS, uploads.toArray(UUID[]::new), number)
         .map(rows -> {
           rows.forEach(row ->
               sequencer.subtractUsage(

@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog.recovery;
 
-import io.vertx.core.Future;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.BEGIN_REBUILD;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.CREATE_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_SNAPSHOT;
@@ -25,8 +24,8 @@ import io.kintsugi.metadata.catalog.CatalogSnapshots;
 import io.kintsugi.metadata.catalog.CatalogSnapshots.Snapshot;
 import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
-import io.vertx.sqlclient.SqlConnection;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
