@@ -1,5 +1,6 @@
 package io.kintsugi.e2e;
 
+import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Tests what the operator learns about damage, tasks and devices.
 @ExtendWith(NodeLogs.class)
+@ExpectedErrors("ERROR: refused")
 class DiagnosticsIT {
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
 

@@ -142,7 +142,7 @@ const Subject = ({ credential }) => html`
   ${credential.disabled && html`<${Status} value="disabled" tone="warning" />`}
   ${credential.id && isCurrentToken(credential) && html`<${Status} tone="info">This session<//>`}
   <${Detail}>${credential.declared ? 'Declared in the configuration; change or remove it there' : credential.description}<//>
-  ${credential.created_by && html`<${Detail}>Created with ${credential.created_by}<//>`}`;
+  ${credential.created_by && html`<${Detail}>${`Created with ${credential.created_by}`}<//>`}`;
 
 function Access({ credential: { permissions = [], grants, policy, user } }) {
   const own = permissions.length + Object.keys(grants).length > 0;
