@@ -126,12 +126,11 @@ record DeletionPolicy(String identity, @Nullable Hold hold, @Nullable RecentDele
   /// does not cover another bucket of the name. A confirmation allows for a tenth more versions,
   /// because ordinary deletions go on.
   @Nullable Boolean decisionOn(String current, LossSurvey survey) {
-    return hold == null
-            || !hold.identity().equals(current)
-            || (Boolean.TRUE.equals(hold.deletes())
-                && survey.lost() > hold.versions() + hold.versions() / 10)
-        ? null
-        : hold.deletes();
+    if (hold == null || !hold.identity().equals(current)) {
+      return null;
+    }
+    boolean exceeded = survey.lost() > hold.versions() + hold.versions() / 10;
+    return (exceeded && Boolean.TRUE.equals(hold.deletes())) ? null : hold.deletes();
   }
 
   /// Returns null if the deletions are ordinary. A hold lasts while anything is missing, or the end
