@@ -1,12 +1,12 @@
 package io.kintsugi.e2e;
 
-import io.kintsugi.testing.ExpectedErrors;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.gateway.rest.OpenApiValidator;
+import io.kintsugi.testing.ExpectedErrors;
 import io.kintsugi.tool.cli.CliResult;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
