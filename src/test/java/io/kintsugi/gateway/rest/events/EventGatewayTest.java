@@ -386,7 +386,7 @@ class EventGatewayTest {
     try (var slow = new Socket(InetAddress.getLoopbackAddress(), otherPort)) {
       slow.setSoTimeout(5_000);
       var head =
-          "POST /eventbus/000/a/xhr_streaming HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer "
+          "POST /eventbus/000/slow/xhr_streaming HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer "
               + TOKEN
               + "\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n";
       slow.getOutputStream().write(head.getBytes(US_ASCII));
