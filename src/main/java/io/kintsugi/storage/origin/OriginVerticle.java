@@ -6,6 +6,8 @@ import static io.kintsugi.contract.origin.OriginContract.PLACE_SHARDS;
 import static io.kintsugi.contract.origin.OriginFileReadContract.FILE_ORIGIN_CHANGED;
 import static io.kintsugi.contract.origin.OriginFileReadContract.LIST_FILE_ORIGINS;
 
+import java.util.concurrent.ConcurrentHashMap;
+import io.kintsugi.storage.origin.io.DeviceScheduler;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.placement.OriginRouter;
 import io.kintsugi.common.verticle.FeatureVerticle;
@@ -71,6 +73,7 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
   private final DriverFactory driverFactory;
   private final Map<String, OriginState> states = new TreeMap<>();
   private final CachedStripeReader cachedStripes = new CachedStripeReader();
+  private final Map<String, DeviceScheduler> schedulers = new ConcurrentHashMap<>();
   private @Nullable OriginRegistry originRegistry;
   private @Nullable OriginDirectory originDirectory;
   private boolean allUnhealthy;
@@ -122,6 +125,7 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
                           keys,
                           driver,
                           cachedStripes,
+                          device -> schedulers.computeIfAbsent(device, _ -> new DeviceScheduler(env::nanos)),
                           contextListener,
                           () ->
                               Objects.requireNonNull(originDirectory)

@@ -12,6 +12,7 @@ import static io.kintsugi.contract.origin.OriginContract.VERIFY_SHARD;
 import static io.kintsugi.contract.origin.OriginContract.WRITE_RECORDS;
 import static io.kintsugi.contract.origin.OriginContract.WRITE_SHARD;
 
+import io.kintsugi.storage.origin.io.DeviceScheduler;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.metadata.KeyRingContract;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -68,6 +69,7 @@ import org.jspecify.annotations.Nullable;
 final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   private final KeyRing keys;
   private final CachedStripeReader cachedStripes;
+  private final Function<String, DeviceScheduler> schedulers;
   private final Consumer<OriginState> listener;
   private final Supplier<Future<Void>> confirmOwnership;
   private Runnable stopCachedReads = () -> {};
@@ -79,11 +81,13 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
       KeyRing keys,
       StorageDriver driver,
       CachedStripeReader cachedStripes,
+      Function<String, DeviceScheduler> schedulers,
       Consumer<OriginState> listener,
       Supplier<Future<Void>> confirmOwnership) {
     super(liveConfig, driver);
     this.keys = keys;
     this.cachedStripes = cachedStripes;
+    this.schedulers = schedulers;
     this.listener = listener;
     this.confirmOwnership = confirmOwnership;
   }
@@ -91,7 +95,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   @Override
   ShardOrigin createOrigin(OriginConfig config, StorageDriver driver) {
     return new ShardOrigin(
-        context, createEnvironment(), config, liveConfig(), driver, keys, this::onStateChanged);
+        context, createEnvironment(), config, liveConfig(), driver, keys, schedulers, this::onStateChanged);
   }
 
   @Override

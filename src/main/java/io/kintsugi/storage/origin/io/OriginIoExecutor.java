@@ -1,5 +1,6 @@
 package io.kintsugi.storage.origin.io;
 
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.common.network.ConnectionProgress;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -64,6 +65,7 @@ public final class OriginIoExecutor {
   private AtomicLong lastTransferNanos;
 
   private LongConsumer durationListener = _ -> {};
+  private volatile DeviceScheduler device;
   private IoAdmissionPolicy admission;
   private int stuckThreads;
   private long stuckSinceNanos;
@@ -85,6 +87,7 @@ public final class OriginIoExecutor {
     this.originId = originId;
     this.defaultTimeout = defaultTimeout;
     this.threads = threads;
+    device = new DeviceScheduler(env::nanos);
     admission = IoAdmissionPolicy.of(threads);
     lastTransferNanos = new AtomicLong(env.nanos() - Duration.ofDays(1).toNanos());
     var threadNumber = new AtomicInteger();
@@ -107,6 +110,15 @@ public final class OriginIoExecutor {
   /// Sets the callback for the duration in nanoseconds of each task that succeeds in time.
   public void setDurationListener(LongConsumer listener) {
     durationListener = listener;
+  }
+
+  /// Returns the scheduler of the origin's device. May be called on any thread.
+  public DeviceScheduler device() {
+    return device;
+  }
+
+  public void setDevice(DeviceScheduler scheduler) {
+    device = scheduler;
   }
 
   /// Makes the transfers of either executor count for both. Call before the first task.
@@ -162,7 +174,28 @@ public final class OriginIoExecutor {
     return run(defaultTimeout, task, onLateResult);
   }
 
+  /// Runs a task, whose time counts as that of clients. Background work uses an [IoStream].
   public <T> Future<T> run(Duration timeout, IoTask<T> task, Consumer<T> onLateResult) {
+    return submit(
+        timeout,
+        () -> {
+          var scheduler = device;
+          var operation = scheduler.begin(IoClass.CLIENT);
+          try {
+            return task.call();
+          } finally {
+            scheduler.end(operation, 0);
+          }
+        },
+        onLateResult);
+  }
+
+  /// Runs a task that reports to the device's scheduler itself.
+  <T> Future<T> runAccounted(IoTask<T> task, Consumer<T> onLateResult) {
+    return submit(defaultTimeout, task, onLateResult);
+  }
+
+  private <T> Future<T> submit(Duration timeout, IoTask<T> task, Consumer<T> onLateResult) {
     if (closed) {
       return Future.failedFuture(unavailable("is shutting down"));
     }
@@ -242,6 +275,10 @@ public final class OriginIoExecutor {
 
   public long timeoutNanos() {
     return defaultTimeout.toNanos();
+  }
+
+  boolean isClosed() {
+    return closed;
   }
 
   /// Rejects new tasks except cleanup. Threads exit once they are idle.

@@ -94,8 +94,13 @@ public final class BackgroundThrottle {
     return lastScanRequest;
   }
 
+  /// Returns whether the operator has set a rate for the times when clients are busy.
+  boolean hasFixedRate() {
+    return limitMbps != HealPolicy.DEFAULT_THROTTLE_MBPS;
+  }
+
   private long bytesPerSecond() {
-    return clientLoad.isBusy() ? limitMbps * BYTES_PER_MEGABYTE : 0;
+    return hasFixedRate() && clientLoad.isBusy() ? limitMbps * BYTES_PER_MEGABYTE : 0;
   }
 
   private void loadPoliciesOnce() {

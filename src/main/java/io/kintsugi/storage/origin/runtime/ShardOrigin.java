@@ -1,5 +1,10 @@
 package io.kintsugi.storage.origin.runtime;
 
+import java.util.function.Function;
+import io.kintsugi.storage.origin.io.DeviceScheduler;
+import io.kintsugi.storage.origin.io.BackgroundIoQueue;
+import io.kintsugi.storage.origin.io.IoStream;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -59,6 +64,8 @@ public final class ShardOrigin extends AbstractOrigin {
   private final OriginKeyState keyState;
   private final OriginInitializer initializer;
   private final BackgroundThrottle throttle;
+  private final BackgroundIoQueue backgroundQueue;
+  private final Function<String, DeviceScheduler> schedulers;
   private final @Nullable ListingCache listings;
   private final DeviceMonitor deviceMonitor;
   private final RetentionMonitor retention;
@@ -94,6 +101,7 @@ public final class ShardOrigin extends AbstractOrigin {
 
   private volatile @Nullable String cachedReadIncarnation;
 
+  /// @param schedulers finds the scheduler of a device by its name
   public ShardOrigin(
       Context context,
       RuntimeEnvironment env,
@@ -101,9 +109,12 @@ public final class ShardOrigin extends AbstractOrigin {
       OriginConfig.LiveConfig liveConfig,
       StorageDriver driver,
       KeyRing keys,
+      Function<String, DeviceScheduler> schedulers,
       Consumer<OriginState> listener) {
     super(context, env, config, liveConfig, driver, listener);
     this.keys = keys;
+    this.schedulers = schedulers;
+    backgroundQueue = new BackgroundIoQueue(env, ioExecutor);
     keyState = new OriginKeyState(keys, driver, liveConfig.encryptsAtRest());
     initializer =
         new OriginInitializer(env, config, liveConfig, keys, keyState, driver, probeExecutor);
@@ -195,6 +206,7 @@ public final class ShardOrigin extends AbstractOrigin {
   public void close() {
     cancelRelease();
     super.close();
+    backgroundQueue.close();
   }
 
   public KeyRing keys() {
@@ -371,6 +383,7 @@ public final class ShardOrigin extends AbstractOrigin {
     healthTracker.recordMarker(result.markerState(), result.markerProblem());
     var probe = result.probe();
     if (result.isOwned() && probe != null && probe.device() != null) {
+      ioExecutor.setDevice(schedulers.apply(probe.device()));
       deviceMonitor.onProbe(probe.device(), result.incarnation());
     }
     var reason = result.reason();
@@ -548,21 +561,36 @@ public final class ShardOrigin extends AbstractOrigin {
 
   @Override
   public <T> Future<T> runChecked(IoTask<T> task, Consumer<T> onLateResult) {
+    return ioExecutor.run(checked(task), onLateResult);
+  }
+
+  /// Returns a task that first checks that the root is still the expected directory.
+  public <T> IoTask<T> checked(IoTask<T> task) {
     var identity = rootIdentity;
     var reason = ownership.reason();
-    return ioExecutor.run(
-        () -> {
-          var current = driver.identity();
-          if (identity == null) {
-            // The root of a new origin appears before the probe that ends its initialization.
-            throw unavailable("has not been probed successfully: " + reason);
-          }
-          if (!current.equals(identity)) {
-            throw DriverException.io("", "the root directory was replaced");
-          }
-          return task.call();
-        },
-        onLateResult);
+    return () -> {
+      var current = driver.identity();
+      if (identity == null) {
+        // The root of a new origin appears before the probe that ends its initialization.
+        throw unavailable("has not been probed successfully: " + reason);
+      }
+      if (!current.equals(identity)) {
+        throw DriverException.io("", "the root directory was replaced");
+      }
+      return task.call();
+    };
+  }
+
+  /// Starts a sequence of operations.
+  ///
+  /// @param ioClass null for that of clients
+  public IoStream newStream(@Nullable IoClass ioClass) {
+    // A rate that the operator has chosen for repairs takes the place of their share.
+    var effective =
+        ioClass == IoClass.REPAIR && throttle.hasFixedRate()
+            ? IoClass.URGENT
+            : Objects.requireNonNullElse(ioClass, IoClass.CLIENT);
+    return new IoStream(ioExecutor, backgroundQueue, effective, !liveConfig.remote());
   }
 
   public int syncEpoch() {
