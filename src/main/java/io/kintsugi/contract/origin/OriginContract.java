@@ -428,7 +428,13 @@ public final class OriginContract {
   /// it is not writable. A failed write leaves at most an orphan file.
   ///
   /// @param name `objects/<partition>/<write id>.<index>.<attempt id>`
-  public record WriteShard(String name, String incarnation, long sizeBytes, StreamOffer body) {}
+  /// @param ioClass null for that of clients
+  public record WriteShard(
+      String name, String incarnation, long sizeBytes, StreamOffer body, @Nullable IoClass ioClass) {
+    public WriteShard(String name, String incarnation, long sizeBytes, StreamOffer body) {
+      this(name, incarnation, sizeBytes, body, null);
+    }
+  }
 
   public record ShardWritten(long sizeBytes) {}
 
@@ -485,6 +491,7 @@ public final class OriginContract {
   /// @param uncached whether to bypass the page cache and use larger reads, for data that is read
   ///   once
   /// @param lastResort whether to bypass the circuit breaker because there is no other source
+  /// @param ioClass null for that of clients
   public record ReadShard(
       String name,
       String incarnation,
@@ -493,7 +500,20 @@ public final class OriginContract {
       StreamTicket ticket,
       @Nullable PackLocation packLocation,
       boolean uncached,
-      boolean lastResort) {}
+      boolean lastResort,
+      @Nullable IoClass ioClass) {
+    public ReadShard(
+        String name,
+        String incarnation,
+        long offset,
+        long lengthBytes,
+        StreamTicket ticket,
+        @Nullable PackLocation packLocation,
+        boolean uncached,
+        boolean lastResort) {
+      this(name, incarnation, offset, lengthBytes, ticket, packLocation, uncached, lastResort, null);
+    }
+  }
 
   public record ShardOpened(long sizeBytes) {}
 
@@ -544,13 +564,25 @@ public final class OriginContract {
   /// @param packLocation null for a standalone file
   /// @param throttled whether reads are slowed down while clients are busy
   /// @param scanTaskId the scan task whose bandwidth limit applies, or null for none
+  /// @param ioClass null for that of scans if there is a scan task, and otherwise of clients
   public record VerifyShard(
       String name,
       String incarnation,
       VerifyDepth depth,
       @Nullable PackLocation packLocation,
       boolean throttled,
-      @Nullable Long scanTaskId) {
+      @Nullable Long scanTaskId,
+      @Nullable IoClass ioClass) {
+    public VerifyShard(
+        String name,
+        String incarnation,
+        VerifyDepth depth,
+        @Nullable PackLocation packLocation,
+        boolean throttled,
+        @Nullable Long scanTaskId) {
+      this(name, incarnation, depth, packLocation, throttled, scanTaskId, null);
+    }
+
     public VerifyShard(
         String name,
         String incarnation,

@@ -58,7 +58,9 @@ public final class OriginGcContract {
   /// @param names the original paths, `objects/...` or `packs/...`
   /// @param quarantined whether a removal applies to the quarantined file instead of the original
   ///   path
-  public record PathBatch(String incarnation, List<String> names, boolean quarantined) {
+  /// @param ioClass null for that of clients
+  public record PathBatch(
+      String incarnation, List<String> names, boolean quarantined, @Nullable IoClass ioClass) {
     public PathBatch {
       names = List.copyOf(names);
     }
@@ -81,7 +83,10 @@ public final class OriginGcContract {
       String name, boolean done, boolean found, long sizeBytes, @Nullable String failure) {}
 
   /// The records to copy from `pack`, ordered by offset and at most 4 MiB in total.
-  public record CopyRecords(String incarnation, String pack, List<RecordCopy> records) {
+  ///
+  /// @param ioClass null for that of clients
+  public record CopyRecords(
+      String incarnation, String pack, List<RecordCopy> records, @Nullable IoClass ioClass) {
     public CopyRecords {
       records = List.copyOf(records);
     }

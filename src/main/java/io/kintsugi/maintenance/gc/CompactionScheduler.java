@@ -25,7 +25,7 @@ final class CompactionScheduler {
   private static final int PRESSURE_LIVE_PERCENT = 80;
 
   private final RuntimeEnvironment env;
-  private final GcThrottle throttle;
+  private final int recordsPerSecond;
   private final IntSupplier livePercent;
   private final Duration period;
   private final WriteSessionManager sessions;
@@ -39,9 +39,9 @@ final class CompactionScheduler {
 
   /// @param livePercent packs with less live data than this are compacted; 0 disables compaction
   CompactionScheduler(
-      RuntimeEnvironment env, GcThrottle throttle, IntSupplier livePercent, Duration period) {
+      RuntimeEnvironment env, int recordsPerSecond, IntSupplier livePercent, Duration period) {
     this.env = env;
-    this.throttle = throttle;
+    this.recordsPerSecond = recordsPerSecond;
     this.livePercent = livePercent;
     this.period = period;
     sessions = new WriteSessionManager(env, "gc");
@@ -86,7 +86,7 @@ final class CompactionScheduler {
 
   private PackCompactor compactor(String originId) {
     return compactors.computeIfAbsent(
-        originId, id -> new PackCompactor(env, throttle, sessions, id));
+        originId, id -> new PackCompactor(env, recordsPerSecond, sessions, id));
   }
 
   /// Never fails, so that a compaction error does not fail the GC pass.

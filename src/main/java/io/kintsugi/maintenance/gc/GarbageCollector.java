@@ -2,6 +2,7 @@ package io.kintsugi.maintenance.gc;
 
 import static io.kintsugi.core.VirtualThreads.async;
 
+import io.kintsugi.common.throttle.ClientLoadMonitor;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.catalog.CatalogGcContract;
@@ -84,9 +85,10 @@ final class GarbageCollector {
   private static final long BALLAST_WAIT_MILLIS = 2_000;
 
   private final LeaseTerm env;
-  private final GcThrottle throttle;
+  private final int filesPerSecond;
   private final Duration period;
   private final SafeModeCoordinator safeMode;
+  private final ClientLoadMonitor clientLoad;
   private final PeriodicJob job;
   private final CompactionScheduler compaction;
   private final Map<String, String> states = new TreeMap<>();
@@ -111,11 +113,12 @@ final class GarbageCollector {
   private record FailureStreak(int count, String reason) {}
 
   GarbageCollector(
-      LeaseTerm env, GcThrottle throttle, Duration period, CompactionScheduler compaction) {
+      LeaseTerm env, int filesPerSecond, Duration period, CompactionScheduler compaction) {
     this.env = env;
-    this.throttle = throttle;
+    this.filesPerSecond = filesPerSecond;
     this.period = period;
     this.compaction = compaction;
+    clientLoad = new ClientLoadMonitor(env);
     safeMode = new SafeModeCoordinator(env);
     job = new PeriodicJob(env, TaskKind.GC, () -> runPass(null));
     pressureEndNanos = env.nanos();
@@ -135,6 +138,7 @@ final class GarbageCollector {
         .stalledAfter(STALL_LIMIT)
         .start();
     compaction.start();
+    clientLoad.start();
     return async(safeMode::syncOrigins)
         .onFailure(cause ->
             LOG.warn(
@@ -320,7 +324,8 @@ final class GarbageCollector {
                   origin.remote(),
                   env.epoch(),
                   this::shouldContinue,
-                  this::isUnderPressure);
+                  this::isUnderPressure,
+clientLoad::isBusy);
           tasks.add(
               async(() ->
                   collectOrigin(id, origin.billsRequests(), context, options.releaseOrphans())));
@@ -346,7 +351,7 @@ final class GarbageCollector {
       String id, boolean billsRequests, GcTaskContext context, boolean releaseOrphans) {
     states.put(id, "running");
     var task =
-        new OriginGcTask(throttle, id, context, pack -> compaction.onRecordReleased(id, pack));
+        new OriginGcTask(filesPerSecond, id, context, pack -> compaction.onRecordReleased(id, pack));
     try {
       task.run(billsRequests ? billedInventoryDue : inventoryDue, releaseOrphans);
       if (billsRequests) {

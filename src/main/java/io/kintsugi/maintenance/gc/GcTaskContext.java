@@ -1,5 +1,7 @@
 package io.kintsugi.maintenance.gc;
 
+import java.time.Duration;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
@@ -19,7 +21,13 @@ record GcTaskContext(
     boolean remote,
     long epoch,
     BooleanSupplier shouldContinue,
-    BooleanSupplier underPressure) {
+    BooleanSupplier underPressure,
+    BooleanSupplier clientsBusy) {
+  /// Leaves four fifths of the catalog's time to busy clients.
+  private static final int CATALOG_PAUSE_FACTOR = 4;
+
+  private static final long MAX_CATALOG_PAUSE_NANOS = Duration.ofSeconds(10).toNanos();
+
   <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> method, Q request) {
     return shouldContinue.getAsBoolean()
         ? env.bus().request(method, request)
@@ -30,10 +38,21 @@ record GcTaskContext(
     return request(method, request).await();
   }
 
-  /// Waits as long as the throttle requires after processing `items` since `startNanos`.
-  void pause(GcThrottle throttle, int items, long startNanos) {
-    if (!underPressure.getAsBoolean()) {
-      env.sleep(throttle.pauseAfter(items, env.nanos() - startNanos));
+  IoClass ioClass() {
+    return underPressure.getAsBoolean() ? IoClass.URGENT : IoClass.CLEANUP;
+  }
+
+  /// Waits after work that began at `startNanos`, unless the pool is full. The origins schedule the
+  /// time of their disks themselves.
+  ///
+  /// @param itemsPerSecond the configured limit
+  /// @param catalogNanos the part of the time that the catalog took
+  void pause(int items, int itemsPerSecond, long startNanos, long catalogNanos) {
+    long rateNanos = items * 1_000_000_000L / itemsPerSecond - (env.nanos() - startNanos);
+    long yieldNanos = clientsBusy.getAsBoolean() ? CATALOG_PAUSE_FACTOR * catalogNanos : 0;
+    long millis = Math.max(rateNanos, Math.min(yieldNanos, MAX_CATALOG_PAUSE_NANOS)) / 1_000_000;
+    if (millis > 0 && !underPressure.getAsBoolean()) {
+      env.sleep(Duration.ofMillis(millis));
     }
   }
 }

@@ -16,7 +16,7 @@ public final class GcVerticle extends FeatureVerticle<GcVerticle.Settings> {
   ///
   /// @param compactPercent the live share below which a pack is compacted; 0 for never
   /// @param initialDelayMillis the delay before the first pass; null for a period, at most a minute
-  /// @param filesPerSecond file deletions per origin
+  /// @param filesPerSecond the most file deletions per origin
   /// @param compactPeriodMillis the time between checks of all packs for compaction
   /// @param recordsPerSecond records copied per origin during compaction
   public record Settings(
@@ -43,7 +43,7 @@ public final class GcVerticle extends FeatureVerticle<GcVerticle.Settings> {
           compactPercent,
           /* periodMillis= */ 60_000,
           /* initialDelayMillis= */ null,
-          /* filesPerSecond= */ 100,
+          /* filesPerSecond= */ 10_000,
           /* compactPeriodMillis= */ 3_600_000,
           /* recordsPerSecond= */ 1_000);
     }
@@ -66,13 +66,13 @@ public final class GcVerticle extends FeatureVerticle<GcVerticle.Settings> {
               var compaction =
                   new CompactionScheduler(
                       term,
-                      new GcThrottle(settings().recordsPerSecond()),
+                      settings().recordsPerSecond(),
                       () -> settings().compactPercent(),
                       Duration.ofMillis(settings().compactPeriodMillis()));
               var collector =
                   new GarbageCollector(
                       term,
-                      new GcThrottle(settings().filesPerSecond()),
+                      settings().filesPerSecond(),
                       Duration.ofMillis(periodMillis),
                       compaction);
               term.onEnd(collector::stop);

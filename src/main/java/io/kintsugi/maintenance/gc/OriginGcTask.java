@@ -1,5 +1,6 @@
 package io.kintsugi.maintenance.gc;
 
+import java.util.Comparator;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
 import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmDeleted;
@@ -35,9 +36,11 @@ import java.util.function.Consumer;
 /// a crash the next pass repeats the unconfirmed page.
 final class OriginGcTask {
   private static final int FILES_PER_PAGE = 64;
+  private static final int GARBAGE_PER_PAGE = 1000;
+  private static final int GARBAGE_PER_BATCH = 250;
   private static final int INVENTORY_PAGE_SIZE = 1000;
 
-  private final GcThrottle throttle;
+  private final int filesPerSecond;
   private final String originId;
   private final GcTaskContext context;
   private final Consumer<String> onRecordReleased;
@@ -46,11 +49,11 @@ final class OriginGcTask {
 
   /// @param onRecordReleased receives the pack of each packed garbage shard
   OriginGcTask(
-      GcThrottle throttle,
+      int filesPerSecond,
       String originId,
       GcTaskContext context,
       Consumer<String> onRecordReleased) {
-    this.throttle = throttle;
+    this.filesPerSecond = filesPerSecond;
     this.originId = originId;
     this.context = context;
     this.onRecordReleased = onRecordReleased;
@@ -89,7 +92,7 @@ final class OriginGcTask {
               originId,
               context.incarnation(),
               failed,
-              FILES_PER_PAGE,
+              GARBAGE_PER_PAGE,
               context.underPressure().getAsBoolean());
       var garbage = context.call(CatalogGcContract.LIST_GARBAGE_SHARDS, request).shards();
       if (garbage.isEmpty()) {
@@ -97,23 +100,23 @@ final class OriginGcTask {
       }
       CrashPoint.GC_LISTED.hit();
       garbage.stream().map(GarbageShard::pack).filter(Objects::nonNull).forEach(onRecordReleased);
-      long startNanos = context.env().nanos();
-      failed += garbage.size() - deletePage(garbage);
-      context.pause(throttle, countFiles(garbage), startNanos);
+      // Files that were written together share directory and inode blocks.
+      var sorted = garbage.stream().sorted(Comparator.comparing(GarbageShard::writeId)).toList();
+      int batchSize = context.remote() ? FILES_PER_PAGE : GARBAGE_PER_BATCH;
+      for (var batch : SequentialFutures.partition(sorted, batchSize)) {
+        failed += batch.size() - deleteBatch(batch);
+      }
     }
   }
 
-  /// Only files count against the throttle. Packed shards need no origin I/O, and throttling
-  /// millions of them would take days.
-  private static int countFiles(List<GarbageShard> garbage) {
-    return (int) garbage.stream().filter(shard -> !shard.packed()).count();
-  }
-
-  /// Returns the number of shards deleted. A packed shard's space is freed later, with its pack.
-  private int deletePage(List<GarbageShard> garbage) {
+  /// Returns the number of shards deleted. A packed shard's space is freed later, with its pack, so
+  /// it does not count against the rate.
+  private int deleteBatch(List<GarbageShard> garbage) {
+    long startNanos = context.env().nanos();
     var files = garbage.stream().filter(shard -> !shard.packed()).toList();
     var names = files.stream().map(OriginGcTask::shardName).toList();
     var results = applyToFiles(OriginGcContract.REMOVE_PATHS, names, false);
+    long deletedNanos = context.env().nanos();
     var deleted = new ArrayList<>(garbage.stream().filter(GarbageShard::packed).toList());
     long bytes = 0;
     for (int i = 0; i < files.size(); i++) {
@@ -131,6 +134,7 @@ final class OriginGcTask {
           CatalogGcContract.CONFIRM_DELETED,
           new ConfirmDeleted(originId, context.incarnation(), deleted, bytes));
     }
+    context.pause(files.size(), filesPerSecond, startNanos, context.env().nanos() - deletedNanos);
     return deleted.size();
   }
 
@@ -185,7 +189,7 @@ final class OriginGcTask {
     var quarantined = applyToFiles(OriginGcContract.QUARANTINE_PATHS, decisions.quarantine(), true);
     var removed = applyToFiles(OriginGcContract.REMOVE_PATHS, decisions.remove(), true);
     recordResults(restored, quarantined, removed);
-    context.pause(throttle, fileCount, startNanos);
+    context.pause(fileCount, filesPerSecond, startNanos, 0);
   }
 
   private void recordResults(
@@ -223,7 +227,7 @@ final class OriginGcTask {
     if (names.isEmpty()) {
       return List.of();
     }
-    var batch = new PathBatch(context.incarnation(), names, quarantined);
+    var batch = new PathBatch(context.incarnation(), names, quarantined, context.ioClass());
     return context.call(method.at(originId), batch).results();
   }
 }

@@ -71,7 +71,7 @@ final class PackCompactor {
   private static final long BYTES_PER_PASS = 256L << 20;
 
   private final RuntimeEnvironment env;
-  private final GcThrottle throttle;
+  private final int recordsPerSecond;
   private final WriteSessionManager sessions;
   private final String originId;
 
@@ -86,9 +86,9 @@ final class PackCompactor {
   private long movedBytes;
 
   PackCompactor(
-      RuntimeEnvironment env, GcThrottle throttle, WriteSessionManager sessions, String originId) {
+      RuntimeEnvironment env, int recordsPerSecond, WriteSessionManager sessions, String originId) {
     this.env = env;
-    this.throttle = throttle;
+    this.recordsPerSecond = recordsPerSecond;
     this.sessions = sessions;
     this.originId = originId;
   }
@@ -196,7 +196,7 @@ final class PackCompactor {
         int count = countNextBatch(context, rows);
         long startNanos = env.nanos();
         copyBatch(context, sourcePack, rows.subList(0, count));
-        context.pause(throttle, count, startNanos);
+        context.pause(count, recordsPerSecond, startNanos, 0);
         rows = rows.subList(count, rows.size());
       }
       after = page.nextAfter();
@@ -225,7 +225,7 @@ final class PackCompactor {
       var name = StoragePaths.shardPath(WriteId.parse(row.writeId()), row.shardIndex(), attempt);
       copies.add(new RecordCopy(name, row.offset(), row.sizeBytes(), row.footerSha256()));
     }
-    var request = new CopyRecords(context.incarnation(), sourcePack, copies);
+    var request = new CopyRecords(context.incarnation(), sourcePack, copies, context.ioClass());
     try {
       var copied = context.call(OriginGcContract.COPY_RECORDS.at(originId), request);
       var committed = commitMoves(context, session, sourcePack, toMoves(rows, attempts, copied));

@@ -278,6 +278,11 @@ public final class EncryptingDriver implements StorageDriver {
     }
 
     @Override
+    public void writeOut(boolean wait) throws DriverException {
+      file.writeOut(wait);
+    }
+
+    @Override
     public void flush() throws DriverException {
       if (carried.position() > 0) {
         throw unaligned(name);

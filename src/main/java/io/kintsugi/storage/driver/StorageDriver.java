@@ -461,6 +461,12 @@ public interface StorageDriver extends AutoCloseable {
     /// errors are thrown because the final flush might not report them again.
     default void flushAhead() throws DriverException {}
 
+    /// Optionally sends the complete content to the disk, so that the flushes of several files can
+    /// share one commit of the file system. This guarantees no durability.
+    ///
+    /// @param wait whether to return only when the disk has received it
+    default void writeOut(boolean wait) throws DriverException {}
+
     /// Makes the content durable and the file visible under its name. Call after the last write.
     void flush() throws DriverException;
   }

@@ -144,17 +144,6 @@ class GcPolicyTest {
     return new OriginGarbageStats("o", 0, 0, orphans, orphans, quarantined, 0, 0, 0, files, null);
   }
 
-  @Test
-  void throttleEnforcesRateAndDutyCycle() {
-    var throttle = new GcThrottle(100);
-    assertThat(throttle.pauseAfter(50, 0)).isEqualTo(Duration.ofMillis(500));
-    assertThat(throttle.pauseAfter(50, 10_000_000)).isEqualTo(Duration.ofMillis(490));
-    assertThat(throttle.pauseAfter(50, 400_000_000)).isEqualTo(Duration.ofMillis(1600));
-    assertThat(throttle.pauseAfter(1, Duration.ofMinutes(5).toNanos()))
-        .isEqualTo(Duration.ofSeconds(10));
-    assertThat(throttle.pauseAfter(0, 0)).isPositive();
-  }
-
   private static OriginGarbageStats stats(
       long orphans, long files, @Nullable String safeModeReason) {
     return new OriginGarbageStats("o", 0, 0, orphans, orphans, 0, 0, 0, 0, files, safeModeReason);

@@ -142,16 +142,17 @@ class GcVerticleTest {
   }
 
   @Test
-  void deletesAndConfirmsGarbageInPages() {
-    addGarbage("a", 150);
+  void deletesGarbageInWriteOrderAndConfirmsItInBatches() {
+    addGarbage("a", 522);
+    Collections.reverse(store.catalog.garbage.getOrDefault("a", List.of()));
     deploy();
     var report = run();
-    assertThat(store.log).startsWith("retire").contains("a remove " + name(149));
+    assertThat(store.log).startsWith("retire").containsSubsequence("a remove " + name(0), "a remove " + name(521));
     assertThat(store.log)
         .filteredOn(line -> line.startsWith("a confirmed"))
         .containsExactly(
-            "a confirmed 64, 6400 bytes",
-            "a confirmed 64, 6400 bytes",
+            "a confirmed 250, 25000 bytes",
+            "a confirmed 250, 25000 bytes",
             "a confirmed 22, 2200 bytes");
     assertThat(store.catalog.garbage.get("a")).isEmpty();
     assertThat(state(report, 0)).isEqualTo("done");

@@ -47,6 +47,7 @@ final class FaultyDriver extends ForwardingDriver {
   /// Errors for the next file flushes, one each.
   final Queue<DriverError> onFileFlush = new ConcurrentLinkedQueue<>();
 
+  final AtomicInteger writtenFileBytes = new AtomicInteger();
   final AtomicInteger fileFlushes = new AtomicInteger();
 
   volatile @Nullable Runnable afterFileFlush;
@@ -160,7 +161,9 @@ final class FaultyDriver extends ForwardingDriver {
       @Override
       public void write(ByteBuffer bytes) throws DriverException {
         throwIfSet(onWrite);
+        int length = bytes.remaining();
         file.write(bytes);
+        writtenFileBytes.addAndGet(length);
       }
 
       @Override

@@ -380,6 +380,13 @@ public final class OriginFixture {
     return startWrite(id, incarnation(id), shards.name(index).path(), file, file.length, true);
   }
 
+  /// Declares a shard and sends none of it. Must run on the fixture's context.
+  void announceWrite(String id, String name, long declaredBytes) {
+    var sink = env.streams().offer();
+    var request = new WriteShard(name, incarnation(id), declaredBytes, sink.offer());
+    var _ = env.bus().requestWithBody(sink, OriginContract.WRITE_SHARD.at(id), request);
+  }
+
   /// Streams a shard to the origin. Must run on the fixture's context.
   Future<ShardWritten> startWrite(
       String id, String incarnation, String name, byte[] bytes, long declaredBytes, boolean end) {

@@ -3,6 +3,7 @@ package io.kintsugi.storage.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
@@ -82,7 +83,7 @@ class OriginPackCopyTest {
               location.sizeBytes(),
               SHARDS.get(i).footerSha256(0)));
     }
-    return new CopyRecords(fixture.incarnation(ID), pack, copies);
+    return new CopyRecords(fixture.incarnation(ID), pack, copies, IoClass.CLEANUP);
   }
 
   private String sourcePack() {

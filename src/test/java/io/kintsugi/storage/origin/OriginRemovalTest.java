@@ -3,6 +3,7 @@ package io.kintsugi.storage.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
@@ -55,7 +56,7 @@ class OriginRemovalTest {
 
   private PathResult apply(RpcMethod<PathBatch, PathResults> call, String path, boolean quarantined)
       throws Exception {
-    var request = new PathBatch(fixture.incarnation(ID), List.of(path), quarantined);
+    var request = new PathBatch(fixture.incarnation(ID), List.of(path), quarantined, IoClass.CLEANUP);
     return fixture.request(call.at(ID), request).results().getFirst();
   }
 
@@ -127,7 +128,7 @@ class OriginRemovalTest {
 
   @Test
   void removalFailsForWrongIncarnation() {
-    var request = new PathBatch("0".repeat(16), List.of(name), false);
+    var request = new PathBatch("0".repeat(16), List.of(name), false, IoClass.CLEANUP);
     var failure =
         catchThrowable(() -> fixture.request(OriginGcContract.REMOVE_PATHS.at(ID), request));
     assertThat(KintsugiException.from(failure).is(FailureCode.UNAVAILABLE)).isTrue();
@@ -154,7 +155,7 @@ class OriginRemovalTest {
   void foreignPathsAndActivePackAreNotRemoved() throws Exception {
     var pack = fixture.writePacked(ID, SHARDS, 1).pack();
     for (var other : List.of("kintsugi-origin.json", "objects/../x", "quarantine/x")) {
-      var request = new PathBatch(fixture.incarnation(ID), List.of(other), true);
+      var request = new PathBatch(fixture.incarnation(ID), List.of(other), true, IoClass.CLEANUP);
       var failure =
           catchThrowable(() -> fixture.request(OriginGcContract.QUARANTINE_PATHS.at(ID), request));
       assertThat(KintsugiException.from(failure).is(FailureCode.INVALID_REQUEST))
@@ -162,12 +163,12 @@ class OriginRemovalTest {
           .isTrue();
     }
     // The active pack does not fail the rest of the batch.
-    var request = new PathBatch(fixture.incarnation(ID), List.of(pack, name), true);
+    var request = new PathBatch(fixture.incarnation(ID), List.of(pack, name), true, IoClass.CLEANUP);
     var names = fixture.request(OriginGcContract.QUARANTINE_PATHS.at(ID), request).results();
     assertThat(names).extracting(PathResult::done).containsExactly(false, true);
     assertThat(names.getFirst().failure()).isEqualTo("the pack is being written");
     assertThat(fixture.root(ID).resolve(pack)).exists();
-    var removal = new PathBatch(fixture.incarnation(ID), List.of(pack), true);
+    var removal = new PathBatch(fixture.incarnation(ID), List.of(pack), true, IoClass.CLEANUP);
     var failure =
         catchThrowable(() -> fixture.request(OriginGcContract.REMOVE_PATHS.at(ID), removal));
     assertThat(KintsugiException.from(failure).is(FailureCode.INVALID_REQUEST)).isTrue();

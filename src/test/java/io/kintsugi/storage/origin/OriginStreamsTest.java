@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import java.time.Duration;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
@@ -158,7 +159,7 @@ class OriginStreamsTest {
       writes.add(fixture.startWrite("disk-1", SHARDS, 1));
       return Future.succeededFuture(true);
     });
-    await().until(() -> driver.fileFlushes.get() == 2 && driver.directoryFlushes.get() > before);
+    await().until(() -> driver.writtenFileBytes.get() == 2 * SHARDS.file(0).length && driver.directoryFlushes.get() > before);
     // Let both writers request their directory sync.
     fixture.onContext(() -> Future.succeededFuture(true));
     latch.countDown();
@@ -166,6 +167,48 @@ class OriginStreamsTest {
         .allSatisfy(write -> assertFails(UNAVAILABLE, () -> fixture.onContext(() -> write)));
     fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
     fixture.write("disk-1", SHARDS, 2);
+  }
+
+  @Test
+  void failedSyncOfOneFileFailsEveryWriteOfItsFlush() throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    fixture.origin("disk-1").start(_ -> driver);
+    var latch = new CountDownLatch(1);
+    driver.hangOnDirectoryFlush = latch;
+    var first =
+        fixture.onContext(() -> Future.succeededFuture(fixture.startWrite("disk-1", SHARDS, 0)));
+    driver.awaitHanging();
+    var group = new ArrayList<Future<?>>();
+    fixture.onContext(() -> {
+      for (int i = 2; i < 10; i++) {
+        group.add(fixture.startWrite("disk-1", ShardFiles.of(ShardFiles.writeId(i)), 0));
+      }
+      return Future.succeededFuture(true);
+    });
+    await()
+        .during(Duration.ofMillis(500))
+        .until(() -> driver.writtenFileBytes.get() == 9 * SHARDS.file(0).length);
+    assertThat(driver.fileFlushes).hasValue(1);
+    driver.onFileFlush.add(new DriverError.Io("shard", "Input/output error"));
+    latch.countDown();
+
+    fixture.onContext(() -> first);
+    assertThat(group)
+        .allSatisfy(write -> assertFails(UNAVAILABLE, () -> fixture.onContext(() -> write)));
+    assertThat(driver.fileFlushes).hasValue(9);
+  }
+
+  @Test
+  void announcedSizeDoesNotTakeSpaceFromOtherWrites() throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    driver.freeBytes = 1L << 30;
+    fixture.origin("disk-1").start(_ -> driver);
+    fixture.onContext(() -> {
+      fixture.announceWrite("disk-1", SHARDS.name(0).path(), 600L << 20);
+      fixture.announceWrite("disk-1", SHARDS.name(1).path(), 600L << 20);
+      return Future.succeededFuture(true);
+    });
+    await().until(() -> Files.exists(fixture.path(SHARDS, 1, "disk-1")));
   }
 
   /// Files are lost if their partition's own directory entry is not durable.

@@ -339,7 +339,7 @@ class OriginVerticleTest {
     var names = List.of(SHARDS.name(index).path());
     fixture.request(
         OriginGcContract.REMOVE_PATHS.at("disk-1"),
-        new OriginGcContract.PathBatch(fixture.incarnation("disk-1"), names, false));
+        new OriginGcContract.PathBatch(fixture.incarnation("disk-1"), names, false, null));
   }
 
   @Test

@@ -38,11 +38,15 @@ final class DescriptorCalls {
   private static final int AT_FDCWD = -100;
   private static final int O_DIRECTORY = ARM_FLAGS ? 040000 : 0200000;
   private static final int O_NOFOLLOW = ARM_FLAGS ? 0100000 : 0400000;
+  private static final int O_WRONLY = 1;
   private static final int O_NOCTTY = 0400;
   private static final int O_NONBLOCK = 04000;
   private static final int O_CLOEXEC = 02000000;
   private static final int O_PATH = 010000000;
 
+  private static final int FALLOC_FL_KEEP_SIZE = 1;
+  private static final int SYNC_FILE_RANGE_WRITE = 2;
+  private static final int SYNC_FILE_RANGE_WRITE_AND_WAIT = 7;
   private static final int SEEK_END = 2;
   private static final int RWF_NOWAIT = 8;
   private static final int POSIX_FADV_WILLNEED = 3;
@@ -50,9 +54,11 @@ final class DescriptorCalls {
   static final int EOPNOTSUPP = 95;
   private static final int ENOENT = 2;
   private static final int EINTR = 4;
+  private static final int EIO = 5;
   private static final int EACCES = 13;
   private static final int EEXIST = 17;
   private static final int ENOTDIR = 20;
+  private static final int ENOSPC = 28;
 
   private interface Call {
     int invoke(MemorySegment state, MemorySegment name) throws Throwable;
@@ -117,6 +123,42 @@ final class DescriptorCalls {
                   descriptor, position, lengthBytes, POSIX_FADV_WILLNEED);
     } catch (Throwable e) {
       throw new IllegalStateException("Failed to call posix_fadvise", e);
+    }
+  }
+
+  /// Allocates the blocks of a file up to `end` without changing its size. Returns false if the
+  /// file system cannot.
+  static boolean allocate(Path file, long end) throws IOException {
+    int descriptor = openAt(AT_FDCWD, LocalFileNameCodec.encode(file.toString()), O_WRONLY);
+    try {
+      return (int) Writes.FALLOCATE.invokeExact(descriptor, FALLOC_FL_KEEP_SIZE, 0L, end) == 0;
+    } catch (Throwable e) {
+      throw new IllegalStateException("Failed to call fallocate", e);
+    } finally {
+      close(descriptor);
+    }
+  }
+
+  /// Sends the dirty pages of a file to the disk, if it can be opened. That does not make them
+  /// durable. Fails only with a write error, which an old kernel would not repeat to fsync.
+  static void writeOut(String path, boolean wait) throws IOException {
+    int descriptor;
+    try {
+      descriptor = openUnlessLink(LocalFileNameCodec.encode(path));
+    } catch (IOException _) {
+      return;
+    }
+    int flags = wait ? SYNC_FILE_RANGE_WRITE_AND_WAIT : SYNC_FILE_RANGE_WRITE;
+    try {
+      call(
+          new byte[0],
+          (state, _) -> {
+            int result = (int) Writes.SYNC_FILE_RANGE.invokeExact(state, descriptor, 0L, 0L, flags);
+            int errno = state.get(JAVA_INT, LibC.ERRNO_OFFSET);
+            return errno == EIO || errno == ENOSPC ? result : 0;
+          });
+    } finally {
+      close(descriptor);
     }
   }
 
@@ -208,6 +250,17 @@ final class DescriptorCalls {
             FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT));
     static final MethodHandle LSEEK =
         LibC.find("lseek", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, JAVA_LONG, JAVA_INT));
+  }
+
+  private static final class Writes {
+    static final MethodHandle FALLOCATE =
+        LibC.find(
+            "fallocate", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG));
+    static final MethodHandle SYNC_FILE_RANGE =
+        LibC.find(
+            "sync_file_range",
+            FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT),
+            LibC.ERRNO);
   }
 
   /// Lazily initialized downcall handles.

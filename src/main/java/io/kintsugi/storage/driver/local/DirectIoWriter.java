@@ -27,6 +27,7 @@ final class DirectIoWriter implements StorageDriver.WriteHandle {
   private final Runnable releaseChunk;
   private final ByteBuffer chunk;
   private long chunkOffset;
+  private long bufferedEnd;
   private volatile boolean directFailed;
   private boolean closed;
 
@@ -99,9 +100,17 @@ final class DirectIoWriter implements StorageDriver.WriteHandle {
   }
 
   @Override
-  public synchronized void flush() throws DriverException {
+  public synchronized void writeOut(boolean wait) throws DriverException {
     requireOpen();
-    runIo(buffered.name(), () -> writeChunk(buffered.channel(), chunk.position()));
+    if (bufferedEnd < chunkOffset + chunk.position()) {
+      runIo(buffered.name(), () -> writeChunk(buffered.channel(), chunk.position()));
+      bufferedEnd = chunkOffset + chunk.position();
+    }
+  }
+
+  @Override
+  public synchronized void flush() throws DriverException {
+    writeOut(false);
     buffered.flush();
   }
 

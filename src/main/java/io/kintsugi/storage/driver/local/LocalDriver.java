@@ -8,6 +8,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import java.util.concurrent.atomic.AtomicLong;
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.filesystem.RealPaths;
 import io.kintsugi.contract.origin.UserFileAttributes;
@@ -76,6 +77,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   private final PageCacheReader pageCache;
   private final StatVfs statVfs = new StatVfs();
   private final OpenFileRegistry files = new OpenFileRegistry();
+  private final AtomicLong reservedBytes = new AtomicLong();
   private volatile Expectation expectation = new Expectation(null);
   private volatile @Nullable RootCheck rootCheck;
   private volatile int deniedModeBits;
@@ -272,6 +274,13 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
+    var file = createWriter(name, sizeBytes);
+    return sizeBytes < 0 || this instanceof MountedDriver
+        ? file
+        : new ContiguousFileWriter(file, this, name, sizeBytes, reservedBytes);
+  }
+
+  private WriteHandle createWriter(String name, long sizeBytes) throws DriverException {
     return createFile(
         name,
         FILE_MODE,
@@ -591,7 +600,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
         });
   }
 
-  private <T extends @Nullable Object> T callOnFile(String name, HandleFunction<T> operation)
+  final <T extends @Nullable Object> T callOnFile(String name, HandleFunction<T> operation)
       throws DriverException {
     return call(
         name,

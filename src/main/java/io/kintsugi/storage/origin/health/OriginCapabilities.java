@@ -96,7 +96,7 @@ public final class OriginCapabilities {
     return freeSpace;
   }
 
-  void recordBytesWritten(long bytes) {
+  public void recordBytesWritten(long bytes) {
     freeSpace = freeSpace.minus(bytes);
     freedBytes = Math.max(0, freedBytes - bytes);
   }

@@ -159,10 +159,9 @@ public final class DeviceScheduler {
     state.activeUntilNanos = now + Math.max(anticipation, state.activeUntilNanos - now);
     long serviceNanos = (long) (serviceClockNanos - operation.startServiceNanos());
     if (guaranteedShare(ioClass) < 1) {
+      long nominalNanos = Math.max(bytes, MIN_NOMINAL_BYTES) * NOMINAL_NANOS_PER_BYTE;
       long costNanos =
-          isSeekBound()
-              ? Math.min(serviceNanos, TURN_NANOS)
-              : Math.max(bytes, MIN_NOMINAL_BYTES) * NOMINAL_NANOS_PER_BYTE;
+          isSeekBound() || bytes == 0 ? Math.min(serviceNanos, TURN_NANOS) : nominalNanos;
       // Time that the other classes left unused need not be paid back.
       long aheadNanos = Math.clamp(state.dueNanos - now, -SHARE_PERIOD_NANOS, SHARE_PERIOD_NANOS);
       state.dueNanos = now + aheadNanos + (long) (costNanos / guaranteedShare(ioClass));

@@ -42,6 +42,17 @@ public final class IoStream {
     return submit(task, _ -> bytes, false, onLateResult);
   }
 
+  /// Like [#run(long, IoTask)], without a result.
+  public Future<Void> execute(long bytes, IoAction action) {
+    return run(
+            bytes,
+            () -> {
+              action.call();
+              return true;
+            })
+        .mapEmpty();
+  }
+
   /// Runs a blocking task that reads `bytes`. Background reads must bypass the page cache.
   public <T> Future<T> read(long bytes, IoTask<T> task) {
     return read(task, _ -> bytes, _ -> {});
@@ -67,7 +78,8 @@ public final class IoStream {
             bytes = bytesOf.applyAsLong(result);
             return result;
           } finally {
-            long serviceNanos = device.end(operation, bytes);
+            // An operation without bytes is charged its time, which a remote disk has not spent.
+            long serviceNanos = device.end(operation, measuresSeeks ? bytes : Math.max(1, bytes));
             if (measured && bytes > 0) {
               device.recordRead(this, bytes, serviceNanos);
             }

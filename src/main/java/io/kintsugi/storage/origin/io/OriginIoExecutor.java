@@ -1,5 +1,9 @@
 package io.kintsugi.storage.origin.io;
 
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.CompletableFuture;
+import java.util.ArrayList;
+import java.util.List;
 import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.common.network.ConnectionProgress;
 import io.kintsugi.core.FailureCode;
@@ -39,6 +43,7 @@ public final class OriginIoExecutor {
   private static final int MAX_PENDING_TASKS = 4096;
 
   private static final long IDLE_SECONDS = 60;
+  private static final int HELPER_THREADS = 12;
 
   /// The time between concurrency increases after an outage.
   static final Duration RAMP_UP_INTERVAL = Duration.ofSeconds(1);
@@ -57,6 +62,7 @@ public final class OriginIoExecutor {
   private final Duration defaultTimeout;
   private final int threads;
   private final ThreadPoolExecutor pool;
+  private final ThreadPoolExecutor helpers;
 
   /// When each busy thread began its task.
   private final Map<Thread, Long> taskStartNanos = new ConcurrentHashMap<>();
@@ -90,21 +96,44 @@ public final class OriginIoExecutor {
     device = new DeviceScheduler(env::nanos);
     admission = IoAdmissionPolicy.of(threads);
     lastTransferNanos = new AtomicLong(env.nanos() - Duration.ofDays(1).toNanos());
-    var threadNumber = new AtomicInteger();
-    pool =
+    pool = newPool("origin-" + originId + "-" + purpose + "-", threads);
+    helpers = newPool("origin-" + originId + "-sync-", HELPER_THREADS);
+  }
+
+  private static ThreadPoolExecutor newPool(String namePrefix, int threads) {
+    var pool =
         new ThreadPoolExecutor(
             threads,
             threads,
             IDLE_SECONDS,
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(),
-            task ->
-                Thread.ofPlatform()
-                    .daemon()
-                    .name(
-                        "origin-" + originId + "-" + purpose + "-" + threadNumber.incrementAndGet())
-                    .unstarted(task));
+            Thread.ofPlatform().daemon().name(namePrefix, 1).factory());
     pool.allowCoreThreadTimeOut(true);
+    return pool;
+  }
+
+  /// Lets a running task make several calls at the same time, on further threads. Blocks until all
+  /// have ended, and then throws the first failure.
+  public void callConcurrently(List<IoAction> actions) throws DriverException {
+    var failure = new AtomicReference<DriverException>();
+    var calls = new ArrayList<CompletableFuture<Void>>();
+    for (var action : actions) {
+      Runnable call =
+          () -> {
+            try {
+              action.call();
+            } catch (DriverException e) {
+              failure.compareAndSet(null, e);
+            }
+          };
+      calls.add(CompletableFuture.runAsync(call, helpers));
+    }
+    CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new)).join();
+    var first = failure.get();
+    if (first != null) {
+      throw first;
+    }
   }
 
   /// Sets the callback for the duration in nanoseconds of each task that succeeds in time.
@@ -285,6 +314,7 @@ public final class OriginIoExecutor {
   public void close() {
     closed = true;
     pool.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
+    helpers.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
   }
 
   private KintsugiException unavailable(String reason) {

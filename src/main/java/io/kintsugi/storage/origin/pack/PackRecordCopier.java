@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin.pack;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
@@ -54,6 +55,7 @@ public final class PackRecordCopier {
 
   private final ShardOrigin origin;
   private final CopyRecords request;
+  private final IoStream stream;
   private final List<Copy> copies = new ArrayList<>();
   private final Function<WriteRecords, Future<List<RecordWritten>>> writer;
 
@@ -92,6 +94,7 @@ public final class PackRecordCopier {
     this.origin = origin;
     this.request = request;
     this.writer = writer;
+    stream = origin.newStream(request.ioClass());
   }
 
   public static Future<RecordsCopied> copy(
@@ -127,8 +130,7 @@ public final class PackRecordCopier {
   }
 
   private Future<?> read() {
-    return origin
-        .runChecked(() -> origin.driver().openUncached(request.pack()), origin::closeAsync)
+    return stream.run(0, origin.checked(() -> origin.driver().openUncached(request.pack())), origin::closeAsync)
         .compose(pack -> {
           var done =
               origin.driver().canAppend() || copies.isEmpty()
@@ -155,8 +157,7 @@ public final class PackRecordCopier {
             .mapToLong(copy -> copy.location.offset() + copy.location.sizeBytes())
             .max()
             .orElseThrow();
-    return origin
-        .run(() -> readRecord(pack, new PackLocation(request.pack(), from, to - from)))
+    return stream.read(to - from, () -> readRecord(pack, new PackLocation(request.pack(), from, to - from)))
         .map(range -> {
           for (var copy : copies) {
             long start = copy.location.offset() - from;
@@ -172,8 +173,7 @@ public final class PackRecordCopier {
 
   /// Reads records separately, so that a bad sector does not affect its neighbors.
   private Future<?> read(StorageDriver.ReadHandle pack, Copy copy) {
-    return origin
-        .run(() -> readRecord(pack, copy.location))
+    return stream.read(copy.location.sizeBytes(), () -> readRecord(pack, copy.location))
         .onSuccess(bytes -> copy.bytes = bytes)
         .recover(cause ->
             BadSectorDetector.recordReadFailure(origin, copy.name, cause)

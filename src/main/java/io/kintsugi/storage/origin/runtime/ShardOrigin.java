@@ -1,5 +1,6 @@
 package io.kintsugi.storage.origin.runtime;
 
+import java.util.List;
 import java.util.function.Function;
 import io.kintsugi.storage.origin.io.DeviceScheduler;
 import io.kintsugi.storage.origin.io.BackgroundIoQueue;
@@ -55,6 +56,9 @@ public final class ShardOrigin extends AbstractOrigin {
   /// The part of the reserve that compaction must leave free, for the journal.
   private static final double COMPACTION_FLOOR = 1.0 / 16;
 
+  /// The most space that a write holds for data that has not arrived, whatever size it declares.
+  public static final long MAX_CLAIM_BYTES = 16L << 20;
+
   private static final Duration INSPECTION_WAIT = Duration.ofSeconds(5);
 
   /// An origin that recovers from a single error within this time keeps its files open.
@@ -69,7 +73,7 @@ public final class ShardOrigin extends AbstractOrigin {
   private final @Nullable ListingCache listings;
   private final DeviceMonitor deviceMonitor;
   private final RetentionMonitor retention;
-  private DirectorySyncBatcher directorySync;
+  private ShardFlusher flusher;
 
   /// Incremented whenever directory entries may have been lost, by a failed directory fsync or a
   /// backend change. The kernel reports an fsync error only once, so a later successful fsync
@@ -96,7 +100,7 @@ public final class ShardOrigin extends AbstractOrigin {
   /// Shows `kintsugi recover` that the disk is in use. Null while the lock is not wanted.
   private @Nullable Future<Optional<StorageDriver.Handle>> markerLock;
 
-  /// The declared size of the writes in progress.
+  /// The space that is held for the writes in progress.
   private long claimedBytes;
 
   private volatile @Nullable String cachedReadIncarnation;
@@ -118,7 +122,7 @@ public final class ShardOrigin extends AbstractOrigin {
     keyState = new OriginKeyState(keys, driver, liveConfig.encryptsAtRest());
     initializer =
         new OriginInitializer(env, config, liveConfig, keys, keyState, driver, probeExecutor);
-    directorySync = new DirectorySyncBatcher(this, driver);
+    flusher = new ShardFlusher(this);
     throttle = new BackgroundThrottle(env, traffic);
     var flatListing = driver.flatListing();
     listings = flatListing == null ? null : new ListingCache(context, this, flatListing);
@@ -363,7 +367,7 @@ public final class ShardOrigin extends AbstractOrigin {
           result.markerState(),
           result.incarnation(),
           result.reason());
-      directorySync = new DirectorySyncBatcher(this, driver);
+      flusher = new ShardFlusher(this);
       syncEpoch++;
       invalidateListings();
       backendChangeListener.run();
@@ -389,7 +393,7 @@ public final class ShardOrigin extends AbstractOrigin {
     var reason = result.reason();
     if (result.isOwned() && reason == null && probe != null && !probe.hasObjects()) {
       // The marker just verified, so this is the correct disk and the directory was deleted.
-      directorySync
+      flusher
           .createObjectsDirectory()
           .onFailure(cause -> recordFailure(IoOperationType.WRITE, cause));
     }
@@ -487,8 +491,7 @@ public final class ShardOrigin extends AbstractOrigin {
   private void requireWritable(String incarnation, boolean hasSpace) {
     requireAppendable(incarnation);
     if (!hasSpace) {
-      throw KintsugiException.of(
-          FailureCode.STORAGE_ERROR, "Origin " + id() + " is full", FailureReason.ORIGIN);
+      throw full();
     }
     if (!acceptsShards()) {
       throw unavailable("cannot be written: " + healthTracker.reason());
@@ -507,8 +510,23 @@ public final class ShardOrigin extends AbstractOrigin {
         incarnation,
         !capabilities.freeSpace().full() && hasSpace(claimedBytes + bytes, WRITE_FLOOR));
     var written = write.get();
-    claimedBytes += bytes;
-    return written.andThen(_ -> claimedBytes -= bytes);
+    long claim = Math.min(bytes, MAX_CLAIM_BYTES);
+    claimedBytes += claim;
+    return written.andThen(_ -> claimedBytes -= claim);
+  }
+
+  /// Takes the space for data that has arrived beyond the claim of its write. Fails with
+  /// STORAGE_ERROR if other writes have used it meanwhile.
+  public void takeUnclaimedSpace(long bytes) {
+    if (!hasSpace(claimedBytes - MAX_CLAIM_BYTES + bytes, WRITE_FLOOR)) {
+      throw full();
+    }
+    capabilities.recordBytesWritten(bytes);
+  }
+
+  private KintsugiException full() {
+    return KintsugiException.of(
+        FailureCode.STORAGE_ERROR, "Origin " + id() + " is full", FailureReason.ORIGIN);
   }
 
   boolean hasSpaceAboveReserve(long bytes) {
@@ -605,15 +623,12 @@ public final class ShardOrigin extends AbstractOrigin {
     }
   }
 
-  /// Makes the directory entries of a partition durable.
-  ///
-  /// @param creationEpoch the sync epoch before the caller created its file; the sync fails if it
-  ///   has changed
-  public Future<Void> syncPartition(String partition, int creationEpoch) {
-    return directorySync
-        .sync(partition)
+  /// Makes files and their names durable, in a flush that they share with other writes.
+  public Future<Void> makeDurable(List<ShardFlusher.NewFile> files, IoStream stream) {
+    return flusher
+        .flush(files, stream)
         .compose(_ ->
-            syncEpoch == creationEpoch
+            files.stream().allMatch(file -> file.syncEpoch() == syncEpoch)
                 ? Future.succeededFuture()
                 : Future.failedFuture(
                     unavailable(

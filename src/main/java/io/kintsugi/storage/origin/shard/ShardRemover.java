@@ -1,5 +1,6 @@
 package io.kintsugi.storage.origin.shard;
 
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
 import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
 import io.kintsugi.contract.origin.OriginGcContract.PathResult;
@@ -231,11 +232,12 @@ public final class ShardRemover {
     }
     origin.requireOwned(request.incarnation());
     origin.requireNotInSafeMode();
+    var stream = origin.newStream(request.ioClass());
     var results = new ArrayList<PathResult>();
     Future<Void> done = Future.succeededFuture();
     for (var name : request.names()) {
       done =
-          done.compose(_ -> applyToPath(name, action))
+          done.compose(_ -> applyToPath(stream, name, action))
               .map(outcome -> {
                 results.add(outcome);
                 return null;
@@ -244,7 +246,7 @@ public final class ShardRemover {
     done = done.andThen(_ -> origin.invalidateListings());
     var unsynced = new HashSet<String>();
     for (var directory : directories) {
-      done = done.compose(_ -> syncDirectory(directory, unsynced));
+      done = done.compose(_ -> syncDirectory(stream, directory, unsynced));
     }
     return done.compose(
             _ -> {
@@ -263,9 +265,8 @@ public final class ShardRemover {
         });
   }
 
-  private Future<PathResult> applyToPath(String name, PathAction action) {
-    return origin
-        .runChecked(() -> action.apply(origin.driver(), name))
+  private Future<PathResult> applyToPath(IoStream stream, String name, PathAction action) {
+    return stream.run(0, origin.checked(() -> action.apply(origin.driver(), name)))
         .recover(cause -> {
           var failure = origin.recordRemovalFailure(cause);
           // A driver error fails only this path. A timeout or shutdown fails the batch.
@@ -276,9 +277,8 @@ public final class ShardRemover {
   }
 
   /// A missing directory needs no sync.
-  private Future<Void> syncDirectory(String directory, Set<String> unsynced) {
-    return origin
-        .runChecked(() -> {
+  private Future<Void> syncDirectory(IoStream stream, String directory, Set<String> unsynced) {
+    return stream.run(0, origin.checked(() -> {
           try {
             origin.driver().flushDirectory(directory);
             if (directory.equals(QUARANTINE)) {
@@ -290,7 +290,7 @@ public final class ShardRemover {
             }
           }
           return true;
-        })
+        }))
         .recover(cause -> {
           LOG.warn("Failed to sync directory origin={} directory={}", origin.id(), directory);
           origin.onDirectorySyncFailed(cause);

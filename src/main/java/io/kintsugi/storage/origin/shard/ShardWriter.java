@@ -1,5 +1,7 @@
 package io.kintsugi.storage.origin.shard;
 
+import io.kintsugi.storage.origin.runtime.ShardFlusher;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.contract.origin.OriginContract.ShardWritten;
 import io.kintsugi.contract.origin.OriginContract.WriteShard;
 import io.kintsugi.core.FailureCode;
@@ -38,10 +40,12 @@ public final class ShardWriter {
   private final ByteStreamSource source;
   private final Promise<ShardWritten> result = Promise.promise();
   private final int syncEpoch;
+  private final IoStream stream;
   private final List<Buffer> pending = new ArrayList<>();
   private long receivedBytes;
   private long writebackOffset;
   private Future<?> writeback = Future.succeededFuture();
+  private Future<?> flush = Future.succeededFuture();
   private boolean resuming;
   private boolean streamEnded;
   private boolean ended;
@@ -51,12 +55,14 @@ public final class ShardWriter {
       WriteShard request,
       ShardName name,
       int syncEpoch,
+      IoStream stream,
       StorageDriver.WriteHandle file,
       ByteStreamSource source) {
     this.origin = origin;
     this.request = request;
     this.name = name;
     this.syncEpoch = syncEpoch;
+    this.stream = stream;
     this.file = file;
     this.source = source;
   }
@@ -71,28 +77,28 @@ public final class ShardWriter {
     origin.requireWritable(request.incarnation());
     origin.requireKeyFor(name.get().writeId());
     int syncEpoch = origin.syncEpoch();
-    return createWithRetry(origin, request)
+    var stream = origin.newStream(request.ioClass());
+    return createWithRetry(origin, request, stream)
         .compose(file ->
-            new ShardWriter(origin, request, name.get(), syncEpoch, file, accept(origin, request))
+            new ShardWriter(origin, request, name.get(), syncEpoch, stream, file, accept(origin, request))
                 .run());
   }
 
   /// Only creation is retried, because no stream data has been consumed yet.
   private static Future<StorageDriver.WriteHandle> createWithRetry(
-      ShardOrigin origin, WriteShard request) {
+      ShardOrigin origin, WriteShard request, IoStream stream) {
     var failures = new ArrayDeque<KintsugiException>();
     return RetryPolicy.run(
             origin.env(),
             RetryPolicy.DELAYS,
             () -> {
               origin.requireOwned(request.incarnation());
-              return origin
-                  .runChecked(
+              return stream.run(0, origin.checked(
                       () ->
                           ShardFileCreator.create(
                               origin,
                               request.name(),
-                              () -> origin.driver().createNew(request.name(), request.sizeBytes())),
+                              () -> origin.driver().createNew(request.name(), request.sizeBytes()))),
                       origin::closeAsync)
                   .recover(cause -> {
                     var failure = origin.recordCreateFailure(cause);
@@ -135,6 +141,15 @@ public final class ShardWriter {
       abort(sizeMismatch());
       return;
     }
+    long unclaimedBytes = Math.min(bytes.length(), receivedBytes - ShardOrigin.MAX_CLAIM_BYTES);
+    if (unclaimedBytes > 0) {
+      try {
+        origin.takeUnclaimedSpace(unclaimedBytes);
+      } catch (KintsugiException e) {
+        abort(e);
+        return;
+      }
+    }
     writePending();
   }
 
@@ -149,8 +164,7 @@ public final class ShardWriter {
       finish(bytes);
       return;
     }
-    origin
-        .execute(() -> write(bytes))
+    write(bytes)
         .onSuccess(_ -> {
           startWriteback();
           resumeSource();
@@ -165,7 +179,13 @@ public final class ShardWriter {
     resuming = false;
   }
 
-  private void write(List<Buffer> bytes) throws DriverException {
+  private Future<Void> write(List<Buffer> bytes) {
+    return bytes.isEmpty()
+        ? Future.succeededFuture()
+        : stream.execute(bytes.stream().mapToLong(Buffer::length).sum(), () -> append(bytes));
+  }
+
+  private void append(List<Buffer> bytes) throws DriverException {
     for (var buffer : bytes) {
       file.write(ZeroCopyBuffers.view(buffer));
       BufferLease.release(buffer);
@@ -176,7 +196,7 @@ public final class ShardWriter {
   private void startWriteback() {
     if (!ended && writeback.isComplete() && receivedBytes - writebackOffset >= WRITEBACK_BYTES) {
       writebackOffset = receivedBytes;
-      writeback = origin.execute(file::flushAhead).onFailure(this::onIoFailure);
+      writeback = stream.execute(0, file::flushAhead).onFailure(this::onIoFailure);
     }
   }
 
@@ -187,16 +207,15 @@ public final class ShardWriter {
     }
     long startNanos = origin.env().nanos();
     // Only one of two concurrent flushes sees an error, so wait for the writeback's result.
-    writeback
-        .compose(_ ->
-            origin.run(() -> {
-              write(remaining);
+    flush =
+        writeback
+            .compose(_ -> write(remaining))
+            .compose(_ -> {
               CrashPoint.SHARD_WRITTEN.hit();
-              file.flush();
-              return true;
-            }))
-        .onSuccess(_ -> CrashPoint.SHARD_FLUSHED.hit())
-        .compose(_ -> origin.syncPartition(name.partition(), syncEpoch))
+              var written = new ShardFlusher.NewFile(file, name.partition(), syncEpoch);
+              return origin.makeDurable(List.of(written), stream);
+            });
+    flush
         .onSuccess(_ -> succeed(origin.env().nanos() - startNanos))
         .onFailure(this::onIoFailure);
   }
@@ -215,7 +234,7 @@ public final class ShardWriter {
     CrashPoint.SHARD_DURABLE.hit();
     end();
     origin.recordSuccess(IoOperationType.WRITE, flushNanos);
-    origin.recordBytesWritten(receivedBytes);
+    origin.recordBytesWritten(Math.min(receivedBytes, ShardOrigin.MAX_CLAIM_BYTES));
     result.complete(new ShardWritten(receivedBytes));
   }
 
@@ -245,6 +264,7 @@ public final class ShardWriter {
 
   private void end() {
     ended = true;
-    origin.closeAsync(file);
+    // A closed file would fail the other writes of its flush.
+    flush.onComplete(_ -> origin.closeAsync(file));
   }
 }
