@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin.shard;
 
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract.CachedStripe;
 import io.kintsugi.contract.origin.OriginContract.CellRange;
 import io.kintsugi.contract.origin.OriginContract.ReadCachedStripe;
@@ -216,6 +217,8 @@ public final class CachedStripeReader {
             || !source.threads().tryAcquire()) {
           return false;
         }
+        var device = source.origin().ioExecutor().device();
+        var operation = device.begin(IoClass.CLIENT);
         try (var file = open(source.origin().driver(), header, location)) {
           if (file == null
               || !hasExpectedSize(file, header, location.packed())
@@ -223,6 +226,7 @@ public final class CachedStripeReader {
             return false;
           }
         } finally {
+          device.end(operation, 0);
           source.threads().release();
         }
       }
