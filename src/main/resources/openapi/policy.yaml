@@ -147,7 +147,9 @@ components:
           type: integer
           minimum: 10
           maximum: 1000000
-          description: Megabytes per second and origin for heals and scans while clients are busy
+          description: >-
+            Megabytes per second and origin for heals and scans while clients are busy. With the
+            default of 50, they also use the disk time that clients leave.
         rebuild_after:
           type: string
           pattern: "^(never|([0-9]+(ms|s|m|h|d))+)$"
@@ -189,7 +191,9 @@ components:
           type: integer
           minimum: 10
           maximum: 1000000
-          description: Megabytes per second and origin for heals and scans while clients are busy
+          description: >-
+            Megabytes per second and origin for heals and scans while clients are busy. With the
+            default of 50, they also use the disk time that clients leave.
         rebuild_after:
           type: string
           description: How long an origin may be down before its shards are rebuilt elsewhere

@@ -16,9 +16,9 @@ import io.vertx.core.Future;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
-/// Paces the background I/O of one origin. Confined to the origin's context.
+/// Applies the operator's limits to the background I/O of one origin. Confined to its context.
 ///
-/// While clients are busy, the scans and heals of all nodes share the heal policy's rate. Reads for
+/// While clients are busy, all scans and heals share the heal policy's rate, if it is set. Reads for
 /// a scan also wait for the scan service, which holds the bandwidth limit of all origins together.
 /// The origin's own limit, which its [TrafficMeter] holds, applies at all times.
 public final class BackgroundThrottle {

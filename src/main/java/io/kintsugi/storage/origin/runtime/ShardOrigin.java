@@ -625,8 +625,10 @@ public final class ShardOrigin extends AbstractOrigin {
 
   /// Makes files and their names durable, in a flush that they share with other writes.
   public Future<Void> makeDurable(List<ShardFlusher.NewFile> files, IoStream stream) {
-    return flusher
-        .flush(files, stream)
+    var used = flusher;
+    return used.flush(files, stream)
+        // A failure of the previous disk must not count against this one. Its epoch has ended.
+        .recover(cause -> used == flusher ? Future.failedFuture(cause) : Future.succeededFuture())
         .compose(_ ->
             files.stream().allMatch(file -> file.syncEpoch() == syncEpoch)
                 ? Future.succeededFuture()

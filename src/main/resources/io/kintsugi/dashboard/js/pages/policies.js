@@ -34,7 +34,7 @@ const scanFields = (policy) => html`
 
 const healFields = (policy) => html`
   <${Field} half name="max_concurrent_heals" label="Concurrent heals" type="number" min="1" required value=${policy.max_concurrent_heals} />
-  <${Field} half name="throttle_mbps" label="Rate under load (MB/s)" type="number" min="10" value=${policy.throttle_mbps} help="Per origin, while clients are busy." />
+  <${Field} half name="throttle_mbps" label="Rate under load (MB/s)" type="number" min="10" value=${policy.throttle_mbps} help="Per origin. The default of 50 also uses idle disk time." />
   <${Field} half name="rebuild_after" label="Rebuild after" value=${policy.rebuild_after} help="How long an origin may be down, such as 30m, or never." />
   <${Field} half name="emergency_heal_timeout" label="Emergency timeout" required value=${policy.emergency_heal_timeout} />
   ${BUCKET_CLASSES.map((name) => html`
