@@ -29,6 +29,13 @@ final class BenchCommands {
     return run(Arrays.asList(command));
   }
 
+  /// Runs a command and discards its output.
+  static boolean succeeds(String... command) throws Exception {
+    var process = new ProcessBuilder(command).redirectErrorStream(true).start();
+    process.getInputStream().readAllBytes();
+    return process.waitFor() == 0;
+  }
+
   /// Runs a command and returns its duration in seconds.
   static double runTimed(List<String> command) throws Exception {
     long startNanos = System.nanoTime();
@@ -46,6 +53,10 @@ final class BenchCommands {
       socket.close();
     }
     return ports;
+  }
+
+  static void dropInodeCaches() throws IOException {
+    Files.writeString(DROP_CACHES, "2");
   }
 
   /// Syncs and drops the page cache. Returns false without permission to drop it.

@@ -14,8 +14,10 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -29,14 +31,19 @@ final class BenchNode implements AutoCloseable {
   private static final Pattern USED = Pattern.compile("used ([0-9]+)K");
   private static final int STOP_SECONDS = 20;
   private static final String SECRET_VARIABLE = "KINTSUGI_S3_SECRET_KEY";
+  private static final String TOKEN_VARIABLE = "KINTSUGI_ADMIN_TOKEN";
+  private static final String SERVE_SECRET = UUID.randomUUID().toString();
 
   private final Process process;
   private final HttpClient client = BenchS3Client.httpClientBuilder().build();
   private final String http;
   private final BenchS3Client s3;
+  private final boolean needsToken;
 
-  private BenchNode(Process process, String ready, String secretKey) {
+  private BenchNode(Process process, String ready, Map<String, String> environment) {
     this.process = process;
+    needsToken = environment.containsKey(TOKEN_VARIABLE);
+    var secretKey = environment.getOrDefault(SECRET_VARIABLE, "kintsugi-secret");
     http = valueAfter(ready, "http=");
     s3 = new BenchS3Client(URI.create(valueAfter(ready, "s3=")), "kintsugi", secretKey);
   }
@@ -58,37 +65,42 @@ final class BenchNode implements AutoCloseable {
             List.of(
                 launcher, "dev", "--data", data.toString(), "--http-port", "0", "--s3-port", "0"));
     command.addAll(List.of(flags));
-    return launch(command, environment, data);
+    return launch(command, environment, data.resolve("node.log"));
   }
 
-  /// Runs `kintsugi serve` on the given disks. REST requests to it are not authenticated.
+  /// Runs `kintsugi serve` on the given disks.
   static BenchNode serve(Path data, List<String> disks) throws IOException {
-    var command = new ArrayList<>(List.of("bin/kintsugi", "serve", "--data", data.toString()));
+    return serve("bin/kintsugi", Map.of(), data, disks, data.resolve("node.log"));
+  }
+
+  static BenchNode serve(
+      String launcher, Map<String, String> settings, Path data, List<String> disks, Path log)
+      throws IOException {
+    var command = new ArrayList<>(List.of(launcher, "serve", "--data", data.toString()));
     command.addAll(List.of("--listen", "127.0.0.1", "--tls", "off"));
     command.addAll(List.of("--http-port", "0", "--s3-port", "0", "--grpc-port", "0"));
     command.addAll(disks);
-    var secret = UUID.randomUUID().toString();
-    return launch(
-        command, Map.of("KINTSUGI_S3_ACCESS_KEY", "kintsugi", SECRET_VARIABLE, secret), data);
+    var environment = new HashMap<>(settings);
+    environment.put("KINTSUGI_S3_ACCESS_KEY", "kintsugi");
+    environment.put(SECRET_VARIABLE, SERVE_SECRET);
+    environment.put(TOKEN_VARIABLE, SERVE_SECRET);
+    return launch(command, environment, log);
   }
 
-  private static BenchNode launch(List<String> command, Map<String, String> environment, Path data)
+  private static BenchNode launch(List<String> command, Map<String, String> environment, Path log)
       throws IOException {
     var builder =
-        new ProcessBuilder(command)
-            .redirectError(ProcessBuilder.Redirect.appendTo(data.resolve("node.log").toFile()));
+        new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.appendTo(log.toFile()));
     builder.environment().putAll(environment);
     var process = builder.start();
     var output = new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8));
     String line;
     while ((line = output.readLine()) != null) {
       if (line.startsWith("ready ")) {
-        return new BenchNode(
-            process, line, environment.getOrDefault(SECRET_VARIABLE, "kintsugi-secret"));
+        return new BenchNode(process, line, environment);
       }
     }
-    throw new IllegalStateException(
-        "the node did not start: " + Files.readString(data.resolve("node.log")));
+    throw new IllegalStateException("the node did not start: " + Files.readString(log));
   }
 
   private static String valueAfter(String line, String prefix) {
@@ -113,9 +125,11 @@ final class BenchNode implements AutoCloseable {
         HttpRequest.newBuilder(URI.create(http + path))
             .method(
                 method, body.isEmpty() ? BodyPublishers.noBody() : BodyPublishers.ofString(body))
-            .header("Content-Type", "application/json")
-            .build();
-    var response = client.send(request, BodyHandlers.ofString());
+            .header("Content-Type", "application/json");
+    if (needsToken) {
+      request.header("Authorization", "Bearer " + SERVE_SECRET);
+    }
+    var response = client.send(request.build(), BodyHandlers.ofString());
     if (response.statusCode() / 100 != 2) {
       throw new IllegalStateException(method + " " + path + ": " + response.body());
     }
@@ -134,6 +148,10 @@ final class BenchNode implements AutoCloseable {
 
   /// @param strategyFields the JSON members of the strategy, except for the mode
   JsonNode scan(String mode, String strategyFields) throws Exception {
+    return scan(mode, strategyFields, Duration.ofMillis(20));
+  }
+
+  JsonNode scan(String mode, String strategyFields, Duration pollInterval) throws Exception {
     var body = "{\"strategy\":{" + strategyFields + ",\"mode\":\"" + mode + "\"}}";
     var id = request("POST", "/admin/scan/start", body).get("scan_id").asText();
     while (true) {
@@ -145,7 +163,7 @@ final class BenchNode implements AutoCloseable {
       if (!status.equals("Started") && !status.equals("Scanning")) {
         throw new IllegalStateException("the scan ended: " + scan);
       }
-      TimeUnit.MILLISECONDS.sleep(20);
+      Thread.sleep(pollInterval);
     }
   }
 

@@ -105,15 +105,26 @@ final class BenchS3Client {
   /// Uploads the parts of a multipart upload sequentially.
   void putParts(String path, int parts, IntFunction<HttpRequest.BodyPublisher> body)
       throws Exception {
-    var initiated =
-        send(signed("POST", path, "uploads=").POST(HttpRequest.BodyPublishers.noBody()));
-    var upload = between(initiated.body(), "<UploadId>", "</UploadId>");
-    var list = new StringBuilder("<CompleteMultipartUpload>");
+    var upload = createUpload(path);
+    var etags = new String[parts];
     for (int part = 1; part <= parts; part++) {
       var query = "partNumber=" + part + "&uploadId=" + upload;
       var response = send(signed("PUT", path, query).PUT(body.apply(part)));
+      etags[part - 1] = response.headers().firstValue("etag").orElseThrow();
+    }
+    completeUpload(path, upload, etags);
+  }
+
+  /// Starts a multipart upload and returns its id.
+  String createUpload(String path) throws Exception {
+    return between(call("POST", path, "uploads=", ""), "<UploadId>", "</UploadId>");
+  }
+
+  void completeUpload(String path, String upload, String[] etags) throws Exception {
+    var list = new StringBuilder("<CompleteMultipartUpload>");
+    for (int part = 1; part <= etags.length; part++) {
       list.append("<Part><PartNumber>").append(part).append("</PartNumber><ETag>");
-      list.append(response.headers().firstValue("etag").orElseThrow()).append("</ETag></Part>");
+      list.append(etags[part - 1]).append("</ETag></Part>");
     }
     list.append("</CompleteMultipartUpload>");
     send(

@@ -101,10 +101,7 @@ public final class MinioBenchmark implements Callable<Integer> {
       return 2;
     }
     if (only != Side.KINTSUGI && peerLauncher == null && System.getenv("MINIO") == null) {
-      System.err.println(
-          "MinIO is missing. Put it on the PATH or set MINIO to the program. To install it:\n"
-              + "  micromamba create -p /opt/minio -c conda-forge minio-server\n"
-              + "  export MINIO=/opt/minio/bin/minio");
+      System.err.println(MinioStore.MISSING);
       return 1;
     }
     print("%s", HostCpu.describe());

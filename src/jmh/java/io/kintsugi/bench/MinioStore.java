@@ -8,6 +8,7 @@ import java.net.NetworkInterface;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +20,12 @@ final class MinioStore implements ComparedStore {
   private static final ObjectMapper JSON = new ObjectMapper();
   static final String ACCESS_KEY = "benchmark";
   static final String SECRET_KEY = UUID.randomUUID().toString();
+  static final String MISSING =
+      """
+      MinIO is missing. Put it on the PATH or set MINIO to the program. To install it:
+        micromamba create -p /opt/minio -c conda-forge minio-server
+        export MINIO=/opt/minio/bin/minio\
+      """;
   private static final int START_SECONDS = 90;
 
   private final String program;
@@ -42,10 +49,24 @@ final class MinioStore implements ComparedStore {
         disks.add(host + Files.createDirectories(root.resolve("n" + node + "/disk-" + disk)));
       }
     }
+    // The setting allows directories on the root file system.
+    start(address, ports, disks, Map.of("MINIO_CI_CD", "on"));
+  }
+
+  /// Starts one node on directories that each have a file system of their own.
+  MinioStore(String program, Path root, List<String> disks) throws Exception {
+    this.program = program;
+    this.root = root;
+    start("127.0.0.1", BenchCommands.findFreePorts(1), disks, Map.of());
+  }
+
+  private void start(
+      String address, List<Integer> ports, List<String> disks, Map<String, String> settings)
+      throws Exception {
     try {
       for (int port : ports) {
-        startNode(address + ":" + port, disks);
-        var base = URI.create((nodeCount == 1 ? "http://" : "https://") + address + ":" + port);
+        startNode(address + ":" + port, disks, settings);
+        var base = URI.create((ports.size() == 1 ? "http://" : "https://") + address + ":" + port);
         endpoints.add(new BenchS3Client(base, ACCESS_KEY, SECRET_KEY));
       }
       for (var endpoint : endpoints) {
@@ -78,7 +99,8 @@ final class MinioStore implements ComparedStore {
     Files.writeString(root.resolve("certs/private.key"), issued.keyPem());
   }
 
-  private void startNode(String address, List<String> disks) throws IOException {
+  private void startNode(String address, List<String> disks, Map<String, String> settings)
+      throws IOException {
     var command = new ArrayList<>(List.of(program, "server", "--quiet", "--address", address));
     command.addAll(List.of("--certs-dir", root.resolve("certs").toString()));
     command.addAll(disks);
@@ -93,10 +115,9 @@ final class MinioStore implements ComparedStore {
                 "MINIO_ROOT_USER", ACCESS_KEY,
                 "MINIO_ROOT_PASSWORD", SECRET_KEY,
                 "MINIO_STORAGE_CLASS_STANDARD", "EC:2",
-                // Allows directories on the root file system.
-                "MINIO_CI_CD", "on",
                 "MINIO_BROWSER", "off",
                 "MINIO_UPDATE", "off"));
+    builder.environment().putAll(settings);
     processes.add(builder.start());
   }
 
@@ -161,10 +182,14 @@ final class MinioStore implements ComparedStore {
   /// Does what `mc admin heal --recursive` does.
   @Override
   public void heal(String bucket) throws Exception {
+    heal(bucket, false, Duration.ofMillis(20));
+  }
+
+  void heal(String bucket, boolean deep, Duration pollInterval) throws Exception {
     var admin = endpoints.getFirst();
     var path = "/minio/admin/v3/heal/" + bucket;
-    var started =
-        admin.call("POST", path, "forceStart=true", "{\"recursive\":true,\"scanMode\":1}");
+    var settings = "{\"recursive\":true,\"scanMode\":" + (deep ? 2 : 1) + "}";
+    var started = admin.call("POST", path, "forceStart=true", settings);
     var query = "clientToken=" + JSON.readTree(started).get("clientToken").asText();
     while (true) {
       var status = JSON.readTree(admin.call("POST", path, query, ""));
@@ -173,7 +198,7 @@ final class MinioStore implements ComparedStore {
           return;
         }
         case "stopped" -> throw new IllegalStateException("MinIO's heal failed: " + status);
-        default -> TimeUnit.MILLISECONDS.sleep(20);
+        default -> Thread.sleep(pollInterval);
       }
     }
   }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.ProtocolException;
 import java.net.StandardSocketOptions;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -17,10 +18,13 @@ import java.util.regex.Pattern;
 final class S3Connection implements AutoCloseable {
   private static final Pattern LENGTH = Pattern.compile("(?i)\r\ncontent-length: (\\d+)");
   private static final String HEAD_END = "\r\n\r\n";
+  private static final int HEAD_READ_BYTES = 8 << 10;
+
+  record Response(String head, long bodyBytes) {}
 
   private final BenchS3Client signer;
   private final SocketChannel channel;
-  private final ByteBuffer incoming = ByteBuffer.allocate(64 << 10);
+  private final ByteBuffer incoming = ByteBuffer.allocateDirect(256 << 10);
 
   S3Connection(BenchS3Client signer, URI base) throws IOException {
     this.signer = signer;
@@ -40,34 +44,49 @@ final class S3Connection implements AutoCloseable {
   /// Downloads and discards an object, returning its size in bytes.
   long get(String path) throws IOException, GeneralSecurityException {
     send(signer.head("GET", path, "", 0));
+    return readResponse(path).bodyBytes();
+  }
+
+  /// Sends a request and discards the body of the response.
+  ///
+  /// @throws ProtocolException if the server responds with an error
+  Response exchange(String method, String path, String query, ByteBuffer body, String... headers)
+      throws IOException, GeneralSecurityException {
+    send(signer.head(method, path, query, body.remaining(), headers), body.duplicate());
     return readResponse(path);
   }
 
   private void send(ByteBuffer... buffers) throws IOException {
-    while (buffers[buffers.length - 1].hasRemaining()) {
+    while (LoadGenerator.hasRemaining(buffers)) {
       channel.write(buffers);
     }
   }
 
-  private long readResponse(String path) throws IOException {
+  private Response readResponse(String path) throws IOException {
     var text = "";
     while (!text.contains(HEAD_END)) {
-      text += new String(incoming.array(), 0, receive(), ISO_8859_1);
+      var bytes = new byte[receive(HEAD_READ_BYTES)];
+      incoming.get(0, bytes);
+      text += new String(bytes, ISO_8859_1);
     }
-    var length = LENGTH.matcher(text);
-    if (!text.startsWith("HTTP/1.1 200") || !length.find()) {
-      throw new IOException(path + ": " + text);
+    var head = text.substring(0, text.indexOf(HEAD_END));
+    if (head.startsWith("HTTP/1.1 204")) {
+      return new Response(head, 0);
+    }
+    var length = LENGTH.matcher(head);
+    if (!head.startsWith("HTTP/1.1 20") || !length.find()) {
+      throw new ProtocolException(path + ": " + text);
     }
     long sizeBytes = Long.parseLong(length.group(1));
-    long received = text.length() - text.indexOf(HEAD_END) - HEAD_END.length();
+    long received = text.length() - head.length() - HEAD_END.length();
     while (received < sizeBytes) {
-      received += receive();
+      received += receive(incoming.capacity());
     }
-    return received;
+    return new Response(head, received);
   }
 
-  private int receive() throws IOException {
-    int read = channel.read(incoming.clear());
+  private int receive(int maxBytes) throws IOException {
+    int read = channel.read(incoming.clear().limit(maxBytes));
     if (read < 0) {
       throw new EOFException("The node closed the connection");
     }
