@@ -84,6 +84,7 @@ paths:
               unrecoverable: {type: integer}
               completed: {type: integer, description: Heals since the catalog was created}
               failed: {type: integer, description: Failed attempts since the catalog was created}
+              current_rebuild: {anyOf: [{$ref: "#/components/schemas/CurrentRebuild"}, {type: "null"}]}
             required: [queued, waiting, running, unrecoverable, completed, failed]
             additionalProperties: false
 

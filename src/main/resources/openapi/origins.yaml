@@ -319,6 +319,7 @@ components:
         bytes_left: {type: integer}
         moved: {type: integer}
         bytes_moved: {type: integer}
+        eta_seconds: {type: [integer, "null"], description: The time left; only in a GET of the origin or its drain}
         blocked_reason:
           type: [string, "null"]
           description: Why the drain cannot finish, and the commands that resolve it
@@ -410,6 +411,7 @@ components:
         monthly_requests: {type: integer, description: 0 for no limit}
         monthly_download: {type: integer, description: Bytes; 0 for no limit}
         traffic: {anyOf: [{$ref: "#/components/schemas/OriginTraffic"}, {type: "null"}]}
+        estimates: {anyOf: [{$ref: "#/components/schemas/Estimates"}, {type: "null"}]}
         drain: {anyOf: [{$ref: "#/components/schemas/Drain"}, {type: "null"}]}
         warning:
           type: [string, "null"]

@@ -109,9 +109,50 @@ paths:
 
 components:
   schemas:
+    TimeEstimate:
+      type: object
+      properties:
+        seconds: {type: integer, description: Running time without pauses}
+        origin: {type: string, description: The origin that takes longest}
+        basis:
+          type: string
+          enum: [reads, limited-reads, rebuild]
+          description: >-
+            What was measured: the reads of deep scans, such reads at the scans' bandwidth limit, or
+            a rebuild
+      required: [seconds, origin, basis]
+      additionalProperties: false
+
+    CurrentRebuild:
+      type: object
+      description: All recoverable segments that have lost a shard, whether queued or not
+      properties:
+        segments_left: {type: integer}
+        bytes_left: {type: integer, description: The size of one shard of each}
+        eta_seconds: {type: [integer, "null"], description: Null until measured and while nothing progresses}
+      required: [segments_left, bytes_left, eta_seconds]
+      additionalProperties: false
+
+    Estimates:
+      type: object
+      description: >-
+        How long a deep scan of all data and the rebuild of one disk take. Each is null until a rate
+        has been measured. The whole object is null while the catalog cannot count.
+      properties:
+        verification: {anyOf: [{$ref: "#/components/schemas/TimeEstimate"}, {type: "null"}]}
+        rebuild: {anyOf: [{$ref: "#/components/schemas/TimeEstimate"}, {type: "null"}]}
+        unmeasured_origins:
+          type: array
+          items: {type: string}
+          description: Only for the pool; the origins that `verification` leaves out
+        current_rebuild: {anyOf: [{$ref: "#/components/schemas/CurrentRebuild"}, {type: "null"}]}
+      required: [verification, rebuild]
+      additionalProperties: false
+
     PoolCapacity:
       type: object
       properties:
+        estimates: {anyOf: [{$ref: "#/components/schemas/Estimates"}, {type: "null"}]}
         origins: {type: integer}
         total_bytes: {type: integer, description: "Before parity; a shared file system counts once"}
         free_bytes: {type: integer}

@@ -154,6 +154,7 @@ components:
         status: {type: string, enum: [Started, Scanning, Paused, Completed, Cancelled, Failed]}
         estimated_duration: {type: string}
         estimated_duration_seconds: {type: number}
+        estimate_measured: {type: boolean, description: False if the duration rests on assumed rates}
         estimated_objects: {type: integer}
       required: [scan_id, status, estimated_duration, estimated_objects]
       additionalProperties: false

@@ -486,7 +486,7 @@ public final class InMemoryCatalog {
         .forEach(
             row -> partitions.add(StoragePaths.partition(WriteId.parse(row.segment().writeId()))));
     long bytes = rows.values().stream().mapToLong(row -> row.segment().sizeBytes()).sum();
-    return new PartitionList(List.copyOf(partitions), rows.size(), bytes);
+    return new PartitionList(List.copyOf(partitions), rows.size(), bytes, null);
   }
 
   private ShardRows listShards(ListShards request) {

@@ -125,8 +125,15 @@ public final class ScanContract {
     }
   }
 
+  /// A new scan.
+  ///
+  /// @param measured true if the estimate rests on measured rates instead of assumed ones
   public record ScanStarted(
-      String scanId, ScanState status, long estimatedMillis, long estimatedObjects) {}
+      String scanId,
+      ScanState status,
+      long estimatedMillis,
+      long estimatedObjects,
+      @Nullable Boolean measured) {}
 
   public record ScanId(String scanId) {}
 

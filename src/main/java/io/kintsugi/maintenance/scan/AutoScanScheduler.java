@@ -151,7 +151,7 @@ final class AutoScanScheduler {
         .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
         .compose(units ->
             due.spec().isFullScan()
-                ? coordinator.createScan(due.spec(), due.priority(), units.objects(), units.bytes())
+                ? coordinator.createScan(due.spec(), due.priority(), units.objects(), units.scopeBytes())
                 : coordinator.createScan(due.spec(), due.priority(), 0, 0))
         .onSuccess(_ -> {
           lastFailure = null;

@@ -1,5 +1,6 @@
 package io.kintsugi.maintenance.scan;
 
+import io.kintsugi.common.capacity.DurationEstimatorLoader;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
@@ -9,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentRange;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentSource;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SplitSegments;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract.MeasuredActivity;
 import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.contract.maintenance.ScanContract.ListScans;
 import io.kintsugi.contract.maintenance.ScanContract.ScanId;
@@ -31,6 +33,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -98,15 +101,33 @@ final class ScanRequestHandler {
     return requireBucketsExist(spec.buckets())
         .compose(_ -> estimateSize(spec))
         .compose(size ->
-            coordinator
-                .createScan(spec, request.priority(), size.objects(), size.bytes())
-                .map(run ->
-                    new ScanStarted(
-                        run.scanId(),
-                        ScanState.STARTED,
-                        ScanEstimator.durationMillis(
-                            spec.depth(), size.objects(), size.bytes(), limit),
-                        size.objects())));
+            measuredMillis(spec)
+                .compose(measured -> {
+                  long assumed =
+                      ScanEstimator.durationMillis(spec.depth(), size.objects(), size.bytes(), limit);
+                  return coordinator
+                      .createScan(spec, request.priority(), size.objects(), size.bytes())
+                      .map(run ->
+                          new ScanStarted(
+                              run.scanId(),
+                              ScanState.STARTED,
+                              measured.orElse(assumed),
+                              size.objects(),
+                              measured.isPresent()));
+                }));
+  }
+
+  /// Only scans of the whole store, or of a sample of it, resemble what has been measured.
+  private Future<Optional<Long>> measuredMillis(ScanSpec spec) {
+    if (!spec.isFullScan() && spec.strategy() != ScanStrategy.SMART) {
+      return Future.succeededFuture(Optional.empty());
+    }
+    double share = Objects.requireNonNullElse(spec.parameters().sampleRate(), 1.0);
+    return DurationEstimatorLoader.load(env.bus())
+        .map(estimator ->
+            estimator
+                .map(found -> found.scan(MeasuredActivity.of(spec.depth())))
+                .map(all -> Math.round(all.seconds() * share * 1_000)));
   }
 
   /// Scanning a nonexistent bucket would misleadingly report no issues.
@@ -180,7 +201,7 @@ final class ScanRequestHandler {
         spec.buckets().isEmpty()
             ? env.bus()
                 .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
-                .map(units -> new ScopeSize(units.objects(), units.bytes()))
+                .map(units -> new ScopeSize(units.objects(), units.scopeBytes()))
             : env.bus()
                 .request(CatalogContract.GET_DURABILITY, new GetDurability())
                 .map(durability -> {

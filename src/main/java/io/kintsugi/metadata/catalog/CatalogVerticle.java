@@ -313,9 +313,9 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     CatalogNotificationHandlers.register(dispatcher, databases, events);
     CatalogRecoveryHandlers.register(dispatcher, databases, integrity, events);
     CatalogClusterHandlers.register(dispatcher, databases, lease.toMillis());
-    CatalogOriginHandlers.register(dispatcher, databases, origins, counters);
-    counters.start(
-        env, Duration.ofMillis(tuning.counterPauseMillis()), () -> fence.state().isUnfenced());
+    var counterPause = Duration.ofMillis(tuning.counterPauseMillis());
+    CatalogOriginHandlers.register(dispatcher, databases, origins, counters, counterPause);
+    counters.start(env, counterPause, () -> fence.state().isUnfenced());
     var policies = new PolicyRepository(db);
     dispatcher.handle(CatalogPolicyContract.LIST_POLICY_ROWS, IGNORE_FENCE, policies::list);
     dispatcher.handle(CatalogPolicyContract.SAVE_POLICY_ROW, JOURNAL_SYNC, policies::save);

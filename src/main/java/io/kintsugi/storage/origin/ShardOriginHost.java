@@ -12,7 +12,6 @@ import static io.kintsugi.contract.origin.OriginContract.VERIFY_SHARD;
 import static io.kintsugi.contract.origin.OriginContract.WRITE_RECORDS;
 import static io.kintsugi.contract.origin.OriginContract.WRITE_SHARD;
 
-import io.kintsugi.storage.origin.io.DeviceScheduler;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.metadata.KeyRingContract;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -38,6 +37,7 @@ import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.config.WatchConfig;
 import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.io.DeviceScheduler;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.pack.PackBatchReader;
 import io.kintsugi.storage.origin.pack.PackRecordCopier;
@@ -54,6 +54,7 @@ import io.kintsugi.storage.origin.shard.ShardWriter;
 import io.kintsugi.storage.origin.verify.ListedShardVerifier;
 import io.kintsugi.storage.origin.verify.PackVerifier;
 import io.kintsugi.storage.origin.verify.PartitionVerifier;
+import io.kintsugi.storage.origin.verify.ScanRateMeter;
 import io.kintsugi.storage.origin.verify.ShardVerifier;
 import io.kintsugi.storage.origin.watch.OriginWatcher;
 import io.kintsugi.storage.origin.watch.SelfWriteFilter;
@@ -209,12 +210,13 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
                 .map(new EmptyResponse()));
     bus.handle(OriginContract.CHECK_DEVICE.at(id), _ -> origin.checkDevice());
     bus.handle(VERIFY_SHARD.at(id), request -> verify(origin, request));
-    bus.handle(VERIFY_PARTITION.at(id), request -> verify(origin, request));
+    var scanRate = new ScanRateMeter(env, id);
+    bus.handle(VERIFY_PARTITION.at(id), request -> verify(origin, request, scanRate));
     bus.handle(LIST_PARTITIONS.at(id), request -> listPartitions(origin, request.incarnation()));
     bus.handle(CLOSE_PACKS.at(id), _ -> packs.close().map(new EmptyResponse()));
     bus.handle(LIST_PACKS.at(id), request -> listWithRetry(origin, () -> packs.list(request)));
     bus.handle(LIST_PACKED_SHARDS.at(id), request -> PackRecordLister.list(origin, request));
-    bus.handle(VERIFY_RECORDS.at(id), request -> PackVerifier.verify(origin, request));
+    bus.handle(VERIFY_RECORDS.at(id), request -> scanRate.trackRecords(request, PackVerifier.verify(origin, request)));
     var remover =
         new ShardRemover(origin, packs::isOpen, selfWrites::isBeingWritten, packs.handles()::close);
     bus.handle(
@@ -281,13 +283,13 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
         readPermits);
   }
 
-  private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyPartition request) {
+  private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyPartition request, ScanRateMeter scanRate) {
     origin.requireOwned(request.incarnation());
     if (!StoragePaths.isPartition(request.partition())) {
       throw KintsugiException.invalid("Invalid partition " + request.partition());
     }
-    new PartitionVerifier(origin, request, origin.env().streams().connect(request.ticket()))
-        .start();
+    var sink = origin.env().streams().connect(request.ticket());
+    scanRate.trackPartition(request.depth(), new PartitionVerifier(origin, request, sink).start());
     return Future.succeededFuture(new EmptyResponse());
   }
 

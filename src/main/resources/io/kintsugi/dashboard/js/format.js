@@ -39,6 +39,12 @@ export function duration(seconds) {
   return `${Math.floor(whole / 86400)} d`;
 }
 
+/** Keeps the hours of an estimate of days, which `duration` would cut by up to half. */
+export function estimate(seconds) {
+  const hours = Math.round(seconds / 3600);
+  return hours < 24 ? duration(seconds) : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+}
+
 export function relativeTime(timestamp) {
   const seconds = (Date.now() - Date.parse(timestamp)) / 1000;
   if (Math.abs(seconds) < 5) return 'just now';

@@ -391,7 +391,9 @@ export function assessSafety(responses) {
 export function assessHealing(inputs) {
   const [queue, outages] = [current(inputs.queue), current(inputs.outages)];
   if (!queue) return {};
-  const open = queue.queued + queue.waiting + queue.running;
+  const tasks = queue.queued + queue.waiting + queue.running;
+  // A rebuild is queued bit by bit.
+  const open = tasks && Math.max(tasks, queue.current_rebuild?.segments_left ?? 0);
   const obstacle = healingObstacle(inputs);
   if (obstacle) return { value: words(obstacle), detail: open ? `${plural(open, 'segment')} waiting` : 'Damage is not repaired' };
   const [outage] = awaitingRebuild(inputs);

@@ -24,6 +24,11 @@ import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.HealBacklog;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract.MeasuredActivity;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract.Measurement;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract.PoolWorkload;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract.ShardVolume;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.contract.maintenance.GcContract.CompactionStats;
@@ -403,7 +408,7 @@ public final class RestBusStubs {
   private void stubScans() {
     stub(
         ScanContract.START_SCAN,
-        _ -> new ScanStarted("scan-12345", ScanState.STARTED, 9_000_000, 850_000));
+        _ -> new ScanStarted("scan-12345", ScanState.STARTED, 9_000_000, 850_000, true));
     stub(ScanContract.GET_SCAN, _ -> scan());
     stub(ScanContract.LIST_SCANS, _ -> new ScanList(List.of(scan()), "scan-12345"));
     stub(ScanContract.PAUSE_SCAN, _ -> scan());
@@ -483,7 +488,18 @@ public final class RestBusStubs {
             DeviceCheck.unknown("disk-3", "no response within 10 s", AT)));
   }
 
+  private static PoolWorkload workload() {
+    var volume = new ShardVolume(1_000, 0, 500L << 20);
+    return new PoolWorkload(
+        Map.of(DISK.id(), volume),
+        volume,
+        ShardVolume.NONE,
+        List.of(MeasuredActivity.REBUILD),
+        List.of(new Measurement(MeasuredActivity.REBUILD, CatalogWorkloadContract.POOL, 10 << 20, 10)));
+  }
+
   private void stubHeals() {
+    stub(CatalogWorkloadContract.GET_WORKLOAD, _ -> workload());
     stub(
         CatalogRepairHistoryContract.GET_HEAL_BACKLOG,
         _ -> new HealBacklog(List.of(new CauseBacklog(HealCause.RESTRIPE, 4, 1, 2, null))));

@@ -424,7 +424,10 @@ class KintsugiCliTest {
       """
       {"total_bytes": 5000, "free_bytes": 2000, "unknown_origins": ["s3"], "layouts": [
         {"layout": "2+1", "capacity_bytes": 400, "usable_bytes": 100, "unusable_bytes": 1850,
-         "limited_by": ["a", "b"]}]}
+         "limited_by": ["a", "b"]}],
+       "estimates": {"verification": null,
+         "rebuild": {"seconds": 190000, "origin": "a", "basis": "rebuild"},
+         "current_rebuild": {"segments_left": 5, "bytes_left": 900, "eta_seconds": 4000}}}
       """;
 
   private static CliResult runStatus(Response durability) throws Exception {
@@ -442,6 +445,8 @@ class KintsugiCliTest {
         """;
     assertThat(runStatus(new Response(200, durability)).out())
         .contains("2.0 kB free of 5.0 kB", "unknown on s3", "7 (1.5 kB)")
+        .contains("duration not measured yet", "about 2d5h, from a measured rebuild (longest: a)")
+        .contains("5 segments and 900 B left, about 1h7m")
         .contains("100 B more fits as 2+1 (75% full); limited by a, b")
         .contains("1 further shard loss (weakest bucket: b)", "Cannot reach nas");
   }

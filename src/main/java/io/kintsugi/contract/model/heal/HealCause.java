@@ -31,6 +31,11 @@ public enum HealCause implements LabeledEnum {
     return this == SCAN || this == READ || this == WRITE || this == REPLACE;
   }
 
+  /// Returns whether the loss of a disk queues tasks of this cause.
+  public boolean isRebuild() {
+    return this == SCAN || this == REPLACE || this == REMOVED || this == BACKFILL;
+  }
+
   /// Returns whether the task moves intact shards.
   public boolean isMove() {
     return this == DRAIN || this == REBALANCE;

@@ -7,7 +7,7 @@ import io.kintsugi.core.Pure;
 /// Computes scan progress and estimates scan duration.
 @Pure
 public final class ScanEstimator {
-  /// Assumed throughput of one node, for estimates made before a scan starts.
+  /// Assumed throughput of one node, for as long as no scan has been measured.
   private static final long QUICK_OBJECTS_PER_SECOND = 20_000;
 
   private static final long NORMAL_OBJECTS_PER_SECOND = 1_000;

@@ -9,21 +9,27 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC_ONE_N
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogTrafficContract;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract;
 import io.kintsugi.contract.origin.CatalogOutageContract;
 import io.kintsugi.contract.origin.CatalogRegistryContract;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import java.time.Duration;
 
 /// Registers the methods for origins: identity, owners, definitions, drains and outages.
 public final class CatalogOriginHandlers {
+  /// The rate of repairs is sampled less often than the counters are updated.
+  private static final int COUNTS_PER_SAMPLE = 5;
+
   private CatalogOriginHandlers() {}
 
   public static void register(
       CatalogDispatcher dispatcher,
       CatalogDatabases databases,
       OriginRepository origins,
-      CounterUpdater counters) {
+      CounterUpdater counters,
+      Duration counterPause) {
     var usage = new OriginUsageQuery(counters);
     registerIdentities(dispatcher, databases, origins, usage);
     registerRegistry(dispatcher, databases, usage);
@@ -33,6 +39,12 @@ public final class CatalogOriginHandlers {
     dispatcher.handle(CatalogTrafficContract.SAVE_TRAFFIC, CHECK_FENCE, traffic::save);
     dispatcher.handle(CatalogTrafficContract.SAVE_TAGS, CHECK_FENCE, traffic::saveTags);
     dispatcher.handle(CatalogTrafficContract.COMPARE_TAGS, CHECK_FENCE, traffic::compareTags);
+    var rates = new MeasuredRateRepository(databases.general());
+    rates.startSampling(dispatcher.env(), counterPause.multipliedBy(COUNTS_PER_SAMPLE), () -> dispatcher.fence().state().isUnfenced());
+    dispatcher.handle(
+        CatalogWorkloadContract.ADD_MEASUREMENT, CHECK_FENCE, sample -> rates.add(sample, null));
+    var workload = new PoolWorkloadQuery(dispatcher.env(), counters);
+    dispatcher.handle(CatalogWorkloadContract.GET_WORKLOAD, CHECK_FENCE, _ -> workload.get());
   }
 
   private static void registerIdentities(

@@ -59,6 +59,7 @@ public final class OriginDefinitionRepository {
           + " g AS (DELETE FROM tree_file WHERE origin_id = $1),"
           + " h AS (DELETE FROM health_override WHERE origin_id = $1),"
           + " traffic AS (DELETE FROM origin_traffic WHERE origin_id = $1),"
+          + " rates AS (DELETE FROM measured_rate WHERE origin_id = $1),"
           + " tags AS (DELETE FROM origin_tag WHERE origin_id = $1),"
           + " i AS (DELETE FROM recorded_origin WHERE origin_id = $1)"
           + " UPDATE origin SET state = 'removed' WHERE origin_id = $1";

@@ -95,21 +95,31 @@ final class OriginUsageQuery {
                   .map(
                       request -> totals.computeIfAbsent(request, _ -> new Totals(request, origins)))
                   .toList();
-          var after = new AtomicReference<>(new UUID(0, 0));
-          return SequentialFutures.repeat(() ->
-                  Database.run(tx, PAGE, after.get(), PAGE_SIZE)
-                      .map(page -> {
-                        for (var row : page) {
-                          after.set(row.getUUID(0));
-                          var placement = SegmentPlacement.parse(row.getString(1));
-                          totals
-                              .values()
-                              .forEach(sum -> sum.add(placement, row.getLong(2), row.getLong(3)));
-                        }
-                        return page.size() == PAGE_SIZE;
-                      }))
+          return forEachPlacement(
+                  tx,
+                  (placement, segments, bytes) ->
+                      totals.values().forEach(sum -> sum.add(placement, segments, bytes)))
               .map(responses);
         });
+  }
+
+  interface PlacementConsumer {
+    /// @param bytes the size of one shard, summed over the segments
+    void accept(SegmentPlacement placement, long segments, long bytes);
+  }
+
+  static Future<Void> forEachPlacement(SqlConnection tx, PlacementConsumer consumer) {
+    var after = new AtomicReference<>(new UUID(0, 0));
+    return SequentialFutures.repeat(() ->
+        Database.run(tx, PAGE, after.get(), PAGE_SIZE)
+            .map(page -> {
+              for (var row : page) {
+                after.set(row.getUUID(0));
+                consumer.accept(
+                    SegmentPlacement.parse(row.getString(1)), row.getLong(2), row.getLong(3));
+              }
+              return page.size() == PAGE_SIZE;
+            }));
   }
 
   private static final class Totals {

@@ -56,14 +56,14 @@ public final class PartitionScanRepository {
   private static final long MAX_EXACT_COUNT = 200_000;
 
   /// Returns a capped count and an estimate each for objects, noncurrent versions and segments,
-  /// then the bytes of the counted segments.
+  /// then the bytes of the counted segments and the logical bytes of all buckets.
   public static final String TOTALS =
       """
       SELECT o.n, greatest(o.n, (SELECT reltuples FROM pg_class WHERE oid = 'object'::regclass)),
              v.n, greatest(v.n, (SELECT reltuples FROM pg_class
                                   WHERE oid = 'version_noncurrent'::regclass)),
              s.n, greatest(s.n, (SELECT reltuples FROM pg_class WHERE oid = 'segment'::regclass)),
-             s.bytes
+             s.bytes, (SELECT coalesce(sum(bytes), 0)::bigint FROM bucket_usage)
         FROM (SELECT count(*) AS n FROM (SELECT FROM object WHERE NOT marker LIMIT $1) x) o,
              (SELECT count(*) AS n
                 FROM (SELECT FROM version WHERE noncurrent AND NOT marker LIMIT $1) x) v,
@@ -115,7 +115,8 @@ public final class PartitionScanRepository {
           return new PartitionList(
               names,
               countOrEstimate(row, 0) + countOrEstimate(row, 2),
-              Math.round((double) row.getLong(6) * countOrEstimate(row, 4) / segments));
+              Math.round((double) row.getLong(6) * countOrEstimate(row, 4) / segments),
+              row.getLong(7));
         });
   }
 

@@ -60,21 +60,26 @@ public final class PartitionVerifier {
     readPermits = origin.throttle().readPermits(request.scanTaskId(), true);
   }
 
-  /// Starts the verification. Results and errors are reported on the stream.
-  public void start() {
+  /// Starts the verification. Results and errors are reported on the stream. The returned future
+  /// also fails if the receiver has cancelled it.
+  public Future<PartitionSummary> start() {
     sink.done()
         .onComplete(_ -> {
           cancelled = true;
           keepaliveTimer.cancel();
         });
     keepaliveTimer = origin.env().every(KEEPALIVE_INTERVAL, this::sendKeepalive);
-    verify()
-        .onSuccess(summary -> {
+    return verify()
+        .onFailure(cause -> sink.abort(origin.recordFailure(IoOperationType.LIST, cause)))
+        .compose(summary -> {
+          boolean complete = !cancelled;
           appendLine(JsonCodec.encodeToString(summary));
           flush();
           sink.end();
-        })
-        .onFailure(cause -> sink.abort(origin.recordFailure(IoOperationType.LIST, cause)));
+          return complete
+              ? Future.succeededFuture(summary)
+              : Future.failedFuture(KintsugiException.cancelled("The verification was cancelled"));
+        });
   }
 
   private Future<PartitionSummary> verify() {

@@ -51,16 +51,25 @@ export function MarkLostButton({ ids }) {
     <//>`;
 }
 
-/** Progress and the remaining time are measured from the moment this page first saw the backlog. */
+const ESTIMATE_BASES = { reads: 'read rates', 'limited-reads': 'read rates under the scan bandwidth limit', rebuild: 'a measured rebuild' };
+
+/** @param pool whether to name the origin that takes longest */
+export function Estimate({ estimate, pool }) {
+  if (!estimate) return 'Not measured yet';
+  return html`About ${format.estimate(estimate.seconds)}<${Detail}>From ${ESTIMATE_BASES[estimate.basis]}${pool && `; longest for ${estimate.origin}`}<//>`;
+}
+
+/** Progress, and outside a rebuild the remaining time, are measured from the moment this page first saw the backlog. */
 function Backlog({ queue, open }) {
   const start = useRef({ completed: queue.completed }).current;
   const done = queue.completed - start.completed;
   // Time spent waiting before the first heal would distort the rate.
   if (done <= 0) start.millis = Date.now();
-  const remaining = done > 0 && `about ${format.duration(Math.ceil((open * (Date.now() - start.millis)) / done / 1000))} left`;
+  const observed = done > 0 ? Math.ceil((open * (Date.now() - start.millis)) / done / 1000) : null;
+  const seconds = queue.current_rebuild?.eta_seconds ?? observed;
   return html`
     <${Progress} fraction=${done / (done + open)} label="Heal progress" />
-    <${Detail}>${remaining ? `${format.count(done)} done, ${remaining}` : queue.running ? 'Healing' : queue.queued ? 'Starting' : 'Waiting to retry'}<//>`;
+    <${Detail}>${seconds != null ? `About ${format.estimate(seconds)} left` : queue.running ? 'Healing' : queue.queued ? 'Starting' : 'Waiting to retry'}<//>`;
 }
 
 /** @param healing the result of `useHealing` */

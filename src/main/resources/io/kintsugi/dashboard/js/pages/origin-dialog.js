@@ -5,7 +5,7 @@ import { Advice } from '../advice.js';
 import { ActionButton, ConfirmButton, Detail, Dialog, DialogButton, Empty, Facts, Field, FormDialog, Loaded, Progress, Status, Time } from '../components.js';
 import { current, fillTone, healingObstacle } from '../safety.js';
 import * as format from '../format.js';
-import { MarkLostButton, RebuildTime, useHealing } from './healing.js';
+import { Estimate, MarkLostButton, RebuildTime, useHealing } from './healing.js';
 import { EditOriginDialog, KINDS } from './origin-form.js';
 import { CANCEL_DRAIN } from './tasks.js';
 
@@ -61,6 +61,7 @@ function Errors({ errors }) {
 
 function OriginFacts({ origin, health, stats, healing }) {
   const shards = origin.role !== 'files';
+  const estimates = shards && stats?.segments > 0 && origin.estimates;
   const items = [
     ['Health', html`<${Health} origin=${origin} healing=${healing} />`],
     health?.forced_until && ['Health overridden', html`Ends <${Time} value=${health.forced_until} />; measured as ${health.measured}`],
@@ -69,6 +70,8 @@ function OriginFacts({ origin, health, stats, healing }) {
     ['Stores', !shards ? 'Files of trees' : stats ? `${format.bytes(stats.live_bytes)} in ${format.plural(stats.segments, 'shard')}` : 'Shards'],
     ['Readable without the key', origin.encrypted ? 'Only sizes and times' : shards ? 'Names, metadata and unencrypted objects' : 'All files'],
     ['Space', html`<${Space} origin=${origin} />`],
+    estimates && ['Time to verify', html`<${Estimate} estimate=${estimates.verification} />`],
+    estimates && ['Time to rebuild', html`<${Estimate} estimate=${estimates.rebuild} />`],
     ['Failure domain', origin.domain],
     origin.kind === 'local' && health?.device && ['Device', html`<${Device} device=${health.device} />`],
     origin.traffic && ['Traffic this month', html`<${Traffic} traffic=${origin.traffic} />`],
@@ -85,12 +88,13 @@ const controlDrain = (id, action) => () => request('POST', url`/api/v1/origins/$
 
 function Drain({ drain }) {
   const { id, state } = drain;
+  const eta = drain.eta_seconds != null && `, about ${format.estimate(drain.eta_seconds)}`;
   const toggle = { running: 'pause', blocked: 'pause', paused: 'resume' }[state];
   return html`
     <div class="card-body border-top p-3">
       <div class="d-flex gap-2 align-items-center mb-2"><strong>Drain</strong><${Status} value=${state} /></div>
       <${Progress} fraction=${state === 'drained' ? 1 : drain.moved / (drain.moved + drain.segments_left)} label="Drain progress" />
-      <${Detail}>${format.bytes(drain.bytes_moved)} moved, ${format.bytes(drain.bytes_left)} left. <${Advice} text=${drain.blocked_reason} /><//>
+      <${Detail}>${format.bytes(drain.bytes_moved)} moved, ${format.bytes(drain.bytes_left)} left${eta}. <${Advice} text=${drain.blocked_reason} /><//>
       ${can('admin') && html`
         <div class="actions mt-2">
           ${toggle && html`<${ActionButton} action=${controlDrain(id, toggle)}>${format.words(toggle)} drain<//>`}

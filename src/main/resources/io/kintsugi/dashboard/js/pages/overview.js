@@ -3,14 +3,14 @@ import { can, request, url, useResource } from '../api.js';
 import { describeEvents } from '../activity.js';
 import { Advice } from '../advice.js';
 import { connection, recentEvents } from '../events.js';
-import { ActionButton, Card, Detail, Empty, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
+import { ActionButton, Card, Detail, Empty, Facts, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
 import { FirstRun, Unfounded } from '../first-run.js';
 import { Remedy } from '../remedies.js';
 import { assessSafety, assessTree, awaitingRebuild, componentName, countObjects, current, fillTone, healingObstacle, sentence, usedShare, withoutOutdated } from '../safety.js';
 import * as format from '../format.js';
 import { AlertList, OPEN_ALERTS } from './alerts.js';
 import { Tolerance, layoutName } from './bucket-layout.js';
-import { HealQueue, MarkLostButton, RebuildTime, useHealing } from './healing.js';
+import { Estimate, HealQueue, MarkLostButton, RebuildTime, useHealing } from './healing.js';
 import { ScanButton } from './scans.js';
 
 const MAX_ALERTS = 4;
@@ -149,6 +149,15 @@ function Activity() {
     </ul>`;
 }
 
+function Durations({ estimates: { verification, rebuild, unmeasured_origins: unmeasured } }) {
+  const omitted = verification && unmeasured.length > 0 && `Not measured yet on ${unmeasured.join(', ')}`;
+  const items = [
+    ['Verify all data', html`<${Estimate} estimate=${verification} pool /><${Detail}>${omitted}<//>`],
+    ['Rebuild one disk', html`<${Estimate} estimate=${rebuild} pool />`],
+  ];
+  return html`<${Card} title="How long it takes" id="estimates"><${Facts} items=${items} /><//>`;
+}
+
 /** The verdict explains each component that is not healthy. */
 function Components({ health, obstacle }) {
   const stateOf = (name, { status }) => ((name === 'heal' || (name === 'scanner' && obstacle === 'stopped')) && obstacle) || status;
@@ -189,6 +198,7 @@ function Overview() {
   const inputs = useSafetyInputs();
   const { durability, health, alerts } = inputs;
   const trees = inputs.trees.data?.trees;
+  const estimates = durability.data?.objects > 0 && inputs.capacity.data?.estimates;
   return html`
     <${PageHeader} title="Overview" subtitle="Data safety, capacity and alerts at a glance"><${ScanButton} /><//>
     <${Verdict} inputs=${inputs} />
@@ -219,6 +229,7 @@ function Overview() {
       </div>
       <div>
         <${Card} title="Live activity" id="activity"><${Activity} /><//>
+        ${estimates && html`<${Durations} estimates=${estimates} />`}
         <${Card} title="Components"><${Components} health=${health} obstacle=${healingObstacle(inputs)} /><//>
       </div>
     </div>`;

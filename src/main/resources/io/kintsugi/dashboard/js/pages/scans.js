@@ -84,7 +84,7 @@ function ScanProgress({ scan: { progress, status, warning, reason } }) {
     <${Progress} fraction=${progress.completion_percentage / 100} label="Scan progress" tone=${status === 'Completed' ? 'success' : 'accent'} />
     <${Detail}>
       ${format.count(progress.objects_scanned)} of ${format.plural(progress.objects_total, 'object')},${' '}
-      ${remaining ? `about ${format.duration(progress.estimated_remaining_seconds)} left` : format.duration(progress.elapsed_seconds)}
+      ${remaining ? `about ${format.estimate(progress.estimated_remaining_seconds)} left` : format.duration(progress.elapsed_seconds)}
     <//>
     <${Detail}>${warning ?? reason}<//>`;
 }

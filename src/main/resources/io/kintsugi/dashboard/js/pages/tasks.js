@@ -115,10 +115,10 @@ function TaskProgress({ task: { id, progress } }) {
   const { done, remaining, unit, eta_seconds: eta } = progress;
   const amount = (value) => (unit === 'bytes' ? format.bytes(value) : format.plural(value, unit.slice(0, -1)));
   const bounded = done != null && remaining != null;
-  const text = bounded ? `${unit === 'bytes' ? format.bytes(done) : format.count(done)} of ${amount(done + remaining)}` : done == null ? `${amount(remaining)} queued` : amount(done);
+  const text = bounded ? `${unit === 'bytes' ? format.bytes(done) : format.count(done)} of ${amount(done + remaining)}` : done == null ? `${amount(remaining)} to do` : amount(done);
   return html`
     ${bounded && html`<${Progress} fraction=${done / (done + remaining)} label="Progress of ${id}" />`}
-    <${Detail}>${text}${eta != null && `, about ${format.duration(eta)} left`}<//>`;
+    <${Detail}>${text}${eta != null && `, about ${format.estimate(eta)} left`}<//>`;
 }
 
 const TASK_COLUMNS = [

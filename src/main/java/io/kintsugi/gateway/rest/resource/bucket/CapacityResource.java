@@ -1,6 +1,7 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
 import io.kintsugi.common.capacity.BucketLayout;
+import io.kintsugi.common.capacity.DurationEstimatorLoader;
 import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.capacity.PoolCapacity.LayoutCapacity;
@@ -14,6 +15,7 @@ import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.support.EstimateJsonMapper;
 import io.kintsugi.gateway.rest.support.LayoutChoices;
 import io.kintsugi.gateway.rest.support.PoolPlan;
 import io.kintsugi.gateway.rest.support.PoolPlan.LayoutPlan;
@@ -51,8 +53,12 @@ public final class CapacityResource {
   private Future<RestResponse> capacity() {
     var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
     var buckets = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets());
-    return Future.all(space, buckets.otherwiseEmpty())
-        .map(_ -> RestResponse.data(toJson(new PoolCapacity(space.result()), buckets.result())));
+    var estimator = DurationEstimatorLoader.load(bus);
+    return Future.all(space, buckets.otherwiseEmpty(), estimator)
+        .map(_ ->
+            RestResponse.data(
+                toJson(new PoolCapacity(space.result()), buckets.result())
+                    .put("estimates", estimator.result().map(EstimateJsonMapper::forPool).orElse(null))));
   }
 
   private Future<RestResponse> compareLayouts(RestRequest request) {

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.resource.maintenance;
 
+import io.kintsugi.common.capacity.DurationEstimatorLoader;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
@@ -20,6 +21,7 @@ import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
+import io.kintsugi.gateway.rest.support.EstimateJsonMapper;
 import io.kintsugi.gateway.rest.support.JsonNumbers;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
@@ -111,8 +113,13 @@ public final class HealResource {
   }
 
   private Future<RestResponse> queue() {
-    return bus.request(HealContract.GET_HEAL_STATS, new HealContract.GetHealStats())
-        .map(stats -> RestResponse.data(toJson(stats)));
+    var stats = bus.request(HealContract.GET_HEAL_STATS, new HealContract.GetHealStats());
+    var estimator = DurationEstimatorLoader.load(bus);
+    return Future.all(stats, estimator)
+        .map(_ -> {
+          var rebuild = estimator.result().map(EstimateJsonMapper::currentRebuild).orElse(null);
+          return RestResponse.data(toJson(stats.result()).put("current_rebuild", rebuild));
+        });
   }
 
   public static JsonObject toJson(HealContract.HealStats stats) {

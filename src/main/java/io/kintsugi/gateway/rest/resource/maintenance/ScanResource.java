@@ -119,6 +119,7 @@ public final class ScanResource {
             .put("status", scan.status().toString())
             .put("estimated_duration", DurationFormat.format(scan.estimatedMillis()))
             .put("estimated_duration_seconds", JsonNumbers.seconds(scan.estimatedMillis()))
+            .put("estimate_measured", Boolean.TRUE.equals(scan.measured()))
             .put("estimated_objects", scan.estimatedObjects()));
   }
 

@@ -2,11 +2,14 @@ package io.kintsugi.gateway.rest.resource.maintenance;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.capacity.DurationEstimator;
+import io.kintsugi.common.capacity.DurationEstimatorLoader;
 import io.kintsugi.common.job.JobCollector;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.GetHealBacklog;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract.MeasuredActivity;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.HealContract.ListHeals;
 import io.kintsugi.contract.maintenance.JobContract.JobReport;
@@ -35,14 +38,15 @@ import io.kintsugi.contract.origin.OriginRegistryContract.GetPool;
 import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.gateway.rest.support.EstimateJsonMapper;
 import io.vertx.core.Future;
-import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -66,11 +70,12 @@ final class TaskCollector {
   /// Never fails.
   Future<List<TaskSummary>> collect() {
     var policies = request(RuntimeSettingsContract.GET_POLICIES, new GetPolicies());
+    var estimator = DurationEstimatorLoader.load(env.bus());
     return concat(
         Stream.of(
             orUnknown(scans(), TaskKind.SCAN),
-            orUnknown(policies.compose(this::heals), TaskKind.HEAL, TaskKind.RESTRIPE),
-            orUnknown(policies.compose(this::moves), TaskKind.DRAIN, TaskKind.REBALANCE),
+            orUnknown(policies.compose(current -> heals(current, estimator)), TaskKind.HEAL, TaskKind.RESTRIPE),
+            orUnknown(policies.compose(current -> moves(current, estimator)), TaskKind.DRAIN, TaskKind.REBALANCE),
             orUnknown(
                 request(JournalContract.GET_JOURNAL, new GetJournal()).map(this::rebuild),
                 TaskKind.CATALOG_REBUILD),
@@ -113,7 +118,7 @@ final class TaskCollector {
                 remainingMillis == null ? null : Long.valueOf(remainingMillis / 1_000)));
   }
 
-  private Future<List<TaskSummary>> heals(Policies policies) {
+  private Future<List<TaskSummary>> heals(Policies policies, Future<Optional<DurationEstimator>> estimator) {
     var requests =
         Stream.of(HealStatus.RUNNING, HealStatus.QUEUED)
             .map(status ->
@@ -122,12 +127,31 @@ final class TaskCollector {
                         page.requests().stream().map(heal -> summarize(heal, policies)).toList()));
     var automatic =
         request(CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog())
-            .map(backlog ->
-                backlog.causes().stream()
-                    .filter(queue -> queue.cause() != HealCause.REQUEST && !queue.cause().isMove())
-                    .map(queue -> summarize(queue, policies))
-                    .toList());
+            .compose(backlog -> estimator.map(found -> summarizeQueues(backlog.causes(), policies, found)));
     return concat(Stream.concat(requests, Stream.of(automatic)));
+  }
+
+  /// A rebuild is queued bit by bit, so the longest of its queues also stands for the remainder.
+  private static List<TaskSummary> summarizeQueues(
+      List<CauseBacklog> queues, Policies policies, Optional<DurationEstimator> estimator) {
+    var rebuilds = queues.stream().filter(queue -> queue.cause().isRebuild()).toList();
+    var longest = rebuilds.stream().max(Comparator.comparingLong(CauseBacklog::open)).orElse(null);
+    long total = estimator.map(found -> found.toRebuild().shards()).orElse(0L);
+    long unqueued = Math.max(0, total - rebuilds.stream().mapToLong(CauseBacklog::open).sum());
+    var measured = estimator.map(found -> found.secondsLeft(MeasuredActivity.REBUILD));
+    var tasks = new ArrayList<TaskSummary>();
+    for (var queue : queues) {
+      if (queue.cause() != HealCause.REQUEST && !queue.cause().isMove()) {
+        boolean whole = total > 0 && queue.equals(longest);
+        long left = queue.open() + (whole ? unqueued : 0);
+        var eta =
+            whole && (measured.isPresent() || unqueued > 0)
+                ? measured.orElse(null)
+                : Progress.estimate(queue.completedLastMinute(), left, "", 60).etaSeconds();
+        tasks.add(summarize(queue, policies).withProgress(new Progress(null, left, "segments", eta)));
+      }
+    }
+    return tasks;
   }
 
   private static TaskSummary summarize(HealRequest heal, Policies policies) {
@@ -145,13 +169,11 @@ final class TaskCollector {
     var kind = queue.cause() == HealCause.RESTRIPE ? TaskKind.RESTRIPE : TaskKind.HEAL;
     var obstacle =
         policies.heal().autoHealEnabled() ? stopReason(policies) : "auto_heal_enabled is false";
-    var eta = Progress.estimate(queue.completedLastMinute(), queue.open(), "", 60).etaSeconds();
     var task =
         kind == TaskKind.RESTRIPE && policies.heal().pausesRestripes()
             ? TaskSummary.of(kind, null, TaskState.PAUSED, null)
             : healWork(kind, null, queue.running() > 0, obstacle, queue.reason());
-    return task.withId(queue.cause().taskId())
-        .withProgress(new Progress(null, queue.open(), "segments", eta));
+    return task.withId(queue.cause().taskId());
   }
 
   private static TaskSummary healWork(
@@ -171,18 +193,18 @@ final class TaskCollector {
     return policies.system().status() == RunState.STOPPED ? STOPPED : null;
   }
 
-  private Future<List<TaskSummary>> moves(Policies policies) {
+  private Future<List<TaskSummary>> moves(Policies policies, Future<Optional<DurationEstimator>> estimator) {
     return request(OriginRegistryContract.GET_POOL, new GetPool())
-        .map(pool -> summarizeMoves(pool, stopReason(policies)));
+        .compose(pool -> estimator.map(found -> summarizeMoves(pool, stopReason(policies), found)));
   }
 
-  private List<TaskSummary> summarizeMoves(PoolView pool, @Nullable String stopReason) {
+  private List<TaskSummary> summarizeMoves(PoolView pool, @Nullable String stopReason, Optional<DurationEstimator> estimator) {
     var tasks = new ArrayList<TaskSummary>();
     pool.origins().stream()
         .map(origin -> origin.drain())
         .filter(Objects::nonNull)
         .filter(drain -> isUnfinished(drain.state()))
-        .forEach(drain -> tasks.add(summarize(drain, stopReason)));
+        .forEach(drain -> tasks.add(summarize(drain, stopReason, estimator)));
     var rebalance = pool.rebalance();
     if (rebalance != null && isUnfinished(rebalance.state())) {
       tasks.add(
@@ -193,12 +215,14 @@ final class TaskCollector {
     return tasks;
   }
 
-  private TaskSummary summarize(DrainView drain, @Nullable String stopReason) {
+  private TaskSummary summarize(DrainView drain, @Nullable String stopReason, Optional<DurationEstimator> estimator) {
     var obstacle = drain.blockedReason() == null ? stopReason : drain.blockedReason();
     var task = move(TaskKind.DRAIN, drain.originId(), drain.state(), obstacle);
-    long seconds = task.state() == TaskState.RUNNING ? elapsedSeconds(drain.startedAt()) : 0;
-    return task.withProgress(
-        Progress.estimate(drain.movedSegments(), drain.segmentsLeft(), "segments", seconds));
+    var eta =
+        task.state() == TaskState.RUNNING
+            ? EstimateJsonMapper.drainSecondsLeft(drain, estimator, env.clock().instant())
+            : null;
+    return task.withProgress(new Progress(drain.movedSegments(), drain.segmentsLeft(), "segments", eta));
   }
 
   private static boolean isUnfinished(DrainState state) {
@@ -228,10 +252,6 @@ final class TaskCollector {
     return List.of(
         TaskSummary.of(TaskKind.CATALOG_REBUILD, null, TaskState.RUNNING, null)
             .withProgress(new Progress(rebuild.seq(), remaining, "changes", null)));
-  }
-
-  private long elapsedSeconds(@Nullable Instant start) {
-    return start == null ? 0 : Duration.between(start, env.clock().instant()).toSeconds();
   }
 
   private <Q extends Record, A extends Record> Future<A> request(

@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.rest.resource.origin;
 
+import io.kintsugi.common.capacity.DurationEstimator;
+import io.kintsugi.common.capacity.DurationEstimatorLoader;
 import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -11,6 +13,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
 import io.kintsugi.contract.origin.OriginRegistryContract.ListViews;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
@@ -23,6 +26,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.support.EstimateJsonMapper;
 import io.kintsugi.gateway.rest.support.OriginTrustWarnings;
 import io.kintsugi.gateway.rest.support.PoolJsonMapper;
 import io.kintsugi.gateway.rest.support.RestRequest;
@@ -35,6 +39,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -85,8 +90,24 @@ public final class OriginRegistryResource {
   private Future<RestResponse> get(RestRequest httpRequest) {
     var id = httpRequest.pathParam("id");
     return findOrigin(id)
-        .compose(view -> OriginTrafficLookup.addTo(PoolJsonMapper.toJson(view), env, id))
+        .compose(this::describeWithEstimates)
+        .compose(body -> OriginTrafficLookup.addTo(body, env, id))
         .map(RestResponse::data);
+  }
+
+  private Future<JsonObject> describeWithEstimates(OriginView view) {
+    var id = view.definition().id();
+    var drain = view.drain();
+    return DurationEstimatorLoader.load(env.bus())
+        .map(estimator ->
+            PoolJsonMapper.toJson(view)
+                .put("drain", drain == null ? null : describeDrain(drain, estimator))
+                .put("estimates", estimator.map(found -> EstimateJsonMapper.forOrigin(found, id)).orElse(null)));
+  }
+
+  private JsonObject describeDrain(DrainView drain, Optional<DurationEstimator> estimator) {
+    return PoolJsonMapper.toJson(drain)
+        .put("eta_seconds", EstimateJsonMapper.drainSecondsLeft(drain, estimator, env.clock().instant()));
   }
 
   private Future<RestResponse> stats(RestRequest httpRequest) {
@@ -214,20 +235,13 @@ public final class OriginRegistryResource {
   private Future<RestResponse> drainStatus(RestRequest httpRequest) {
     var id = httpRequest.pathParam("id");
     return findOrigin(id)
-        .map(view ->
-            RestResponse.data(
-                PoolJsonMapper.toJson(
-                    view.drain() == null
-                        ? new OriginRegistryContract.DrainView(
-                            id,
-                            DrainState.NONE,
-                            null,
-                            view.usage().segments(),
-                            view.usage().liveBytes(),
-                            0,
-                            0,
-                            null)
-                        : view.drain())));
+        .compose(view -> {
+          var usage = view.usage();
+          var none = new DrainView(id, DrainState.NONE, null, usage.segments(), usage.liveBytes(), 0, 0, null);
+          var drain = Objects.requireNonNullElse(view.drain(), none);
+          return DurationEstimatorLoader.load(env.bus())
+              .map(estimator -> RestResponse.data(describeDrain(drain, estimator)));
+        });
   }
 
   private Future<RestResponse> rebalance(RestRequest httpRequest, @Nullable String id) {

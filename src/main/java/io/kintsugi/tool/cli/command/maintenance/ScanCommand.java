@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.connection.QueryString;
+import io.kintsugi.tool.cli.output.EstimateFormat;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.support.CliException;
@@ -112,11 +113,13 @@ public final class ScanCommand extends Subcommand {
             () ->
                 out()
                     .printf(
-                        "%s %s, about %d objects, about %s%n",
+                        "%s %s, about %d objects, %s%n",
                         id,
                         data.path("status").asText(),
                         data.path("estimated_objects").asLong(),
-                        data.path("estimated_duration").asText("-")));
+                        data.path("estimate_measured").asBoolean()
+                            ? "about " + EstimateFormat.duration(data.path("estimated_duration_seconds"))
+                            : "duration " + EstimateFormat.NOT_MEASURED));
   }
 
   private static void addTargets(
@@ -165,7 +168,13 @@ public final class ScanCommand extends Subcommand {
             .column("MODE", "mode")
             .column("DONE", scan -> percent(scan.path("progress")))
             .column("OBJECTS", "progress/objects_scanned")
-            .column("ISSUES", "progress/issues_detected");
+            .column("ISSUES", "progress/issues_detected")
+            .column(
+                "ETA",
+                scan ->
+                    scan.path("status").asText().equals("Scanning")
+                        ? EstimateFormat.duration(scan.at("/progress/estimated_remaining_seconds"))
+                        : "-");
     return printTable(data, table, "No scans. Start one with 'kintsugi scan start'.");
   }
 

@@ -7,6 +7,8 @@ import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.command.CommandContext;
 import io.kintsugi.tool.cli.command.maintenance.PolicyCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.EstimateFormat;
+import io.kintsugi.tool.cli.output.FieldPrinter;
 import io.kintsugi.tool.cli.output.ProgressBar;
 import io.kintsugi.tool.cli.output.TaskPoller;
 import io.kintsugi.tool.cli.output.TextTable;
@@ -19,6 +21,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -87,7 +90,16 @@ public final class OriginsCommand extends CollectionCommand {
       // Zero means that no limit is configured.
       omitted.add("capacity");
     }
-    return printFields(data, omitted.toArray(String[]::new));
+    if (data.path("role").asText().equals("files")) {
+      omitted.add("estimates");
+    }
+    JsonNode shown = data.deepCopy();
+    if (shown.path("estimates") instanceof ObjectNode estimates) {
+      for (var name : List.of("verification", "rebuild")) {
+        estimates.put(name, EstimateFormat.describe(estimates.path(name)));
+      }
+    }
+    return printResult(data, () -> FieldPrinter.print(out(), shown, Set.copyOf(omitted)));
   }
 
   @Command(description = "Probes an origin now.")
@@ -284,8 +296,7 @@ public final class OriginsCommand extends CollectionCommand {
           left < 0 ? 0 : left + moved == 0 ? 1 : (double) moved / (left + moved),
           left < 0
               ? "%s, %d segments moved, counting the remainder".formatted(status, moved)
-              : "%s, %d segments and %s left"
-                  .formatted(status, left, UnitFormat.bytes(state.path("bytes_left").asLong())));
+              : status + ", " + EstimateFormat.describeRemainder(state));
       if (!status.equals("running")) {
         bar.end();
         return state;

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.command.recovery.ClusterKeyCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.EstimateFormat;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.output.ValueFormat;
@@ -52,6 +53,9 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     printSection("Capacity", status.path("capacity"), StatusCommand::describeCapacity);
     printSection("Objects", durability, StatusCommand::describeObjects);
     printSection("Durability", durability, StatusCommand::describeDurability);
+    if (durability.path("objects").asLong() > 0) {
+      printEstimates(status.at("/capacity/estimates"));
+    }
     if (status.hasNonNull("machine_loss")) {
       printLine(
           "Cluster",
@@ -90,6 +94,30 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
               : state.path("error_message").asText("-"));
     }
     table.print(out(), "  ");
+  }
+
+  private void printEstimates(JsonNode estimates) {
+    if (!estimates.isObject()) {
+      return;
+    }
+    var unmeasured = estimates.path("unmeasured_origins");
+    printLine(
+        "Deep scan",
+        describeLongest("all data", estimates.path("verification"))
+            + (estimates.hasNonNull("verification") && !unmeasured.isEmpty()
+                ? "; " + EstimateFormat.NOT_MEASURED + " on " + ValueFormat.join(unmeasured)
+                : ""));
+    printLine("Rebuild", describeLongest("one disk", estimates.path("rebuild")));
+    if (estimates.hasNonNull("current_rebuild")) {
+      printLine("Rebuilding", EstimateFormat.describeRemainder(estimates.path("current_rebuild")));
+    }
+  }
+
+  private static String describeLongest(String subject, JsonNode estimate) {
+    return estimate.isObject()
+        ? "%s takes %s (longest: %s)"
+            .formatted(subject, EstimateFormat.describe(estimate), estimate.path("origin").asText())
+        : "duration " + EstimateFormat.NOT_MEASURED;
   }
 
   private void printSection(String label, JsonNode section, Function<JsonNode, String> describe) {

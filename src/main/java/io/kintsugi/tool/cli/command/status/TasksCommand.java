@@ -5,6 +5,7 @@ import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.command.bucket.ImportCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.EstimateFormat;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.support.CliException;
@@ -49,7 +50,7 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
             .column("KIND", "kind")
             .column("STATE", "state")
             .column("PROGRESS", task -> formatProgress(task.path("progress")))
-            .column("ETA", task -> formatEta(task.at("/progress/eta_seconds")))
+            .column("ETA", task -> EstimateFormat.duration(task.at("/progress/eta_seconds")))
             .column("LAST SUCCESS", task -> formatAge(task.at("/runs/last_success")))
             .column("NODE", "node")
             .column("DETAIL", TasksCommand::formatDetail);
@@ -83,10 +84,6 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
     }
     long seconds = Duration.between(Instant.parse(time.asText()), Instant.now()).toSeconds();
     return seconds < 1 ? "just now" : formatSeconds(seconds) + " ago";
-  }
-
-  private static String formatEta(JsonNode seconds) {
-    return seconds.isNumber() ? formatSeconds(seconds.asLong()) : "-";
   }
 
   private static String formatSeconds(long seconds) {

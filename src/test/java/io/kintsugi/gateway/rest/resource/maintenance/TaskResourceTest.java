@@ -2,12 +2,16 @@ package io.kintsugi.gateway.rest.resource.maintenance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
+import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.HealBacklog;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.JobContract;
 import io.kintsugi.contract.maintenance.JobContract.JobReport;
 import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.model.task.TaskState;
 import io.kintsugi.contract.model.task.TaskSummary;
@@ -33,6 +37,18 @@ class TaskResourceTest extends RestFixture {
         .map(JsonObject.class::cast)
         .map(task -> task.getString("id") + " " + task.getString("state"))
         .toList();
+  }
+
+  @Test
+  void rebuildIncludesWhatIsNotQueuedYet() {
+    stubs.respondWith(
+        CatalogRepairHistoryContract.GET_HEAL_BACKLOG,
+        new HealBacklog(List.of(new CauseBacklog(HealCause.SCAN, 4, 1, 2, null))));
+    assertThat(client.get("/api/v1/tasks").json().encode())
+        .contains("\"remaining\":1000,\"unit\":\"segments\",\"eta_seconds\":1000");
+    var queue = client.get("/admin/heal/queue");
+    openApi.assertConforms("GET", "/admin/heal/queue", 200, queue.json());
+    assertThat(queue.data().getJsonObject("current_rebuild").getLong("eta_seconds")).isEqualTo(1_000);
   }
 
   @Test

@@ -1,0 +1,165 @@
+package io.kintsugi.metadata.catalog.origin;
+
+import io.kintsugi.contract.catalog.CatalogWorkloadContract;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract.MeasuredActivity;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract.Measurement;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract.PoolWorkload;
+import io.kintsugi.contract.catalog.CatalogWorkloadContract.ShardVolume;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.model.heal.HealCause;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.metadata.catalog.counter.CounterUpdater;
+import io.kintsugi.metadata.catalog.counter.SegmentPlacement;
+import io.kintsugi.metadata.catalog.counter.SegmentPlacement.Copy;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Computes the [PoolWorkload] from the counts of segments by placement. Unlike a report on
+/// durability, it does not wait for the counters to catch up.
+final class PoolWorkloadQuery {
+  /// A result is reused for this multiple of the time that it took, within the following limits.
+  private static final int REUSE_FACTOR = 10;
+
+  private static final long MIN_REUSE_NANOS = Duration.ofSeconds(1).toNanos();
+  private static final long MAX_REUSE_NANOS = Duration.ofSeconds(30).toNanos();
+
+  /// An origin that is out is not being rebuilt while the backfill is blocked.
+  private static final String ORIGINS =
+      """
+      SELECT origin_id, incarnation, d.state IS NOT DISTINCT FROM 'running' AS draining,
+             (a.is_out AND (SELECT sum(tasks) > 0 FROM heal_task_count WHERE cause = 'backfill'))
+               IS TRUE AS backfilling
+        FROM origin o LEFT JOIN origin_outage a USING (origin_id)
+        LEFT JOIN origin_drain d USING (origin_id) WHERE o.state = 'ready'
+      """;
+
+  /// The counters do not tell which replicated segments are packed, so this samples 1 MB of rows.
+  private static final String PACKED_SHARE =
+      """
+      SELECT coalesce(avg(packed::int), 1)::float8 FROM segment
+        TABLESAMPLE SYSTEM (least(100, 1e8 / greatest(1, pg_relation_size('segment')))) REPEATABLE (0)
+       WHERE live AND k = 1
+      """;
+
+  private static final String RUNNING_CAUSES =
+      "SELECT cause FROM heal_task_count WHERE claimed_until > now() GROUP BY cause"
+          + " HAVING sum(tasks) > 0";
+
+  private static final String RATES =
+      "SELECT activity, origin_id, work_bytes, seconds,"
+          + " measured_at BETWEEN now() - interval '20 seconds' AND now() FROM measured_rate";
+
+  private final RuntimeEnvironment env;
+  private final CounterUpdater counters;
+  private @Nullable Future<PoolWorkload> latest;
+  private long expiryNanos;
+
+  PoolWorkloadQuery(RuntimeEnvironment env, CounterUpdater counters) {
+    this.env = env;
+    this.counters = counters;
+  }
+
+  Future<PoolWorkload> get() {
+    long startNanos = env.nanos();
+    if (latest == null || (latest.isComplete() && startNanos - expiryNanos >= 0)) {
+      latest =
+          counters
+              .read(PoolWorkloadQuery::read)
+              .andThen(_ -> {
+                long reuseNanos = (env.nanos() - startNanos) * REUSE_FACTOR;
+                expiryNanos = env.nanos() + Math.clamp(reuseNanos, MIN_REUSE_NANOS, MAX_REUSE_NANOS);
+              });
+    }
+    return latest;
+  }
+
+  private static Future<PoolWorkload> read(SqlConnection tx) {
+    var origins = Database.run(tx, ORIGINS);
+    var packed = Database.run(tx, PACKED_SHARE);
+    var causes = Database.run(tx, RUNNING_CAUSES);
+    var rates = Database.run(tx, RATES);
+    return Future.all(origins, packed, causes, rates)
+        .compose(_ -> {
+          var totals = new Totals(origins.result(), packed.result().iterator().next().getDouble(0));
+          return OriginUsageQuery.forEachPlacement(tx, totals::add)
+              .map(_ -> toWorkload(totals, causes.result(), rates.result()));
+        });
+  }
+
+  private static PoolWorkload toWorkload(Totals totals, RowSet<Row> causes, RowSet<Row> rates) {
+    var progressing = EnumSet.noneOf(MeasuredActivity.class);
+    for (var row : causes) {
+      var cause = LabeledEnum.parse(HealCause.class, row.getString(0));
+      if (cause.isRebuild() || cause == HealCause.DRAIN) {
+        progressing.add(cause.isRebuild() ? MeasuredActivity.REBUILD : MeasuredActivity.DRAIN);
+      }
+    }
+    var measurements = new ArrayList<Measurement>();
+    for (var row : rates) {
+      var activity = LabeledEnum.parse(MeasuredActivity.class, row.getString(0));
+      measurements.add(new Measurement(activity, row.getString(1), row.getDouble(2), row.getDouble(3)));
+      if (row.getBoolean(4) && row.getString(1).equals(CatalogWorkloadContract.POOL)) {
+        progressing.add(activity);
+      }
+    }
+    return new PoolWorkload(
+        totals.stored, totals.toRebuild, totals.toDrain, List.copyOf(progressing), measurements);
+  }
+
+  private static final class Totals {
+    final Map<String, ShardVolume> stored = new HashMap<>();
+    ShardVolume toRebuild = ShardVolume.NONE;
+    ShardVolume toDrain = ShardVolume.NONE;
+    private final Map<String, Row> origins = new HashMap<>();
+    private final double packedShare;
+
+    Totals(RowSet<Row> readyOrigins, double packedShare) {
+      readyOrigins.forEach(row -> origins.put(row.getString("origin_id"), row));
+      this.packedShare = packedShare;
+    }
+
+    void add(SegmentPlacement placement, long segments, long bytes) {
+      if (!placement.isLive()) {
+        return;
+      }
+      long records = placement.dataShards() == 1 ? Math.round(segments * packedShare) : 0;
+      var volume = new ShardVolume(segments - records, records, bytes);
+      int intactShards = 0;
+      boolean draining = false;
+      for (var copies : placement.shards()) {
+        copies.forEach(copy -> stored.merge(copy.originId(), volume, ShardVolume::plus));
+        intactShards += copies.stream().anyMatch(this::isIntact) ? 1 : 0;
+        draining |= copies.stream().allMatch(this::isDraining);
+      }
+      if (intactShards < placement.shards().size() && intactShards >= placement.dataShards()) {
+        toRebuild = toRebuild.plus(volume);
+      }
+      if (draining) {
+        toDrain = toDrain.plus(volume);
+      }
+    }
+
+    private boolean isIntact(Copy copy) {
+      var origin = origins.get(copy.originId());
+      return origin != null
+          && !copy.damaged()
+          && !origin.getBoolean("backfilling")
+          && origin.getString("incarnation").equals(copy.incarnation());
+    }
+
+    private boolean isDraining(Copy copy) {
+      var origin = origins.get(copy.originId());
+      return origin != null && origin.getBoolean("draining");
+    }
+  }
+}
