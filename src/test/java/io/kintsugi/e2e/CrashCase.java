@@ -258,6 +258,10 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
   static EnumSet<CrashPoint> coveredByOtherTests() {
     return EnumSet.of(
         CrashPoint.PACK_FAILED,
+        CrashPoint.RUN_REBUILT,
+        CrashPoint.RUN_WRITTEN,
+        CrashPoint.RUN_FLUSHED,
+        CrashPoint.RUN_VERIFIED,
         CrashPoint.REBUILD_STARTED,
         CrashPoint.REBUILD_REPLAYED,
         CrashPoint.REBUILD_FINISHED,

@@ -66,13 +66,17 @@ class HealKillIT {
   @ParameterizedTest
   @ValueSource(
       strings = {
+        "run.rebuilt:1",
+        "run.written:1",
+        "run.flushed:1",
+        "run.verified:1",
         "heal.verified:3",
         "move.committing:1",
         "heal.committing:1",
         "move.committed:1",
         "heal.moved:1"
       })
-  @DisplayName("T6: a crash during a batched heal commit loses no task")
+  @DisplayName("T6: a crash during a run of heals or its commit loses no task")
   void batchedHealsSurviveCrash(String point) throws Exception {
     try (var node = RunningNode.start(data)) {
       putObjects(node);

@@ -21,6 +21,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealBackoffReset;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealsCompleted;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
@@ -722,8 +723,8 @@ public final class InMemoryCatalog {
       throw KintsugiException.of(FailureCode.UNAVAILABLE, "injected failure");
     }
     var all = request.segments().stream().flatMap(healed -> healed.moves().stream()).toList();
-    if (all.stream().anyMatch(move -> move.oldAttemptId() == null || !move.location().durable())) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "a batch only replaces copies");
+    if (all.stream().anyMatch(move -> !move.location().durable())) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "a copy is not durable");
     }
     requireCanCommit(request.sessionId(), all.stream().map(ShardMove::location).toList());
     var ended = new ArrayList<Long>();
@@ -731,7 +732,7 @@ public final class InMemoryCatalog {
       if (!claimsLost
           && isHeld(healed.taskId(), healed.attempt(), request.sessionId())
           && healed.moves().stream()
-              .filter(move -> !swapInKind(healed.writeId(), move))
+              .filter(move -> !apply(healed, move))
               .toList()
               .isEmpty()) {
         endClaim(healed.taskId(), healed.attempt());
@@ -741,6 +742,13 @@ public final class InMemoryCatalog {
       }
     }
     return new HealsCompleted(ended);
+  }
+
+  private boolean apply(HealedSegment healed, ShardMove move) {
+    return move.oldAttemptId() == null
+        ? findLive(healed.writeId()) != null
+            && add(requireClaim(healed.taskId(), healed.attempt(), healed.writeId()), move.location())
+        : swapInKind(healed.writeId(), move);
   }
 
   /// Skips a move between a file and a pack. A deferred shard counts as packed.

@@ -80,6 +80,8 @@ public final class InMemoryOrigins {
   public volatile Consumer<PackCheck> beforePackCheck = _ -> {};
 
   public final List<PartitionCheck> partitionChecks = new CopyOnWriteArrayList<>();
+  public final List<ReadShard> reads = new CopyOnWriteArrayList<>();
+  public final List<WriteShard> writes = new CopyOnWriteArrayList<>();
   public final List<String> verified = new CopyOnWriteArrayList<>();
 
   /// Partitions and packs whose verification never completes.
@@ -277,8 +279,9 @@ public final class InMemoryOrigins {
         .map(new RecordFindings(findings, !disk.markerUnverified, readBytes));
   }
 
-  private static Future<ShardOpened> read(
+  private Future<ShardOpened> read(
       RuntimeEnvironment env, InMemoryDisk disk, ReadShard request) {
+    reads.add(request);
     if (disk.unreadable) {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.UNAVAILABLE, disk.id + " is unreadable"));
@@ -305,8 +308,9 @@ public final class InMemoryOrigins {
     return Future.succeededFuture(new ShardOpened(file.length));
   }
 
-  private static Future<ShardWritten> write(
+  private Future<ShardWritten> write(
       RuntimeEnvironment env, InMemoryDisk disk, WriteShard request) {
+    writes.add(request);
     var source = env.streams().accept(request.body(), StreamTransport.SHARD_WINDOW_BYTES);
     if (disk.full) {
       var failure = KintsugiException.of(FailureCode.STORAGE_ERROR, disk.id + " is full");

@@ -234,7 +234,7 @@ public final class CatalogScalingBenchmark {
     measure(
         "heal claim",
         CatalogHealContract.CLAIM_HEALS,
-        () -> new ClaimHeals(session, 4, 60_000, false, List.of(), null, null, null));
+        () -> new ClaimHeals(session, 4, 60_000, false, List.of(), null, null, null, null));
     measure("scan start", CatalogScanContract.LIST_PARTITIONS, ListPartitions::new);
     var partitions =
         catalog.call(CatalogScanContract.LIST_PARTITIONS, new ListPartitions()).partitions();

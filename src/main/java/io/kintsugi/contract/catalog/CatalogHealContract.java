@@ -178,6 +178,8 @@ public final class CatalogHealContract {
   ///   returned as ABSENT; null disables this
   /// @param maxUploads the number of uploads of deferred shards, which do not count towards `max`
   ///   and are batched regardless of `maxPacked`; null for none
+  /// @param runBytes extends the claim to up to 64 consecutive tasks, with at most this many bytes
+  ///   of shards, as long as they are like its first one; null for no extension
   public record ClaimHeals(
       String owner,
       int max,
@@ -186,7 +188,8 @@ public final class CatalogHealContract {
       @Nullable List<Long> heldTaskIds,
       @Nullable Integer maxPacked,
       @Nullable Long absentAfterMillis,
-      @Nullable Integer maxUploads) {
+      @Nullable Integer maxUploads,
+      @Nullable Long runBytes) {
     public ClaimHeals {
       heldTaskIds = heldTaskIds == null ? null : List.copyOf(heldTaskIds);
     }
@@ -198,7 +201,7 @@ public final class CatalogHealContract {
         long leaseMillis,
         boolean onDemandOnly,
         @Nullable List<Long> heldTaskIds) {
-      this(owner, max, leaseMillis, onDemandOnly, heldTaskIds, null, null, null);
+      this(owner, max, leaseMillis, onDemandOnly, heldTaskIds, null, null, null, null);
     }
   }
 
@@ -283,7 +286,7 @@ public final class CatalogHealContract {
     }
   }
 
-  /// The shards reconstructed under one claim. Each move must have an `oldAttemptId`.
+  /// The shards reconstructed under one claim.
   public record HealedSegment(
       long taskId, int attempt, String writeId, List<ShardMove> moves, HealResult result) {
     public HealedSegment {

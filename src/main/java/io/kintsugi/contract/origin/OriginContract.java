@@ -99,6 +99,10 @@ public final class OriginContract {
       new RpcMethod<>(
           "origin.call.acquire-bandwidth.v1", AcquireBandwidth.class, EmptyResponse.class, 120_000);
 
+  /// Tells what the origin has measured about its device. Does no I/O.
+  public static final RpcMethod<GetDeviceKind, DeviceKind> GET_DEVICE_KIND =
+      new RpcMethod<>("origin.call.get-device-kind.v1", GetDeviceKind.class, DeviceKind.class);
+
   /// Lists the existing partitions in ascending order.
   public static final RpcMethod<ListPartitions, Partitions> LIST_PARTITIONS =
       new RpcMethod<>("origin.call.list-partitions.v1", ListPartitions.class, Partitions.class);
@@ -429,17 +433,31 @@ public final class OriginContract {
   ///
   /// @param name `objects/<partition>/<write id>.<index>.<attempt id>`
   /// @param ioClass null for that of clients
+  /// @param flushGroup the writes in progress that have the same value wait for each other and are
+  ///   flushed once; null for none
   public record WriteShard(
-      String name, String incarnation, long sizeBytes, StreamOffer body, @Nullable IoClass ioClass) {
+      String name,
+      String incarnation,
+      long sizeBytes,
+      StreamOffer body,
+      @Nullable IoClass ioClass,
+      @Nullable String flushGroup) {
     public WriteShard(String name, String incarnation, long sizeBytes, StreamOffer body) {
-      this(name, incarnation, sizeBytes, body, null);
+      this(name, incarnation, sizeBytes, body, null, null);
     }
   }
 
   public record ShardWritten(long sizeBytes) {}
 
   /// A batch of small shards, at most 4 MiB in total.
-  public record WriteRecords(String incarnation, List<ShardRecord> records) {
+  ///
+  /// @param ioClass null for that of clients
+  public record WriteRecords(
+      String incarnation, List<ShardRecord> records, @Nullable IoClass ioClass) {
+    public WriteRecords(String incarnation, List<ShardRecord> records) {
+      this(incarnation, records, null);
+    }
+
     public WriteRecords {
       records = List.copyOf(records);
     }
@@ -467,7 +485,14 @@ public final class OriginContract {
       @Nullable String failureMessage) {}
 
   /// The pack locations to read, at most 4 MiB in total.
-  public record ReadRecords(String incarnation, List<PackLocation> locations) {
+  ///
+  /// @param ioClass null for that of clients
+  public record ReadRecords(
+      String incarnation, List<PackLocation> locations, @Nullable IoClass ioClass) {
+    public ReadRecords(String incarnation, List<PackLocation> locations) {
+      this(incarnation, locations, null);
+    }
+
     public ReadRecords {
       locations = List.copyOf(locations);
     }
@@ -678,6 +703,10 @@ public final class OriginContract {
   ///
   /// @param download whether it reads from the origin, and so uses its budget; null means false
   public record AcquireBandwidth(long bytes, @Nullable Boolean download) {}
+
+  public record GetDeviceKind() {}
+
+  public record DeviceKind(boolean seekBound) {}
 
   public record ClosePacks() {}
 

@@ -95,6 +95,14 @@ public enum CrashPoint {
   HEAL_BUILT,
   /// Reconstructed shards are verified; their locations are not updated.
   HEAL_VERIFIED,
+  /// The shards of a run are reconstructed, and small ones are sent; none is flushed.
+  RUN_REBUILT,
+  /// An origin has written all files of a run, but not flushed them.
+  RUN_WRITTEN,
+  /// An origin has flushed the files of a run, but acknowledged none.
+  RUN_FLUSHED,
+  /// All shards of a run are read back; their shared transaction has not started.
+  RUN_VERIFIED,
   /// Before a shard location update commits.
   MOVE_COMMITTING,
   /// After a shard location update commits, before the response.

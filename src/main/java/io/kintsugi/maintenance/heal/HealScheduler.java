@@ -3,7 +3,6 @@ package io.kintsugi.maintenance.heal;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.shard.WriteSessionManager;
-import io.kintsugi.common.throttle.ClientLoadMonitor;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
@@ -40,6 +39,7 @@ import io.kintsugi.maintenance.heal.queue.HealRetryTrigger;
 import io.kintsugi.maintenance.heal.repair.HealClaim;
 import io.kintsugi.maintenance.heal.repair.HealClaim.RepairOutcome;
 import io.kintsugi.maintenance.heal.repair.HealCommitBatcher;
+import io.kintsugi.maintenance.heal.repair.RepairRun;
 import io.kintsugi.maintenance.heal.repair.SegmentRepair;
 import io.kintsugi.maintenance.heal.repair.ShardLocationCommitter;
 import io.kintsugi.maintenance.heal.throttle.HealMemoryBudget;
@@ -64,7 +64,7 @@ import org.slf4j.LoggerFactory;
 /// Claims tasks from the durable heal queue and runs them within the policy's concurrency limit.
 ///
 /// Each task becomes a [SegmentRepair]. Small packed segments that were claimed together run as one
-/// [PackRepairBatch]. Confined to the heal event loop.
+/// [PackRepairBatch], and other bulk work in [runs][RepairRun]. Confined to the heal event loop.
 final class HealScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(HealScheduler.class);
   private static final String NAME = "healer";
@@ -84,14 +84,9 @@ final class HealScheduler {
   /// One batch can transfer data while the other commits.
   private static final int MAX_CONCURRENT_BATCHES = 2;
 
-  /// Throttled repairs share one rate, so more workers would not be faster. They would finish at
-  /// the same moment, and their combined fsyncs would stall the clients' writes.
-  private static final int MAX_THROTTLED_WORKERS = 2;
-
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final WriteSessionManager sessions;
-  private final ClientLoadMonitor clientLoad;
   private final HealMemoryBudget memoryBudget;
   private final HealCommitBatcher commitBatcher;
   private final HealRetryTrigger retryTrigger;
@@ -106,6 +101,7 @@ final class HealScheduler {
   private final Set<SegmentRepair> batchedRepairs = new HashSet<>();
 
   private final UploadWorkers uploads;
+  private final RunWorkers runs;
 
   private int activeBatches;
   private @Nullable WriteSession session;
@@ -131,12 +127,18 @@ final class HealScheduler {
     sessions = new WriteSessionManager(env, "heal", this::onSessionLost);
     resultReporter = new HealResultReporter(env, () -> closed);
     retryTrigger = new HealRetryTrigger(env, this::wake);
-    clientLoad = new ClientLoadMonitor(env);
     rebalancer =
         new RebalanceCoordinator(
             env, this::wake, () -> running.isEmpty() && !isStopped(), planning);
     outages = new OutageMonitor(env, this::wake, rebalancer::isRemoved, planning);
     memoryBudget = new HealMemoryBudget(MemoryBudgets.PROCESS.healBytes());
+    runs =
+        new RunWorkers(
+            env,
+            memoryBudget,
+            () -> Objects.requireNonNull(policies).healWorkerLimit(),
+            this::onRunOutcome,
+            this::claimTasks);
     commitBatcher = new HealCommitBatcher(env, this::activeSingleRepairs, this::claimTasks);
     lastCheck = env.clock().instant();
   }
@@ -152,7 +154,6 @@ final class HealScheduler {
     retryTrigger.start();
     outages.start();
     rebalancer.start();
-    clientLoad.start();
   }
 
   Future<Void> stop() {
@@ -288,11 +289,11 @@ final class HealScheduler {
     }
   }
 
-  /// Keeps the urgent and the oldest repairs. Batches are short and may finish.
+  /// Keeps the urgent and the oldest repairs. Batches are short, and runs obey the new limit.
   private void abortExcessRepairs(int workerLimit) {
     var outcome = RepairOutcome.of(HealOutcome.INTERRUPTED, "the limit on heals was lowered");
     running.values().stream()
-        .filter(repair -> !repair.claim().isUpload())
+        .filter(repair -> !repair.claim().isUpload() && !runs.contains(repair))
         .filter(repair ->
             !repair.isAborted() && !batchedRepairs.contains(repair) && !backlog.contains(repair))
         .sorted(Comparator.comparing(SegmentRepair::isUrgent).reversed())
@@ -348,7 +349,7 @@ final class HealScheduler {
     }
     int freeSlots = freeWorkerSlots(currentPolicies);
     // While all batch slots are busy, allow one single repair so that urgent tasks do not wait.
-    boolean canStartBatch = activeBatches < MAX_CONCURRENT_BATCHES;
+    boolean canStartBatch = activeBatches < MAX_CONCURRENT_BATCHES && !runs.isFull();
     if (freeSlots <= 0
         || !backlog.isEmpty()
         || (!canStartBatch && (activeSingleRepairs() > 0 || !urgentWorkPossible))) {
@@ -367,7 +368,8 @@ final class HealScheduler {
             currentPolicies.heal().effectiveRebuildAfterMillis() == HealPolicy.NEVER
                 ? null
                 : currentPolicies.heal().effectiveRebuildAfterMillis(),
-            uploads.freeSlots());
+            uploads.freeSlots(),
+            canStartBatch ? runs.bytesToClaim() : null);
     env.bus()
         .request(CatalogHealContract.CLAIM_HEALS, request)
         .onComplete(response -> {
@@ -423,33 +425,30 @@ final class HealScheduler {
       singleRepairs.removeAll(Set.copyOf(batchable));
       startBatch(batchable);
     }
-    backlog.addAll(singleRepairs);
+    backlog.addAll(runs.offer(singleRepairs));
+    // The next run should start before this one ends.
+    claimAgain |= singleRepairs.stream().anyMatch(runs::contains);
     startBacklog();
   }
 
   private SegmentRepair newRepair(HealPolicy policy, HealClaim claim) {
     var committer = new ShardLocationCommitter(env, sessions, commitBatcher, claim);
     return new SegmentRepair(
-        env, clientLoad, keys, memoryBudget, outages, rebalancer, committer, policy, claim);
+        env, keys, memoryBudget, outages, rebalancer, committer, policy, claim);
   }
 
-  /// A batch occupies one worker slot.
+  /// A batch or a run occupies one worker slot.
   private int freeWorkerSlots(Policies currentPolicies) {
-    return workerLimit(currentPolicies) - activeSingleRepairs() - activeBatches;
-  }
-
-  private int workerLimit(Policies currentPolicies) {
-    int limit = currentPolicies.healWorkerLimit();
-    return clientLoad.isBusy()
-            && running.values().stream()
-                .noneMatch(repair -> repair.isUrgent() && !repair.claim().isUpload())
-        ? Math.min(limit, MAX_THROTTLED_WORKERS)
-        : limit;
+    return currentPolicies.healWorkerLimit()
+        - activeSingleRepairs()
+        - activeBatches
+        - runs.activeRuns();
   }
 
   private int activeSingleRepairs() {
     return running.size()
         - uploads.size()
+        - runs.size()
         - batchedRepairs.size()
         - backlog.size()
         - commitBatcher.pendingCount();
@@ -457,9 +456,25 @@ final class HealScheduler {
 
   private void startBacklog() {
     var currentPolicies = policies;
-    while (currentPolicies != null && !backlog.isEmpty() && freeWorkerSlots(currentPolicies) > 0) {
-      runSingle(backlog.remove());
+    while (currentPolicies != null && freeWorkerSlots(currentPolicies) > 0) {
+      if (!backlog.isEmpty()) {
+        runSingle(backlog.remove());
+      } else if (!runs.startNext()) {
+        return;
+      }
     }
+  }
+
+  private Future<?> onRunOutcome(SegmentRepair repair, RepairOutcome outcome) {
+    if (!outcome.equals(RepairRun.DROPPED_OUT)) {
+      return reportOutcome(repair, outcome);
+    }
+    runs.remove(repair);
+    var single = newRepair(Objects.requireNonNull(policies).heal(), repair.claim());
+    running.put(repair.claim().task().taskId(), single);
+    backlog.add(single);
+    startBacklog();
+    return Future.succeededFuture();
   }
 
   /// Completes when the outcome has been reported.
@@ -471,7 +486,7 @@ final class HealScheduler {
       List<SegmentRepair> batch, BooleanSupplier readBack, long chunkBytes) {
     var throttle =
         new HealThrottle(
-            env.bus(), clientLoad, () -> batch.stream().anyMatch(SegmentRepair::isUrgent));
+            env.bus(), () -> batch.stream().anyMatch(SegmentRepair::isUrgent));
     return new PackRepairBatch(env, throttle, keys, sessions, readBack, batch).run(chunkBytes);
   }
 
@@ -522,6 +537,7 @@ final class HealScheduler {
       removeRepair(repair);
       return;
     }
+    runs.onHealEnded(task.segment());
     shardsRepaired += outcome.shardsRepaired();
     bytesRepaired += outcome.bytesWritten();
     env.bus()
@@ -542,6 +558,7 @@ final class HealScheduler {
   private void removeRepair(SegmentRepair repair) {
     running.remove(repair.claim().task().taskId(), repair);
     uploads.remove(repair);
+    runs.remove(repair);
     claimTasks();
   }
 

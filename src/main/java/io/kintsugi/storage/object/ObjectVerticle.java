@@ -9,6 +9,7 @@ import io.kintsugi.common.transfer.TransferMemoryLimiter;
 import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
@@ -77,7 +78,7 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
     var hedging =
         new HedgedReadController(env, origins, dataPathConfig.slowReadMillis() * 1_000_000);
     hedging.start();
-    var readers = new ObjectReaderFactory(env, origins, hedging, keys);
+    var readers = new ObjectReaderFactory(env, origins, hedging, keys, IoClass.CLIENT);
     var writers =
         new SegmentWriterContext(
             env,

@@ -23,6 +23,7 @@ import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.object.ObjectContract.RestripeResult;
 import io.kintsugi.contract.object.ObjectContract.RestripeSegment;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.GroupLimit;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
@@ -91,8 +92,8 @@ final class RestripeHandler {
       ObjectReaderFactory readers,
       WriteSessionManager sessions,
       TransferMemoryLimiter memoryLimiter) {
-    this.context = context;
-    this.readers = readers;
+    this.context = context.forRepairs();
+    this.readers = readers.forRepairs();
     this.sessions = sessions;
     this.memoryLimiter = memoryLimiter;
     manifests = new ManifestReader(context.env(), context.keys());
@@ -375,7 +376,9 @@ final class RestripeHandler {
                 location.incarnation(),
                 VerifyDepth.DEEP,
                 location.packed(),
-                isRemote(location)))
+                isRemote(location),
+                null,
+                IoClass.REPAIR))
         .compose(finding ->
             finding.status() == ShardStatus.HEALTHY
                     && segment.footerSha256().equals(finding.footerSha256())

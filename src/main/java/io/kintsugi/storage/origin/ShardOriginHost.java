@@ -16,6 +16,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.metadata.KeyRingContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.DeviceKind;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Partitions;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
@@ -47,6 +48,7 @@ import io.kintsugi.storage.origin.runtime.BallastFile;
 import io.kintsugi.storage.origin.runtime.JournalFileStore;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
 import io.kintsugi.storage.origin.shard.CachedStripeReader;
+import io.kintsugi.storage.origin.shard.FlushGroups;
 import io.kintsugi.storage.origin.shard.ShardHandle;
 import io.kintsugi.storage.origin.shard.ShardReader;
 import io.kintsugi.storage.origin.shard.ShardRemover;
@@ -141,6 +143,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
     var bus = env.bus();
     var id = liveConfig().id();
     var writes = new FencedWrites(bus, confirmOwnership);
+    var flushGroups = new FlushGroups(origin);
     Runnable updateKeys =
         () -> {
           if (origin.keyState().isOutdated()) {
@@ -164,7 +167,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
                                     request.sizeBytes(),
                                     origin.withCircuitBreaker(
                                         IoOperationType.WRITE,
-                                        () -> ShardWriter.start(origin, request))))));
+                                        () -> ShardWriter.start(origin, flushGroups, request))))));
     writes.handle(
         WRITE_RECORDS.at(id),
         request -> {
@@ -177,7 +180,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
                       .trackWrite(
                           bytes,
                           origin.withCircuitBreaker(
-                              IoOperationType.WRITE, () -> packs.write(request))));
+                              IoOperationType.WRITE, () -> packs.writeInTurn(request))));
         });
     bus.handle(
         READ_SHARD.at(id),
@@ -208,6 +211,9 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
                 .throttle()
                 .acquire(request.bytes(), Boolean.TRUE.equals(request.download()))
                 .map(new EmptyResponse()));
+    bus.handle(
+        OriginContract.GET_DEVICE_KIND.at(id),
+        _ -> Future.succeededFuture(new DeviceKind(origin.ioExecutor().device().isSeekBound())));
     bus.handle(OriginContract.CHECK_DEVICE.at(id), _ -> origin.checkDevice());
     bus.handle(VERIFY_SHARD.at(id), request -> verify(origin, request));
     var scanRate = new ScanRateMeter(env, id);

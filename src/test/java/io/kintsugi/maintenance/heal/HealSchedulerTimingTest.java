@@ -209,24 +209,6 @@ class HealSchedulerTimingTest {
   }
 
   @Test
-  void runsTwoThrottledHealsAtATime() throws Exception {
-    startUnderLoad(1_000);
-    for (int i = 1; i <= 6; i++) {
-      storeDamaged(i, HealMode.BACKGROUND);
-    }
-    wake();
-    for (int step = 0; step < MAX_STEPS && advance(Duration.ZERO) == 0; step++) {
-      services.catalog.healResults.poll(5, MILLISECONDS);
-    }
-    assertNotHealed();
-    assertThat(advance(Duration.ZERO)).as("running heals").isEqualTo(2);
-    for (int i = 1; i <= 6; i++) {
-      var result = advanceUntilResult(Duration.ofMillis(10), 1_000);
-      assertThat(Objects.requireNonNull(result).outcome()).isEqualTo(HealOutcome.HEALED);
-    }
-  }
-
-  @Test
   void runningHealSpeedsUpWhenLoadEnds() throws Exception {
     startUnderLoad(1_000);
     storeDamaged(1, HealMode.BACKGROUND);

@@ -31,6 +31,7 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -134,7 +135,12 @@ class HealSimulationTest {
   }
 
   private List<HealOutcome> outcomes() {
-    return services.catalog.healResults.stream().map(CompleteHeal::outcome).toList();
+    return Stream.concat(
+            services.catalog.healResults.stream().map(CompleteHeal::outcome),
+            services.catalog.batchCommits.stream()
+                .flatMap(batch -> batch.segments().stream())
+                .map(_ -> HealOutcome.HEALED))
+        .toList();
   }
 
   @ParameterizedTest
@@ -150,7 +156,7 @@ class HealSimulationTest {
     // The target origin writes each shard and may read it back, at 10,000 bytes per millisecond.
     long idealMillis = (readBack ? 2L : 1L) * heals * SHARD_BYTES / 10_000;
     simulation.advance(Duration.ofMillis(idealMillis - 1));
-    assertThat(services.catalog.moves).hasSizeLessThan(heals);
+    assertThat(outcomes()).hasSizeLessThan(heals);
     simulation.advance(Duration.ofMillis(idealMillis / 10));
     assertThat(outcomes()).hasSize(heals).containsOnly(HealOutcome.HEALED);
   }

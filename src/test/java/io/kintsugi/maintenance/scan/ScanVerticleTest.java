@@ -37,6 +37,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.LogCapture;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.maintenance.heal.HealFixture;
 import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.InMemoryOrigins;
 import io.kintsugi.testing.StoredSegment;
@@ -470,6 +471,22 @@ class ScanVerticleTest {
     assertThat(damages().getFirst().attemptId())
         .isEqualTo(stored.segment().locations().get(3).attemptId());
     assertThat(services.catalog.scans).hasSize(2);
+  }
+
+  @Test
+  void replacementOfAFullDiskIsReportedWithoutListingAnyDisk() throws Exception {
+    deploy();
+    scan(ScanMode.QUICK);
+    for (int i = 1; i <= 100; i++) {
+      services.store(HealFixture.segment(new ErasureLayout(4, 2), 1_000, i));
+    }
+    services.origins.disk("disk-d").incarnation = "2".repeat(16);
+    var changed =
+        call(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins()).origins().get(3);
+    services.env().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
+    assertThat(next(ended).status()).isEqualTo(ScanState.COMPLETED);
+    assertThat(damages()).hasSize(100);
+    assertThat(services.origins.partitionChecks).isEmpty();
   }
 
   @Test

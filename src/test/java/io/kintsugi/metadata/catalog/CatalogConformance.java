@@ -680,8 +680,9 @@ abstract class CatalogConformance {
     var data = new ShardMove(shard(segment, 0).attemptId(), copy(0, spare));
     var parity = new ShardMove(shard(segment, 1).attemptId(), copy(1, second));
     var intoPack = new ShardMove(data.oldAttemptId(), packedCopy(0, spare));
-    assertFails(
-        COMPLETE_HEALS, batch(task, new ShardMove(null, copy(0, spare))), "INVALID_REQUEST");
+    assertThat(call(COMPLETE_HEALS, batch(task, new ShardMove(null, copy(1, spare)))).taskIds())
+        .as("a second copy of an intact shard")
+        .isEmpty();
 
     assertThat(call(COMPLETE_HEALS, batch(task, intoPack, parity)).taskIds()).isEmpty();
     assertThat(find("k").locations()).containsExactly(shard(segment, 0), parity.location());

@@ -390,13 +390,24 @@ public final class OriginFixture {
   /// Streams a shard to the origin. Must run on the fixture's context.
   Future<ShardWritten> startWrite(
       String id, String incarnation, String name, byte[] bytes, long declaredBytes, boolean end) {
+    return startWrite(id, incarnation, name, bytes, declaredBytes, end, null);
+  }
+
+  Future<ShardWritten> startWrite(
+      String id,
+      String incarnation,
+      String name,
+      byte[] bytes,
+      long declaredBytes,
+      boolean end,
+      @Nullable String flushGroup) {
     var sink = env.streams().offer();
     var response =
         env.bus()
             .requestWithBody(
                 sink,
                 OriginContract.WRITE_SHARD.at(id),
-                new WriteShard(name, incarnation, declaredBytes, sink.offer()));
+                new WriteShard(name, incarnation, declaredBytes, sink.offer(), null, flushGroup));
     for (int position = 0; position < bytes.length; position += PIECE_BYTES) {
       sink.write(
           Buffer.buffer()

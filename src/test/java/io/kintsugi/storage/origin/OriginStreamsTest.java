@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import java.time.Duration;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
@@ -26,12 +25,14 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -196,6 +197,27 @@ class OriginStreamsTest {
     assertThat(group)
         .allSatisfy(write -> assertFails(UNAVAILABLE, () -> fixture.onContext(() -> write)));
     assertThat(driver.fileFlushes).hasValue(9);
+  }
+
+  @Test
+  void flushGroupIsSyncedOnceEvenIfOneOfItsWritesIsAborted() throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    fixture.origin("disk-1").start(_ -> driver);
+    fixture.write("disk-1", ShardFiles.of(ShardFiles.writeId(1)), 0);
+    int before = driver.directoryFlushes.get();
+    var group = IntStream.range(2, 10).mapToObj(i -> ShardFiles.of(ShardFiles.writeId(i))).toList();
+    fixture.onContext(() -> {
+      var incarnation = fixture.incarnation("disk-1");
+      var writes = new ArrayList<Future<?>>();
+      for (var shards : group) {
+        var name = shards.name(0).path();
+        var file = shards.file(0);
+        boolean ends = !writes.isEmpty();
+        writes.add(fixture.startWrite("disk-1", incarnation, name, file, file.length, ends, "run"));
+      }
+      return Future.all(writes.subList(1, writes.size()));
+    });
+    assertThat(driver.directoryFlushes).hasValue(before + 1);
   }
 
   @Test

@@ -2,12 +2,10 @@ package io.kintsugi.maintenance.heal.queue;
 
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
-import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.model.heal.HealOutcome;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.maintenance.heal.repair.HealClaim;
 import io.kintsugi.maintenance.heal.repair.HealClaim.RepairOutcome;
 import io.kintsugi.maintenance.heal.repair.SegmentRepair;
 import io.vertx.core.Future;
@@ -16,6 +14,7 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// Stores repair outcomes in the heal queue, retrying while the catalog is unavailable.
 public final class HealResultReporter {
@@ -38,7 +37,7 @@ public final class HealResultReporter {
   public Future<Boolean> report(SegmentRepair repair, RepairOutcome outcome) {
     var claim = repair.claim();
     if (repair.isRecorded()) {
-      log(claim.task(), outcome);
+      log(repair, outcome);
       return Future.succeededFuture(true);
     }
     if (outcome.kind() == HealOutcome.CLAIM_LOST) {
@@ -47,10 +46,11 @@ public final class HealResultReporter {
           .log("Heal claim lost attempt={} reason={}", claim.task().attempt(), outcome.reason());
       return Future.succeededFuture(false);
     }
-    return report(claim, outcome, MAX_ATTEMPTS);
+    return report(repair, outcome, MAX_ATTEMPTS);
   }
 
-  private Future<Boolean> report(HealClaim claim, RepairOutcome outcome, int attemptsLeft) {
+  private Future<Boolean> report(SegmentRepair repair, RepairOutcome outcome, int attemptsLeft) {
+    var claim = repair.claim();
     var task = claim.task();
     var request =
         new CompleteHeal(
@@ -65,7 +65,7 @@ public final class HealResultReporter {
     return env.bus()
         .request(CatalogHealContract.COMPLETE_HEAL, request)
         .map(_ -> {
-          log(task, outcome);
+          log(repair, outcome);
           return true;
         })
         .recover(cause -> {
@@ -78,7 +78,7 @@ public final class HealResultReporter {
           if (retriable && attemptsLeft > 1) {
             var retry = Promise.<Boolean>promise();
             env.after(
-                RETRY_DELAY, () -> report(claim, outcome, attemptsLeft - 1).onComplete(retry));
+                RETRY_DELAY, () -> report(repair, outcome, attemptsLeft - 1).onComplete(retry));
             return retry.future();
           }
           LOG.atWarn()
@@ -89,8 +89,10 @@ public final class HealResultReporter {
         });
   }
 
-  private static void log(HealTask task, RepairOutcome outcome) {
-    LOG.atInfo()
+  private static void log(SegmentRepair repair, RepairOutcome outcome) {
+    var task = repair.claim().task();
+    // A run logs one line for all that went well.
+    LOG.atLevel(repair.isInRun() && outcome.reason() == null ? Level.DEBUG : Level.INFO)
         .addKeyValue("task", task.taskId())
         .addKeyValue("bucket", task.bucket())
         .addKeyValue("object", task.key())

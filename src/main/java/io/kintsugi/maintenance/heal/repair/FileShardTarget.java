@@ -4,88 +4,155 @@ import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ShardWritten;
 import io.kintsugi.contract.origin.OriginContract.WriteShard;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.stream.BlockBufferPool;
+import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
+import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
+import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/// Streams a rebuilt shard into its own file. An abandoned file has no footer and is never valid.
+/// Streams a rebuilt shard into its own file. An abandoned file is never referenced.
+///
+/// In a run, the blocks are held back until the run has the disk to itself, or as many of them as
+/// its memory allows.
 final class FileShardTarget extends ShardTarget {
-  private final ByteStreamSink sink;
-  private final Future<ShardWritten> response;
-  private boolean headerWritten;
+  /// A smaller file stays in the origin's page cache until it is flushed.
+  private static final long MIN_DIRECT_WRITE_BYTES = 1 << 20;
 
-  FileShardTarget(RuntimeEnvironment env, ShardLocation location, String name, ShardHeader header) {
-    super(location, header);
-    sink = env.streams().offer();
-    var request = new WriteShard(name, location.incarnation(), header.fileBytes(), sink.offer());
-    response =
-        env.bus()
-            .requestWithBody(sink, OriginContract.WRITE_SHARD.at(location.originId()), request);
-    response.onFailure(cause -> fail(KintsugiException.from(cause)));
+  private final String name;
+  private final List<Buffer> held = new ArrayList<>();
+  private final Promise<ShardWritten> response = Promise.promise();
+  private @Nullable ByteStreamSink sink;
+
+  FileShardTarget(Context context, ShardLocation location, String name, ShardHeader header) {
+    super(context, location, header);
+    this.name = name;
+    // The header waits for the first data so that the origin writes both together.
+    held.add(ZeroCopyBuffers.wrap(header.encodePadded()));
+    if (context.member() == null) {
+      open(null);
+    }
+  }
+
+  private void open(@Nullable String flushGroup) {
+    if (failure() != null) {
+      return;
+    }
+    var body = context.env().streams().offer();
+    sink = body;
+    var request =
+        new WriteShard(
+            name,
+            location().incarnation(),
+            header.fileBytes(),
+            body.offer(),
+            context.ioClass(),
+            flushGroup);
+    context
+        .env()
+        .bus()
+        .requestWithBody(body, OriginContract.WRITE_SHARD.at(location().originId()), request)
+        .onComplete(response::tryComplete, cause -> abandon(KintsugiException.from(cause)));
   }
 
   @Override
   Future<Void> send(List<byte[]> blocks) {
-    if (failure() != null) {
+    blocks.forEach(block -> held.add(BlockBufferPool.lease(block, 0, block.length)));
+    var member = context.member();
+    if (member == null || sink != null) {
+      return sendHeld();
+    }
+    return held.stream().mapToLong(Buffer::length).sum() < member.bufferBytes() / context.targets()
+        ? Future.succeededFuture()
+        : member
+            .awaitTarget(location().originId())
+            .andThen(_ -> open(null))
+            .compose(_ -> sendHeld());
+  }
+
+  /// Completes when the stream has room again, or has failed.
+  private Future<Void> sendHeld() {
+    var body = sink;
+    if (body == null || failure() != null) {
       return Future.succeededFuture();
     }
-    writeHeaderOnce();
-    blocks.forEach(block -> write(BlockBufferPool.lease(block, 0, block.length)));
-    if (!sink.writeQueueFull()) {
+    for (var bytes : held) {
+      body.write(bytes).onFailure(cause -> fail(KintsugiException.from(cause)));
+    }
+    held.clear();
+    if (!body.writeQueueFull()) {
       return Future.succeededFuture();
     }
     var drained = Promise.<Void>promise();
-    sink.drainHandler(_ -> drained.tryComplete());
-    response.onComplete(_ -> drained.tryComplete());
+    body.drainHandler(_ -> drained.tryComplete());
     return drained.future();
   }
 
-  /// The header is deferred until the first data so that the origin writes both together.
-  private void writeHeaderOnce() {
-    if (!headerWritten) {
-      headerWritten = true;
-      write(ZeroCopyBuffers.wrap(header.encodePadded()));
+  /// Ends the stream, which starts the flush. Completes when the origin has taken all data.
+  private Future<Void> end() {
+    sendHeld();
+    var body = sink;
+    if (body == null || failure() != null) {
+      return Future.succeededFuture();
     }
+    body.end().onFailure(cause -> fail(KintsugiException.from(cause)));
+    return body.done();
   }
 
-  private void write(Buffer bytes) {
-    sink.write(bytes).onFailure(cause -> fail(KintsugiException.from(cause)));
+  private void endInTurn(RepairRun.Member member) {
+    var turn = member.awaitTarget(location().originId());
+    if (header.fileBytes() < MIN_DIRECT_WRITE_BYTES) {
+      // XFS reserves space behind a file that grows, which would leave gaps between the files.
+      var whole = BufferLease.join(held);
+      held.clear();
+      held.add(whole);
+      open(member.flushGroup());
+      sendHeld();
+      turn.onSuccess(_ -> end());
+    } else {
+      turn.onSuccess(_ -> {
+        open(member.flushGroup());
+        member.write(location().originId(), this::end);
+      });
+    }
   }
 
   @Override
   Future<Void> seal(byte[] footer) {
-    if (failure() != null) {
-      return Future.succeededFuture();
+    held.add(ZeroCopyBuffers.wrap(footer));
+    var member = context.member();
+    if (member == null || sink != null) {
+      end();
+    } else {
+      endInTurn(member);
     }
-    writeHeaderOnce();
-    write(ZeroCopyBuffers.wrap(footer));
-    sink.end().onFailure(cause -> fail(KintsugiException.from(cause)));
     return response
-        .compose(written ->
-            written.sizeBytes() == header.fileBytes()
-                ? Future.succeededFuture()
-                : Future.failedFuture(
-                    new IllegalStateException(
-                        "Origin wrote a shard of unexpected size: "
-                            + written.sizeBytes()
-                            + " bytes")))
-        .<Void>mapEmpty()
-        .recover(cause -> {
-          fail(KintsugiException.from(cause));
-          return Future.succeededFuture();
-        });
+        .future()
+        .andThen(written -> {
+          if (written.succeeded() && written.result().sizeBytes() != header.fileBytes()) {
+            fail(
+                KintsugiException.of(
+                    FailureCode.INTERNAL_ERROR, "Origin wrote a shard of unexpected size"));
+          }
+        })
+        .otherwiseEmpty()
+        .mapEmpty();
   }
 
   @Override
   void abandon(KintsugiException reason) {
     fail(reason);
-    sink.abort(reason);
+    if (sink != null) {
+      sink.abort(reason);
+    }
+    response.tryFail(reason);
   }
 }

@@ -2,6 +2,8 @@ package io.kintsugi.maintenance.heal.repair;
 
 import io.kintsugi.common.shard.ShardHeaders;
 import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.ShardDigest;
@@ -10,6 +12,7 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -63,8 +66,8 @@ public final class FooterLocator {
     var reader =
         SourceShardReader.open(
             env,
+            shards,
             location,
-            shards.shardName(location),
             ShardHeaders.of(segment, index).layout().footerOffset(),
             segment.footerBytes(),
             StreamTransport.SHARD_WINDOW_BYTES);
@@ -81,6 +84,21 @@ public final class FooterLocator {
           suspects.add(index);
           return readFrom(order, position + 1);
         });
+  }
+
+  /// Takes the footer from the end of a source's stream, which saves a seek. Fails unless it is
+  /// intact and all sources have the committed size.
+  Future<byte[]> readAfterBlocks(Collection<SourceShardReader> sources) {
+    var sizes = sources.stream().map(SourceShardReader::fileBytes).toList();
+    return Future.all(sizes)
+        .compose(_ -> sources.iterator().next().read(segment.footerBytes()))
+        .compose(footer ->
+            sizes.stream().allMatch(size -> size.result() == segment.shardBytes())
+                    && ShardDigest.ofFooter(footer).equals(segment.footerSha256())
+                    && validate(footer) instanceof Found
+                ? Future.succeededFuture(footer)
+                : Future.failedFuture(
+                    KintsugiException.of(FailureCode.CORRUPT, "A source shard is damaged")));
   }
 
   private Result validate(byte[] footer) {

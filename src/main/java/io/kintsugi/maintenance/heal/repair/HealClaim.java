@@ -54,6 +54,20 @@ public record HealClaim(HealTask task, WriteSession session) {
         && task.knownDamage().stream().allMatch(damage -> deferredIds.contains(damage.attemptId()));
   }
 
+  /// Returns whether the task is bulk work that can be part of a [RepairRun].
+  public boolean suitsRun() {
+    return !isEmergency()
+        && task.mode() != HealMode.ON_DEMAND
+        && !isFullCheck()
+        && !isTrim()
+        && task.segment().sizeBytes() > 0;
+  }
+
+  /// Returns the size of the shards to write, unless more damage is found.
+  public long expectedBytes() {
+    return task.segment().shardBytes() * Math.max(1, task.knownDamage().size());
+  }
+
   public boolean isEmergency() {
     return task.mode() == HealMode.EMERGENCY;
   }

@@ -66,22 +66,28 @@ public final class HealCommitBatcher {
   /// Returns true once the locations are updated and the task is complete. On false the result may
   /// be unknown, and the caller must commit individually, which is idempotent. Never fails.
   public Future<Boolean> commit(HealClaim claim, List<ShardMove> moves, HealResult result) {
-    var task = claim.task();
-    var heal =
-        new HealedSegment(task.taskId(), task.attempt(), task.segment().writeId(), moves, result);
-    var commit = new PendingCommit(claim.owner(), heal, Promise.promise());
-    waiting.add(commit);
-    pendingCount++;
+    var recorded = add(claim, moves, result);
     if (activeRepairs.getAsInt() == 0 || 2 * waiting.size() >= MAX_PENDING) {
       linger.flushNow();
     } else {
       linger.flushWithin(MAX_LINGER);
     }
     onWorkerFreed.run();
+    return recorded;
+  }
+
+  /// Like [#commit], but waits for the caller to [#flush].
+  Future<Boolean> add(HealClaim claim, List<ShardMove> moves, HealResult result) {
+    var task = claim.task();
+    var heal =
+        new HealedSegment(task.taskId(), task.attempt(), task.segment().writeId(), moves, result);
+    var commit = new PendingCommit(claim.owner(), heal, Promise.promise());
+    waiting.add(commit);
+    pendingCount++;
     return commit.recorded().future();
   }
 
-  private void flush() {
+  void flush() {
     var bySession = waiting.stream().collect(Collectors.groupingBy(PendingCommit::owner));
     waiting.clear();
     bySession.forEach(this::send);

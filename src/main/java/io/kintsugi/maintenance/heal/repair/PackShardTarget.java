@@ -7,9 +7,9 @@ import io.kintsugi.contract.origin.OriginContract.ShardRecord;
 import io.kintsugi.contract.origin.OriginContract.WriteRecords;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.format.ShardHeader;
+import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.io.ByteArrayOutputStream;
 import java.util.List;
@@ -17,13 +17,11 @@ import java.util.List;
 /// Buffers a small rebuilt shard and appends it to a pack when sealed. Nothing is written if it is
 /// abandoned.
 final class PackShardTarget extends ShardTarget {
-  private final RuntimeEnvironment env;
   private final String name;
   private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
 
-  PackShardTarget(RuntimeEnvironment env, ShardLocation location, String name, ShardHeader header) {
-    super(location, header);
-    this.env = env;
+  PackShardTarget(Context context, ShardLocation location, String name, ShardHeader header) {
+    super(context, location, header);
     this.name = name;
     bytes.writeBytes(header.encode());
   }
@@ -36,15 +34,22 @@ final class PackShardTarget extends ShardTarget {
 
   @Override
   Future<Void> seal(byte[] footer) {
+    var member = context.member();
+    return member == null
+        ? write(footer)
+        : member.awaitTarget(location().originId()).compose(_ -> write(footer));
+  }
+
+  private Future<Void> write(byte[] footer) {
     if (failure() != null) {
       return Future.succeededFuture();
     }
     bytes.writeBytes(footer);
     var record = new ShardRecord(name, InlineBytes.of(bytes.toByteArray()));
-    return env.bus()
+    return context.env().bus()
         .request(
             OriginContract.WRITE_RECORDS.at(location().originId()),
-            new WriteRecords(location().incarnation(), List.of(record)))
+            new WriteRecords(location().incarnation(), List.of(record), context.ioClass()))
         .<Void>map(response -> {
           onWritten(response);
           return null;

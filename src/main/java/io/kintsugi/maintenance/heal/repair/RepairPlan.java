@@ -42,7 +42,7 @@ sealed interface RepairPlan {
 
   /// Prefers healthy shards, then local ones, then fully verified ones, then better-ranked origins,
   /// then data over parity.
-  private static Comparator<ShardObservation> bestSourceFirst(
+  static Comparator<ShardObservation> bestSourceFirst(
       Function<ShardObservation, OriginRank> ranks) {
     return Comparator.comparing((ShardObservation shard) -> !shard.isHealthy())
         .thenComparing(shard -> ranks.apply(shard).remote())

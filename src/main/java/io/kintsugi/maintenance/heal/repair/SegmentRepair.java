@@ -1,7 +1,6 @@
 package io.kintsugi.maintenance.heal.repair;
 
 import io.kintsugi.common.shard.ShardHeaders;
-import io.kintsugi.common.throttle.ClientLoadMonitor;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
@@ -10,21 +9,24 @@ import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.model.heal.HealOutcome;
 import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.KeyRing;
-import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.maintenance.heal.backfill.BackfillBlockReason;
 import io.kintsugi.maintenance.heal.backfill.OutageMonitor;
 import io.kintsugi.maintenance.heal.backfill.RebalanceCoordinator;
 import io.kintsugi.maintenance.heal.repair.HealClaim.RepairOutcome;
+import io.kintsugi.maintenance.heal.throttle.DiskTurns;
 import io.kintsugi.maintenance.heal.throttle.HealMemoryBudget;
 import io.kintsugi.maintenance.heal.throttle.HealThrottle;
+import io.kintsugi.metadata.journal.PoolMembership.Member;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -33,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -48,12 +51,17 @@ import org.slf4j.LoggerFactory;
 /// 6. When no damage is left, run [ExcessReplicaRemover], then [ShardMover] or [RestripeTask].
 ///
 /// A step that changes the observed state of a shard or origin returns to planning. No file is ever
-/// overwritten, so a crash leaves only orphans. Confined to the heal event loop.
+/// overwritten, so a crash leaves only orphans.
+///
+/// In a [RepairRun], each step waits for its turn, and the footer is read with the blocks. Instead
+/// of planning a second pass, the repair then drops out. Confined to the heal event loop.
 public final class SegmentRepair {
   private static final Logger LOG = LoggerFactory.getLogger(SegmentRepair.class);
 
   /// An attempt may run one reconstruction pass per shard plus this many before it is requeued.
   private static final int EXTRA_PASSES = 3;
+
+  private static final byte[] NO_FOOTER = {};
 
   private final RuntimeEnvironment env;
   private final HealThrottle throttle;
@@ -86,10 +94,10 @@ public final class SegmentRepair {
   private boolean hashSources;
   private @Nullable RepairOutcome abortOutcome;
   private @Nullable ShardReconstructor activeReconstructor;
+  private RepairRun.@Nullable Member member;
 
   public SegmentRepair(
       RuntimeEnvironment env,
-      ClientLoadMonitor clientLoad,
       KeyRing keys,
       HealMemoryBudget memoryBudget,
       OutageMonitor outages,
@@ -98,7 +106,7 @@ public final class SegmentRepair {
       HealPolicy policy,
       HealClaim claim) {
     this.env = env;
-    throttle = new HealThrottle(env.bus(), clientLoad, () -> isUrgent() || isAborted());
+    throttle = new HealThrottle(env.bus(), () -> isUrgent() || isAborted());
     this.keys = keys;
     this.memoryBudget = memoryBudget;
     this.committer = committer;
@@ -126,9 +134,44 @@ public final class SegmentRepair {
     }
     queuedNanos = age().toNanos();
     return shards
-        .verifyInitially(claim.task())
+        .refreshOrigins()
+        .compose(_ -> shards.verifyInitially(claim.task()))
         .compose(_ -> planAndExecute())
         .recover(this::onFailure);
+  }
+
+  /// Like [#run], but may also end as [RepairRun#DROPPED_OUT].
+  Future<RepairOutcome> runAs(RepairRun.Member runMember, Future<Map<String, OriginState>> origins) {
+    member = runMember;
+    queuedNanos = age().toNanos();
+    return runMember
+        .limit(() -> shards.useOrigins(origins).compose(_ -> verifyForRun()))
+        .compose(suitable -> {
+          if (!suitable) {
+            return dropOut();
+          }
+          // The object service reads and writes for a restripe, which therefore takes one turn.
+          return claim.isRestripe()
+              ? runMember
+                  .awaitSources(originIds(shards.healthyLocalIndexes()))
+                  .compose(_ -> planAndExecute())
+              : planAndExecute();
+        })
+        .recover(this::onFailure);
+  }
+
+  private Future<Boolean> verifyForRun() {
+    return !isAborted() && shards.prepareForRun(claim.task())
+        ? shards.verifyInitially(claim.task()).map(_ -> !claim.isRestripe() || shards.isHealthy())
+        : Future.succeededFuture(false);
+  }
+
+  private Future<RepairOutcome> dropOut() {
+    return Future.succeededFuture(abortOutcome == null ? RepairRun.DROPPED_OUT : abortOutcome);
+  }
+
+  private Set<String> originIds(List<Integer> indexes) {
+    return shards.originsOf(indexes).map(OriginState::id).collect(Collectors.toSet());
   }
 
   private Future<RepairOutcome> planAndExecute() {
@@ -137,6 +180,9 @@ public final class SegmentRepair {
     }
     var plan =
         RepairPlan.decide(segment.layout(), shards.observations(), excludedShards, shards::rank);
+    if (shards.restsOnUncheckedShard(plan)) {
+      return dropOut();
+    }
     return switch (plan) {
       case RepairPlan.Rebuild(var sources, var targets) -> rebuild(sources, targets, null);
       case RepairPlan.VerifyFirst(var indexes) ->
@@ -159,12 +205,21 @@ public final class SegmentRepair {
       List<Integer> sources,
       List<Integer> targets,
       @Nullable Map<Integer, OriginState> destinations) {
+    if (member != null && (passes > 0 || claim.isRestripe())) {
+      return dropOut();
+    }
     if (++passes > segment.layout().shards() + EXTRA_PASSES) {
       return retryLater("the repair did not finish in " + passes + " passes");
     }
     var overBudget = shards.findBudgetObstacle(sources);
     if (overBudget != null) {
       return retryLater(overBudget);
+    }
+    // Only this strategy needs the footer to place a shard.
+    if (member != null && claim.task().strategy() != PlacementStrategy.CONSISTENT_HASH) {
+      return destinations == null
+          ? placeAndReconstruct(sources, targets, NO_FOOTER)
+          : reconstruct(sources, destinations, NO_FOOTER);
     }
     var footerLocator = new FooterLocator(env, keys, segment, shards);
     return footerLocator
@@ -188,7 +243,7 @@ public final class SegmentRepair {
         .chooseDestinations(
             targets, failedOrigins, PlacementConstraints.forTask(claim.task(), footer, keys))
         .compose(destinations ->
-            destinations.isEmpty()
+            destinations.isEmpty() && member == null
                 ? trimmer
                     .freeFailureDomain()
                     .compose(freed -> freed ? planAndExecute() : onNoDestination(targets))
@@ -197,18 +252,37 @@ public final class SegmentRepair {
 
   private Future<RepairOutcome> reconstruct(
       List<Integer> sources, Map<Integer, OriginState> destinations, byte[] footer) {
+    if (member == null) {
+      return transfer(sources, destinations, _ -> Future.succeededFuture(footer));
+    }
+    if (destinations.isEmpty()
+        || destinations.size() * segment.shardBytes() > 2 * claim.expectedBytes()
+        || !Stream.concat(shards.originsOf(sources), destinations.values().stream())
+            .allMatch(SegmentShardSet::isNearbyDisk)) {
+      return dropOut();
+    }
+    var footerLocator = new FooterLocator(env, keys, segment, shards);
+    return member
+        .awaitSources(originIds(sources))
+        .compose(_ -> transfer(sources, destinations, footerLocator::readAfterBlocks));
+  }
+
+  private Future<RepairOutcome> transfer(
+      List<Integer> sources,
+      Map<Integer, OriginState> destinations,
+      ShardReconstructor.FooterSource footer) {
     if (abortOutcome != null) {
       return Future.succeededFuture(abortOutcome);
     }
     destinations.values().forEach(origin -> destinationOrigins.add(origin.id()));
     var header = ShardHeaders.of(segment, 0);
     var key = keys.forWrite(header.writeId());
-    var memory = memoryBudget.reserve(sources.size() + destinations.size());
-    int windowBytes =
-        throttle.isActive() ? StreamTransport.SHARD_WINDOW_BYTES : memory.windowBytes();
-    var readers = SourceShardReader.openAll(env, shards, header, sources, windowBytes);
+    boolean exclusive = isInRun() && segment.shardBytes() >= DiskTurns.EXCLUSIVE_BYTES;
+    var memory = memoryBudget.reserve(sources.size() + destinations.size(), exclusive);
+    int windowBytes = memory.windowBytes();
+    var readers = SourceShardReader.openAll(env, shards, header, sources, windowBytes, isInRun());
     var writeIds = claim.session().reserve();
-    var targets = ShardTarget.openAll(env, shards, header, destinations, claim.session());
+    var targets = ShardTarget.openAll(env, shards, header, destinations, claim.session(), member);
     passStartNanos = env.nanos();
     var reconstructor =
         new ShardReconstructor(
@@ -221,8 +295,9 @@ public final class SegmentRepair {
             segment.shardSha256(),
             hashSources,
             // Long waits for a low bandwidth limit would let the streams time out.
-            isPacedRemotely(sources, destinations) ? 1 : memory.blocks(),
-            throttle);
+            isPacedRemotely(sources, destinations) ? 1 : memory.stripesPerStep(),
+            throttle,
+            member);
     activeReconstructor = reconstructor;
     emergencyTimer = startEmergencyTimer(reconstructor);
     return reconstructor
@@ -255,6 +330,10 @@ public final class SegmentRepair {
     if (abortOutcome != null) {
       return Future.succeededFuture(abortOutcome);
     }
+    if (member != null && outcome.written().size() < targets.size()) {
+      return dropOut();
+    }
+    shards.onSourcesRead();
     targets.stream()
         .filter(target -> outcome.failedTargets().contains(target.index()))
         .forEach(target -> failedOrigins.add(target.location().originId()));
@@ -280,8 +359,7 @@ public final class SegmentRepair {
     var checks = new ArrayList<Future<?>>();
     for (var target : written) {
       checks.add(
-          shards
-              .verify(target.location(), VerifyDepth.DEEP)
+          readBack(target.location())
               .onSuccess(observation -> {
                 if (observation.isHealthy()) {
                   verified.add(target);
@@ -303,9 +381,23 @@ public final class SegmentRepair {
         });
   }
 
+  private Future<ShardObservation> readBack(ShardLocation location) {
+    return member == null
+        ? shards.verify(location, VerifyDepth.DEEP)
+        : member.readBack(
+            location.originId(),
+            () ->
+                isAborted()
+                    ? Future.failedFuture(KintsugiException.cancelled("The heal was aborted"))
+                    : shards.verify(location, VerifyDepth.DEEP));
+  }
+
   private Future<RepairOutcome> commit(List<ShardTarget> verified, boolean wasReadBack) {
     if (abortOutcome != null) {
       return Future.succeededFuture(abortOutcome);
+    }
+    if (member != null && !failedOrigins.isEmpty()) {
+      return dropOut();
     }
     if (verified.isEmpty()) {
       return planAndExecute();
@@ -319,14 +411,16 @@ public final class SegmentRepair {
             .toList();
     return repaired.isEmpty() && !claim.isUpload()
         ? committer.commitBatched(
-            shards, moves, timings(), () -> commitIndividually(verified, moves, wasReadBack))
+            shards, moves, timings(), member, () -> commitIndividually(verified, moves, wasReadBack))
         : commitIndividually(verified, moves, wasReadBack);
   }
 
   private Future<RepairOutcome> commitIndividually(
       List<ShardTarget> verified, List<ShardMove> moves, boolean wasReadBack) {
-    return committer
-        .commit(moves)
+    if (member != null) {
+      member.leave();
+    }
+    return (member == null ? committer.commit(moves) : member.limit(() -> committer.commit(moves)))
         .compose(moved -> {
           CrashPoint.HEAL_MOVED.hit();
           for (var target : verified) {
@@ -402,6 +496,9 @@ public final class SegmentRepair {
 
   /// Verifies shards that failed to read. Those that verify are excluded from this attempt.
   private Future<RepairOutcome> recheckSources(Set<Integer> indexes) {
+    if (member != null) {
+      return dropOut();
+    }
     return shards
         .verifyFully(indexes)
         .compose(_ -> {
@@ -596,6 +693,10 @@ public final class SegmentRepair {
       abort(RepairOutcome.of(HealOutcome.INTERRUPTED, "origin " + originId + " has stalled"));
       shards.abandonVerifications(originId);
     }
+  }
+
+  public boolean isInRun() {
+    return member != null;
   }
 
   public boolean isAborted() {

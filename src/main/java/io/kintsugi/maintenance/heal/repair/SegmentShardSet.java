@@ -1,12 +1,16 @@
 package io.kintsugi.maintenance.heal.repair;
 
 import io.kintsugi.common.placement.OriginRank;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
+import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.heal.HealMode;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.GroupLimit;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -15,6 +19,7 @@ import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.StoragePaths;
@@ -51,6 +56,9 @@ final class SegmentShardSet {
 
   /// Attempt ids of the copies that the task reported as ABSENT.
   private final Set<String> outAttemptIds = new HashSet<>();
+
+  /// The shards that count as healthy only because they are about to be read.
+  private final Set<Integer> uncheckedSources = new HashSet<>();
 
   private @Nullable Integer minCopies;
 
@@ -215,6 +223,67 @@ final class SegmentShardSet {
     return observations.values().stream().filter(ShardObservation::isHealthy).count();
   }
 
+  IoClass ioClass() {
+    return throttle.ioClass();
+  }
+
+  /// Returns whether an origin may be part of a run, whose requests must be cheap to repeat.
+  static boolean isNearbyDisk(@Nullable OriginState origin) {
+    return origin != null && origin.kind() == OriginKind.LOCAL && !origin.remote();
+  }
+
+  /// Spares the likely sources their initial check, since a run reads them to the end. Returns
+  /// false if the segment does not suit a run. Does no I/O.
+  boolean prepareForRun(HealTask task) {
+    var reported = task.knownDamage().stream().map(Damage::shardIndex).toList();
+    var candidates = new ArrayList<ShardObservation>();
+    for (var location : segment.locations()) {
+      var origin = origins.get(location.originId());
+      if (origin != null && !isNearbyDisk(origin)) {
+        if (reported.isEmpty() || reported.contains(location.index())) {
+          return false;
+        }
+      } else if (!reported.contains(location.index())
+          && origin != null
+          && origin.online()
+          && ShardObservation.inferFromMetadata(location, origin) == null) {
+        candidates.add(ShardObservation.of(location, ShardStatus.HEALTHY, false, ""));
+      }
+    }
+    if (!reported.isEmpty() && task.cause() != HealCause.RESTRIPE) {
+      candidates.stream()
+          .sorted(RepairPlan.bestSourceFirst(this::rank))
+          .limit(segment.layout().k())
+          .filter(shard -> locations.getOrDefault(shard.index(), List.of()).size() == 1)
+          .forEach(shard -> uncheckedSources.add(shard.index()));
+    }
+    return candidates.size() >= segment.layout().k();
+  }
+
+  /// Returns whether the plan relies on a shard that is neither checked nor going to be read.
+  boolean restsOnUncheckedShard(RepairPlan plan) {
+    return plan instanceof RepairPlan.Rebuild rebuild
+        ? !rebuild.sources().containsAll(uncheckedSources)
+        : !uncheckedSources.isEmpty();
+  }
+
+  void onSourcesRead() {
+    uncheckedSources.clear();
+  }
+
+  /// Returns whether the moves leave nothing to repair, trim or move.
+  boolean isSettledAfter(List<ShardMove> moves) {
+    var moved = moves.stream().map(move -> move.location().index()).toList();
+    return segment.locations().size() == observations.size()
+        && observations.values().stream()
+            .allMatch(shard ->
+                moved.contains(shard.index())
+                    ? !shard.isAbsent() || isOnOutOrigin(shard.index())
+                    : shard.isHealthy()
+                        && !isStranded(shard)
+                        && !rebalancer.isDraining(shard.location().originId()));
+  }
+
   /// Fully verifies the reported shards (all shards if none was reported) and checks that the
   /// others exist.
   Future<Void> verifyInitially(HealTask task) {
@@ -225,22 +294,15 @@ final class SegmentShardSet {
         outAttemptIds.add(damage.attemptId());
       }
     }
-    return refreshOrigins()
-        .compose(_ -> {
-          var checks = new ArrayList<Future<Void>>();
-          boolean replicated = segment.layout().k() == 1;
-          for (int index = 0; index < segment.layout().shards(); index++) {
-            if (!replicated || locations.containsKey(index)) {
-              checks.add(
-                  verifyIndex(
-                      index,
-                      needsDeepCheck(task, reported, index)
-                          ? VerifyDepth.DEEP
-                          : VerifyDepth.QUICK));
-            }
-          }
-          return Future.all(checks).mapEmpty();
-        });
+    var checks = new ArrayList<Future<Void>>();
+    boolean replicated = segment.layout().k() == 1;
+    for (int index = 0; index < segment.layout().shards(); index++) {
+      if (!replicated || locations.containsKey(index)) {
+        boolean deep = needsDeepCheck(task, reported, index);
+        checks.add(verifyIndex(index, deep ? VerifyDepth.DEEP : VerifyDepth.QUICK));
+      }
+    }
+    return Future.all(checks).mapEmpty();
   }
 
   /// A trim verifies all copies of each duplicated shard.
@@ -261,13 +323,21 @@ final class SegmentShardSet {
         .mapEmpty();
   }
 
-  private Future<Void> refreshOrigins() {
+  static Future<Map<String, OriginState>> listOrigins(RuntimeEnvironment env) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .map(response -> {
-          origins = response.byId();
-          return null;
-        });
+        .map(OriginContract.Origins::byId);
+  }
+
+  Future<Void> refreshOrigins() {
+    return useOrigins(listOrigins(env));
+  }
+
+  Future<Void> useOrigins(Future<Map<String, OriginState>> listed) {
+    return listed.map(byId -> {
+      origins = byId;
+      return null;
+    });
   }
 
   private Future<Void> verifyIndex(int index, VerifyDepth depth) {
@@ -297,6 +367,9 @@ final class SegmentShardSet {
         rebalancer.isRemoved(location.originId())
             ? ShardObservation.of(location, ShardStatus.MISSING, true, "origin was removed")
             : ShardObservation.inferFromMetadata(location, origins.get(location.originId()));
+    if (inferred == null && uncheckedSources.contains(location.index())) {
+      inferred = ShardObservation.of(location, ShardStatus.HEALTHY, false, "");
+    }
     var observation = inferred == null ? verify(location, depth) : Future.succeededFuture(inferred);
     return observation.map(shard -> {
       boolean unverified = !shard.isHealthy() && !shard.isDamaged();
@@ -348,7 +421,9 @@ final class SegmentShardSet {
                 location.incarnation(),
                 depth,
                 location.packed(),
-                !throttle.isExempt()))
+                !throttle.isExempt(),
+                null,
+                ioClass()))
         .onComplete(verified::tryComplete, verified::tryFail);
     return verified
         .future()

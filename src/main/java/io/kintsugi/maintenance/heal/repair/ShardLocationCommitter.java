@@ -21,11 +21,13 @@ import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.maintenance.heal.repair.HealClaim.RepairOutcome;
+import io.kintsugi.metadata.journal.PoolMembership.Member;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,16 +59,21 @@ public final class ShardLocationCommitter {
   /// Commits the moves and completes the task through [HealCommitBatcher] if they finish the
   /// repair.
   ///
+  /// @param member null outside a run
   /// @param fallback runs if batching does not apply or fails
   Future<RepairOutcome> commitBatched(
       SegmentShardSet shards,
       List<ShardMove> moves,
       HealResultFactory.Timings timings,
+      RepairRun.@Nullable Member member,
       Supplier<Future<RepairOutcome>> fallback) {
-    boolean finishesRepair =
-        claim.isRoutineRepair()
-            && RepairPlan.isCompleteAfter(segment, shards.observations(), moves);
-    if (!finishesRepair || !commitBatcher.shouldBatch()) {
+    boolean batched =
+        member != null
+            ? shards.isSettledAfter(moves)
+            : claim.isRoutineRepair()
+                && RepairPlan.isCompleteAfter(segment, shards.observations(), moves)
+                && commitBatcher.shouldBatch();
+    if (!batched) {
       return fallback.get();
     }
     var repaired = moves.stream().map(move -> shards.get(move.location().index())).toList();
@@ -76,8 +83,9 @@ public final class ShardLocationCommitter {
     var outcome =
         new RepairOutcome(
             HealOutcome.HEALED, result, null, 0, false, repaired.size() * segment.shardBytes());
-    return commitBatcher
-        .commit(claim, moves, result)
+    return (member == null
+            ? commitBatcher.commit(claim, moves, result)
+            : member.commit(moves, result))
         .compose(recorded -> {
           taskCompleted = recorded;
           return recorded ? Future.succeededFuture(outcome) : fallback.get();

@@ -10,10 +10,12 @@ import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.maintenance.heal.throttle.HealThrottle;
+import io.kintsugi.metadata.journal.PoolMembership.Member;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -23,6 +25,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,13 +40,19 @@ final class ShardReconstructor {
   private final Map<Integer, SourceShardReader> sources;
   private final Map<Integer, ShardDigest> sourceDigests = new HashMap<>();
   private final List<ShardTarget> targets;
-  private final byte[] footer;
+  private final FooterSource footerSource;
   private final List<String> shardSha256;
   private final int maxStripesPerStep;
   private final HealThrottle throttle;
+  private final RepairRun.@Nullable Member member;
   private final Promise<Outcome> promise = Promise.promise();
   private int nextStripe;
   private boolean ended;
+
+  /// Supplies the verified footer once all blocks have been read.
+  interface FooterSource {
+    Future<byte[]> get(Collection<SourceShardReader> sources);
+  }
 
   /// The result of a pass, by shard index.
   ///
@@ -72,20 +81,22 @@ final class ShardReconstructor {
       ClusterKey key,
       Map<Integer, SourceShardReader> sources,
       List<ShardTarget> targets,
-      byte[] footer,
+      FooterSource footerSource,
       List<String> shardSha256,
       boolean hashSources,
       int maxStripesPerStep,
-      HealThrottle throttle) {
+      HealThrottle throttle,
+      RepairRun.@Nullable Member member) {
     this.env = env;
     this.header = header;
     this.key = key;
     this.sources = new TreeMap<>(sources);
     this.targets = targets;
-    this.footer = footer;
+    this.footerSource = footerSource;
     this.shardSha256 = shardSha256;
     this.maxStripesPerStep = maxStripesPerStep;
     this.throttle = throttle;
+    this.member = member;
     if (hashSources) {
       sources
           .keySet()
@@ -123,12 +134,12 @@ final class ShardReconstructor {
       return;
     }
     if (nextStripe == header.blocks()) {
-      verifyAndSeal();
+      footerSource.get(sources.values()).onComplete(this::verifyAndSeal, _ -> fail(Set.of()));
       return;
     }
     int firstStripe = nextStripe;
     nextStripe =
-        Math.min(header.blocks(), firstStripe + (throttle.isActive() ? 1 : maxStripesPerStep));
+        Math.min(header.blocks(), firstStripe + maxStripesPerStep);
     var lengths =
         IntStream.range(firstStripe, nextStripe).mapToObj(header.layout()::blockBytes).toList();
     long bytes = lengths.stream().mapToLong(Integer::longValue).sum();
@@ -212,11 +223,17 @@ final class ShardReconstructor {
       var rebuilt = blocks.getOrDefault(target.index(), List.of());
       writes.add(target.send(rebuilt));
     }
+    if (member != null && writes.stream().anyMatch(write -> !write.isComplete())) {
+      member.onBuffered();
+    }
     Future.all(writes).onComplete(_ -> readNextStripes());
   }
 
   /// Writes the footer only to targets that match their manifest hash.
-  private void verifyAndSeal() {
+  private void verifyAndSeal(byte[] footer) {
+    if (ended) {
+      return;
+    }
     CrashPoint.HEAL_READ.hit();
     var forged = new HashSet<Integer>();
     sourceDigests.forEach((index, digest) -> {
@@ -240,6 +257,9 @@ final class ShardReconstructor {
             KintsugiException.of(
                 FailureCode.CORRUPT, "Rebuilt shard does not match the manifest hash"));
       }
+    }
+    if (member != null) {
+      member.onSourcesRead();
     }
     Future.all(sealed)
         .onComplete(_ -> {

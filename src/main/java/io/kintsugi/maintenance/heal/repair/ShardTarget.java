@@ -2,12 +2,14 @@ package io.kintsugi.maintenance.heal.repair;
 
 import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.ErasureGeometry;
 import io.kintsugi.core.format.ShardDigest;
 import io.kintsugi.core.format.ShardHeader;
+import io.kintsugi.metadata.journal.PoolMembership.Member;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,11 +19,19 @@ import org.jspecify.annotations.Nullable;
 /// Writes one rebuilt shard under a new name that the catalog does not reference yet.
 abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
   final ShardHeader header;
+  final Context context;
   private final ShardDigest digest;
   private ShardLocation location;
   private @Nullable KintsugiException failure;
 
-  ShardTarget(ShardLocation location, ShardHeader header) {
+  /// What the targets of a repair share.
+  ///
+  /// @param member null outside a run
+  record Context(
+      RuntimeEnvironment env, IoClass ioClass, RepairRun.@Nullable Member member, int targets) {}
+
+  ShardTarget(Context context, ShardLocation location, ShardHeader header) {
+    this.context = context;
     this.location = location;
     this.header = header;
     digest = new ShardDigest(header);
@@ -33,7 +43,9 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
       SegmentShardSet shards,
       ShardHeader header,
       Map<Integer, OriginState> destinations,
-      WriteSession session) {
+      WriteSession session,
+      RepairRun.@Nullable Member member) {
+    var context = new Context(env, shards.ioClass(), member, destinations.size());
     boolean small = header.k() == 1 && header.segmentBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
     var targets = new ArrayList<ShardTarget>();
     destinations.forEach((index, origin) -> {
@@ -47,8 +59,8 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
       var name = shards.shardName(location);
       targets.add(
           small
-              ? new PackShardTarget(env, location, name, header.withIndex(index))
-              : new FileShardTarget(env, location, name, header.withIndex(index)));
+              ? new PackShardTarget(context, location, name, header.withIndex(index))
+              : new FileShardTarget(context, location, name, header.withIndex(index)));
     });
     return targets;
   }

@@ -3,6 +3,7 @@ package io.kintsugi.maintenance.heal.repair;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ReadShard;
+import io.kintsugi.contract.origin.OriginContract.ShardOpened;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -25,6 +26,7 @@ final class SourceShardReader {
   private final ByteStreamSource source;
   private final String originId;
   private final ArrayDeque<Buffer> buffered = new ArrayDeque<>();
+  private final Promise<Long> fileBytes = Promise.promise();
   private int bufferedBytes;
 
   private List<Integer> pendingLengths = List.of();
@@ -40,8 +42,8 @@ final class SourceShardReader {
   /// Requests a byte range.
   static SourceShardReader open(
       RuntimeEnvironment env,
+      SegmentShardSet shards,
       ShardLocation location,
-      String name,
       long offset,
       long lengthBytes,
       int windowBytes) {
@@ -50,14 +52,15 @@ final class SourceShardReader {
     var ticket = reader.source.ticket();
     var request =
         new ReadShard(
-            name,
+            shards.shardName(location),
             location.incarnation(),
             offset,
             lengthBytes,
             ticket,
             location.packed(),
             true,
-            false);
+            false,
+            shards.ioClass());
     reader.sendRequest(env, request);
     return reader;
   }
@@ -68,7 +71,8 @@ final class SourceShardReader {
       SegmentShardSet shards,
       ShardHeader header,
       List<Integer> indexes,
-      int windowBytes) {
+      int windowBytes,
+      boolean withFooter) {
     var readers = new HashMap<Integer, SourceShardReader>();
     for (int index : header.blocks() == 0 ? List.<Integer>of() : indexes) {
       var location = shards.get(index).location();
@@ -76,10 +80,12 @@ final class SourceShardReader {
           index,
           open(
               env,
+              shards,
               location,
-              shards.shardName(location),
               header.layout().blockOffset(0),
-              header.layout().shardBlocksBytes(),
+              withFooter
+                  ? header.fileBytes() - header.layout().blockOffset(0)
+                  : header.layout().shardBlocksBytes(),
               windowBytes));
     }
     return readers;
@@ -88,6 +94,8 @@ final class SourceShardReader {
   private void sendRequest(RuntimeEnvironment env, ReadShard request) {
     env.bus()
         .request(OriginContract.READ_SHARD.at(originId), request)
+        .map(ShardOpened::sizeBytes)
+        .onComplete(fileBytes)
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));
           fail(KintsugiException.from(cause));
@@ -102,7 +110,11 @@ final class SourceShardReader {
   }
 
   Future<byte[]> read(int length) {
-    return read(List.of(length)).map(chunks -> chunks.getFirst().getBytes());
+    return read(List.of(length)).map(chunks -> {
+      var bytes = chunks.getFirst().getBytes();
+      BufferLease.release(chunks.getFirst());
+      return bytes;
+    });
   }
 
   /// Reads the next chunks. Only one read may be pending, and the caller must release the buffers.
@@ -120,6 +132,10 @@ final class SourceShardReader {
 
   private static int sum(List<Integer> lengths) {
     return lengths.stream().mapToInt(Integer::intValue).sum();
+  }
+
+  Future<Long> fileBytes() {
+    return fileBytes.future();
   }
 
   String originId() {
@@ -184,7 +200,9 @@ final class SourceShardReader {
       first.getBytes(0, taken, chunk, filled);
       filled += taken;
       if (taken < first.length()) {
-        buffered.addFirst(first.slice(taken, first.length()));
+        buffered.addFirst(BufferLease.narrow(first, taken, first.length()));
+      } else {
+        BufferLease.release(first);
       }
     }
     return ZeroCopyBuffers.wrap(chunk);

@@ -14,16 +14,42 @@ public final class HealMemoryBudget {
   /// One window is processed while the next is received.
   private static final int WINDOWS_PER_SHARD = 2;
 
+  /// A window of 8 MiB, for a transfer that has its disks to itself.
+  private static final int MAX_EXCLUSIVE_BLOCKS = 32;
+
+  /// A hard disk writes this in 0.2 seconds, beside which one flush hardly counts.
+  private static final long MAX_RUN_BYTES = 36 << 20;
+
+  private final long runBytes;
   private long freeBytes;
 
   public HealMemoryBudget(long budgetBytes) {
     freeBytes = budgetBytes;
+    runBytes = Math.min(MAX_RUN_BYTES, budgetBytes / 4);
+  }
+
+  /// Returns how many bytes of rebuilt blocks one run may hold.
+  public long runBytes() {
+    return runBytes;
+  }
+
+  public void reserveRun() {
+    freeBytes -= runBytes;
+  }
+
+  public void releaseRun() {
+    freeBytes += runBytes;
   }
 
   /// Memory for a window of `blocks` blocks on each of `shards` shards.
   public record Reservation(int shards, int blocks) {
     public int windowBytes() {
       return blocks * StripeLayout.BLOCK_BYTES;
+    }
+
+    /// Returns how many stripes to decode at once.
+    public int stripesPerStep() {
+      return Math.min(blocks, MAX_BLOCKS);
     }
 
     private long totalBytes() {
@@ -33,8 +59,14 @@ public final class HealMemoryBudget {
 
   /// The caller must [#release] the reservation when the transfer ends.
   public Reservation reserve(int shards) {
+    return reserve(shards, false);
+  }
+
+  /// Like [#reserve(int)], with a larger window if the transfer has its disks to itself.
+  public Reservation reserve(int shards, boolean exclusive) {
+    int maxBlocks = exclusive ? MAX_EXCLUSIVE_BLOCKS : MAX_BLOCKS;
     long blocks = freeBytes / new Reservation(shards, 1).totalBytes();
-    var reservation = new Reservation(shards, Math.clamp(blocks, MIN_BLOCKS, MAX_BLOCKS));
+    var reservation = new Reservation(shards, Math.clamp(blocks, MIN_BLOCKS, maxBlocks));
     freeBytes -= reservation.totalBytes();
     return reservation;
   }

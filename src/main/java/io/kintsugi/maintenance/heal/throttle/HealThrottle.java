@@ -1,6 +1,6 @@
 package io.kintsugi.maintenance.heal.throttle;
 
-import io.kintsugi.common.throttle.ClientLoadMonitor;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.AcquireBandwidth;
 import io.kintsugi.core.bus.MessageBus;
@@ -10,7 +10,7 @@ import java.util.function.BooleanSupplier;
 /// Makes one repair or batch wait for its origins' rates, unless it is exempt.
 ///
 /// Each origin keeps its own rate, so the heals of all nodes share it without coordination.
-public record HealThrottle(MessageBus bus, ClientLoadMonitor clientLoad, BooleanSupplier exempt) {
+public record HealThrottle(MessageBus bus, BooleanSupplier exempt) {
   /// Larger amounts are requested in parts, which bounds the wait for each response.
   private static final long MAX_REQUEST_BYTES = 8 << 20;
 
@@ -18,8 +18,8 @@ public record HealThrottle(MessageBus bus, ClientLoadMonitor clientLoad, Boolean
     return exempt.getAsBoolean();
   }
 
-  public boolean isActive() {
-    return clientLoad.isBusy() && !isExempt();
+  public IoClass ioClass() {
+    return isExempt() ? IoClass.URGENT : IoClass.REPAIR;
   }
 
   /// Completes when the repair may write this many bytes to the origin. Never fails: if the origin

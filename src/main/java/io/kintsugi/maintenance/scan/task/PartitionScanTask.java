@@ -37,6 +37,9 @@ final class PartitionScanTask implements ScanTask {
   private static final int ROWS_PER_PAGE = 1000;
   private static final int NAMES_PER_REQUEST = 1000;
 
+  /// After a replacement, a partition that has lost fewer is still listed, which costs little.
+  private static final int MIN_LOST_SEGMENTS = 100;
+
   private final ScanTaskContext context;
   private final RuntimeEnvironment env;
   private final ScanSpec spec;
@@ -97,7 +100,36 @@ final class PartitionScanTask implements ScanTask {
           origins.putAll(currentOrigins);
           return listRows().map(rows::addAll);
         })
-        .compose(_ -> verifyOnAllOrigins())
+        .compose(_ ->
+            spec.cause() == ScanSpec.Trigger.ORIGIN_REPLACED ? reportReplaced() : verifyAndReport());
+  }
+
+  /// The catalog knows what a replaced disk held, so the disks are left to the rebuild, which checks
+  /// the other shards of those segments itself. The partition then does not count as verified.
+  private Future<Outcome> reportReplaced() {
+    var assessments = rows.stream().map(this::assessFromCatalog).toList();
+    return assessments.stream().filter(SegmentAssessment::isDamaged).count() < MIN_LOST_SEGMENTS
+        ? verifyAndReport()
+        : context
+            .reportDamage(assessments)
+            .map(_ -> summarize(assessments, writeIdsInScope(), List.of()));
+  }
+
+  /// For the severity of an issue, the shards on disks that are present count as intact.
+  private SegmentAssessment assessFromCatalog(SegmentRow row) {
+    var shards = new ArrayList<ShardAssessment>();
+    for (var shard : DamageClassifier.classify(row, origins, Map.of(), spec::depthOn).shards()) {
+      boolean present = DamageClassifier.hasValidMarker(origins.get(shard.location().originId()));
+      shards.add(
+          present && !shard.isConclusive()
+              ? new ShardAssessment(shard.location(), ShardStatus.HEALTHY, false, false, "")
+              : shard);
+    }
+    return new SegmentAssessment(row, shards);
+  }
+
+  private Future<Outcome> verifyAndReport() {
+    return verifyOnAllOrigins()
         .compose(_ -> verifyPackedShards())
         .compose(_ -> classifyAndReport());
   }

@@ -119,7 +119,6 @@ public final class ExcessReplicaRepository {
               .compose(_ ->
                   DrainRepository.recordProgress(
                       tx,
-                      request.taskId(),
                       writeId,
                       attemptIds.stream().map(SqlIds::uuid).toList()))
               .compose(_ ->

@@ -21,6 +21,7 @@ import io.kintsugi.metadata.catalog.healqueue.UploadTasks;
 import io.kintsugi.metadata.catalog.object.CommitDecision;
 import io.kintsugi.metadata.catalog.object.PackDeletionFence;
 import io.kintsugi.metadata.catalog.object.WriteSessionRepository;
+import io.kintsugi.metadata.catalog.origin.DrainRepository;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
@@ -77,7 +78,7 @@ public final class HealBatchTransaction {
             SELECT l.*, now() FROM moved l WHERE NOT %1$s
             ON CONFLICT DO NOTHING
           )
-          SELECT write_id, shard_index FROM moved
+          SELECT write_id, shard_index, old_attempt FROM moved
           """
               .formatted(UploadTasks.IS_DEFERRED);
 
@@ -92,10 +93,8 @@ public final class HealBatchTransaction {
     var moves = request.segments().stream().flatMap(healed -> healed.moves().stream()).toList();
     var locations = moves.stream().map(ShardMove::location).toList();
     CommitDecision.requireValidLocations(request.sessionId(), locations);
-    if (moves.stream()
-        .anyMatch(move -> move.oldAttemptId() == null || !move.location().durable())) {
-      throw KintsugiException.invalid(
-          "Each move in a batch must replace an existing copy with a durable one");
+    if (!locations.stream().allMatch(ShardLocation::durable)) {
+      throw KintsugiException.invalid("Each new copy in a batch must be durable");
     }
     return db.inTransaction(tx -> complete(tx, request, locations))
         .onSuccess(_ -> {
@@ -152,13 +151,25 @@ public final class HealBatchTransaction {
       return Future.succeededFuture(List.of());
     }
     var params = ShardLocationUpdater.newMoveParameters();
+    var moved = new HashMap<UUID, Set<Integer>>();
+    var additions = new ArrayList<Future<?>>();
     for (var segment : healed) {
       var writeId = SqlIds.uuid(segment.writeId());
       segment.moves().forEach(move -> ShardLocationUpdater.addMove(params, writeId, move));
+      var copies = segment.moves().stream().filter(move -> move.oldAttemptId() == null).toList();
+      if (!copies.isEmpty()) {
+        additions.add(
+            ShardLocationUpdater.addCopies(tx, writeId, copies)
+                .map(indexes -> moved.put(writeId, new HashSet<>(indexes))));
+      }
     }
-    return Database.run(tx, MOVE, params.values())
+    return Future.all(additions)
+        .compose(_ -> Database.run(tx, MOVE, params.values()))
+        .compose(rows ->
+            DrainRepository.recordProgress(
+                    tx, SqlRows.uuids(rows), SqlRows.map(rows, row -> row.getUUID("old_attempt")))
+                .map(rows))
         .compose(rows -> {
-          var moved = new HashMap<UUID, Set<Integer>>();
           for (var row : rows) {
             moved.computeIfAbsent(row.getUUID(0), _ -> new HashSet<>()).add(row.getInteger(1));
           }

@@ -52,6 +52,7 @@ public final class HealClaimRepository {
   private static final int MAX_CLAIMS = 100;
   private static final int MAX_PAGE_SIZE = 1_000;
   private static final int MAX_PACKED_CLAIMS = 512;
+  private static final int MAX_RUN_CLAIMS = 64;
   private static final int MAX_BACKOFF_RESETS = 10_000;
 
   public static final String CLAIM =
@@ -96,6 +97,39 @@ public final class HealClaimRepository {
                LIMIT $4 FOR UPDATE OF q SKIP LOCKED) due
        WHERE t.task_id = due.task_id
       RETURNING t.task_id
+      """
+          .formatted(UploadTasks.IS_REPAIR);
+
+  /// Claims the next due tasks, for as long as they are like the first of those just claimed (`$6`)
+  /// and all shards fit into `$5` bytes. Tasks are queued by write id, so these are neighbours on
+  /// the disks. Reads at most `$4` tasks, however long the queue is.
+  static final String CLAIM_RUN =
+      """
+      WITH head AS MATERIALIZED (
+        SELECT redundancy, priority, cause, mode, sum(s.shard_bytes) OVER () AS bytes
+          FROM unnest($6::bigint[]) AS c(id)
+         CROSS JOIN LATERAL (SELECT * FROM heal_task WHERE task_id = c.id OFFSET 0) t
+         CROSS JOIN LATERAL (SELECT shard_bytes FROM segment WHERE write_id = t.write_id OFFSET 0) s
+         ORDER BY redundancy, priority DESC, created, task_id LIMIT 1
+      ), following AS MATERIALIZED (
+        SELECT task_id, write_id, redundancy, priority, created, cause, mode FROM heal_task
+         WHERE state = 'open' AND completed IS NULL AND due <= now()
+           AND (owner IS NULL OR lease_until < now()) AND (requested OR NOT $3) AND %s
+         ORDER BY redundancy, priority DESC, created, task_id LIMIT $4 FOR UPDATE SKIP LOCKED
+      ), run AS (
+        SELECT n.task_id, h.bytes + sum(s.shard_bytes) OVER queue <= $5::bigint
+               AND bool_and((n.redundancy, n.priority, n.cause, n.mode)
+                            = (h.redundancy, h.priority, h.cause, h.mode)) OVER queue AS fits
+          FROM head h, following n
+         CROSS JOIN LATERAL (SELECT shard_bytes FROM segment WHERE write_id = n.write_id OFFSET 0) s
+         WHERE h.mode NOT IN ('Emergency', 'OnDemand') AND h.cause NOT IN ('trim', 'request')
+        WINDOW queue AS (ORDER BY n.redundancy, n.priority DESC, n.created, n.task_id)
+      )
+      UPDATE heal_task
+         SET owner = $1, attempt = attempt + 1, claimed = clock_timestamp(),
+             lease_until = clock_timestamp() + $2 * interval '1 ms'
+       WHERE task_id = ANY(ARRAY(SELECT task_id FROM run WHERE fits))
+      RETURNING task_id
       """
           .formatted(UploadTasks.IS_REPAIR);
 
@@ -241,11 +275,32 @@ public final class HealClaimRepository {
             request.heldTaskIds() == null ? null : request.heldTaskIds().toArray(Long[]::new))
         .compose(rows ->
             claimPacked(tx, request, uploads, rows)
-                .map(packedIds -> {
+                .compose(packedIds ->
+                    packedIds.isEmpty() && !uploads
+                        ? claimRun(tx, request, SqlRows.longs(rows))
+                        : Future.succeededFuture(packedIds))
+                .map(furtherIds -> {
                   var ids = SqlRows.longs(rows);
-                  ids.addAll(packedIds);
+                  ids.addAll(furtherIds);
                   return ids;
                 }));
+  }
+
+  private static Future<List<Long>> claimRun(
+      SqlConnection tx, ClaimHeals request, List<Long> claimedIds) {
+    if (request.runBytes() == null || claimedIds.size() < request.max()) {
+      return Future.succeededFuture(List.of());
+    }
+    return Database.run(
+            tx,
+            adapt(CLAIM_RUN, request, false),
+            request.owner(),
+            (double) request.leaseMillis(),
+            request.onDemandOnly(),
+            (long) Math.max(0, MAX_RUN_CLAIMS - claimedIds.size()),
+            request.runBytes(),
+            claimedIds.toArray(Long[]::new))
+        .map(SqlRows::longs);
   }
 
   /// The search reads thousands of rows, so it runs only when a packed segment has reached the head

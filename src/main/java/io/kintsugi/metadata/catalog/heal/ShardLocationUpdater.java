@@ -187,6 +187,12 @@ public final class ShardLocationUpdater {
         .compose(_ -> Database.run(tx, REFRESH_PACKED, writeId));
   }
 
+  /// Applies moves that replace no copy, and returns the indexes that have their new location.
+  static Future<List<Integer>> addCopies(SqlConnection tx, UUID writeId, List<ShardMove> moves) {
+    return applyMoves(tx, writeId, moves, false)
+        .compose(result -> Database.run(tx, REFRESH_PACKED, writeId).map(result.indexes()));
+  }
+
   private static Future<MoveResult> applyMoves(
       SqlConnection tx, UUID writeId, List<ShardMove> moves, boolean force) {
     var replacements = newMoveParameters();
@@ -245,7 +251,7 @@ public final class ShardLocationUpdater {
           return Database.run(tx, REFRESH_PACKED, writeId)
               .compose(_ ->
                   DrainRepository.recordProgress(
-                      tx, request.taskId(), writeId, replacedAttemptIds(request)))
+                      tx, writeId, replacedAttemptIds(request)))
               .compose(_ ->
                   ChangeSequencer.appendOne(
                       tx,

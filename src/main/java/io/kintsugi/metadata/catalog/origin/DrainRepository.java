@@ -25,6 +25,7 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -199,13 +200,16 @@ public final class DrainRepository {
   private static final String ADD_PROGRESS =
       """
       WITH removed AS (
-        SELECT r.origin_id, count(*) AS shards, sum(r.length) AS bytes FROM garbage_shard r
-         WHERE r.write_id = $1 AND r.attempt_id = ANY($2::uuid[]) GROUP BY r.origin_id
+        SELECT r.origin_id, r.length,
+               (SELECT cause FROM heal_task WHERE write_id = w.write_id AND state = 'open') AS cause
+          FROM (SELECT DISTINCT * FROM unnest($1::uuid[], $2::uuid[]) AS u(write_id, attempt_id)) w
+         CROSS JOIN LATERAL (SELECT origin_id, length FROM garbage_shard
+                              WHERE write_id = w.write_id AND attempt_id = w.attempt_id OFFSET 0) r
+         WHERE EXISTS (SELECT FROM origin_drain)
       ), totals AS (
-        SELECT origin_id, shards, bytes FROM removed
+        SELECT origin_id, count(*) AS shards, sum(length) AS bytes FROM removed GROUP BY origin_id
         UNION ALL
-        SELECT '*', sum(shards), sum(bytes) FROM removed
-         WHERE EXISTS (SELECT FROM heal_task WHERE task_id = $3 AND cause = 'rebalance')
+        SELECT '*', count(*), sum(length) FROM removed WHERE cause = 'rebalance'
       )
       """
           + ADD_TOTALS;
@@ -337,10 +341,16 @@ public final class DrainRepository {
 
   /// Adds moved shards to the drain's counters, in the transaction that moved them.
   public static Future<?> recordProgress(
-      SqlConnection tx, long taskId, UUID writeId, List<UUID> oldAttemptIds) {
+      SqlConnection tx, UUID writeId, List<UUID> oldAttemptIds) {
+    return recordProgress(tx, Collections.nCopies(oldAttemptIds.size(), writeId), oldAttemptIds);
+  }
+
+  /// Counts the copies of several segments, given as two lists of the same length.
+  public static Future<?> recordProgress(
+      SqlConnection tx, List<UUID> writeIds, List<UUID> oldAttemptIds) {
     return oldAttemptIds.isEmpty()
         ? Future.succeededFuture()
-        : Database.run(tx, ADD_PROGRESS, writeId, oldAttemptIds.toArray(UUID[]::new), taskId);
+        : Database.run(tx, ADD_PROGRESS, writeIds.toArray(UUID[]::new), oldAttemptIds.toArray(UUID[]::new));
   }
 
   /// Counts the shards of a segment that a restripe replaced as moved.

@@ -2,6 +2,7 @@ package io.kintsugi.storage.object.read;
 
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ReadShard;
 import io.kintsugi.core.FailureCode;
@@ -68,8 +69,9 @@ public final class ManifestReader {
             segment.footerBytes(),
             source.ticket(),
             location.packed(),
+            true,
             false,
-            false);
+            IoClass.REPAIR);
     env.bus()
         .request(OriginContract.READ_SHARD.at(location.originId()), request)
         .onFailure(cause -> {

@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.object.ByteRange;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.object.support.OriginStateCache;
@@ -13,7 +14,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Looks up objects and opens readers that share one view of origin health and latency.
 public record ObjectReaderFactory(
-    RuntimeEnvironment env, OriginStateCache origins, HedgedReadController hedging, KeyRing keys) {
+    RuntimeEnvironment env, OriginStateCache origins, HedgedReadController hedging, KeyRing keys, IoClass ioClass) {
+  /// Returns a factory whose reads yield to those of clients, and bypass the page cache.
+  public ObjectReaderFactory forRepairs() {
+    // Their waits must not make an origin look slow to clients.
+    var ownHedging = new HedgedReadController(env, origins, hedging.slowNanos());
+    return new ObjectReaderFactory(env, origins, ownHedging, keys, IoClass.REPAIR);
+  }
+
   /// Looks up a version. Segments outside a non-null `range` may be omitted.
   public Future<ObjectEntry> find(
       String bucket, String key, @Nullable String versionId, @Nullable ByteRange range) {

@@ -8,6 +8,7 @@ import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CellRange;
 import io.kintsugi.contract.origin.OriginContract.ReadCachedStripe;
@@ -124,6 +125,7 @@ final class SegmentReader {
   private boolean isOnOwnDisk(ShardReplica replica) {
     var state = factory.origins().find(replica.location().originId());
     return state != null
+        && factory.ioClass() == IoClass.CLIENT
         && state.kind() == OriginKind.LOCAL
         && factory.env().node().equals(state.node());
   }
@@ -241,7 +243,7 @@ final class SegmentReader {
             header.writeId(), location.index(), WriteId.parse(location.attemptId()));
     var blocks = new ShardBlockStream.BlockRange(stripe, Math.max(last, stripe), lastResort);
     var stream =
-        new ShardBlockStream(factory.env(), segment, range.layout(), location, name, blocks);
+        new ShardBlockStream(factory.env(), factory.ioClass(), segment, range.layout(), location, name, blocks);
     replica.streams().add(stream);
     return stream;
   }

@@ -2,6 +2,7 @@ package io.kintsugi.storage.object.read;
 
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ReadShard;
 import io.kintsugi.contract.origin.OriginContract.ShardOpened;
@@ -48,6 +49,7 @@ final class ShardBlockStream {
   /// Starts reading the shard file `name`.
   ShardBlockStream(
       RuntimeEnvironment env,
+      IoClass ioClass,
       Segment segment,
       StripeLayout stripeLayout,
       ShardLocation location,
@@ -72,8 +74,9 @@ final class ShardBlockStream {
             lengthBytes,
             source.ticket(),
             location.packed(),
-            false,
-            blocks.lastResort());
+            ioClass != IoClass.CLIENT,
+            blocks.lastResort(),
+            ioClass);
     env.bus()
         .request(OriginContract.READ_SHARD.at(location.originId()), request)
         .onSuccess(this::onOpened)

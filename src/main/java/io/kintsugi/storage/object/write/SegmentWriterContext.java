@@ -1,5 +1,6 @@
 package io.kintsugi.storage.object.write;
 
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
@@ -14,4 +15,14 @@ public record SegmentWriterContext(
     PackWriteBatcher packBatcher,
     SlowShardMonitor slowShards,
     RemoteShardPlanner remoteShards,
-    ObjectReaderFactory readers) {}
+    ObjectReaderFactory readers) {
+  /// Returns a context whose shard files are read and written as background work.
+  public SegmentWriterContext forRepairs() {
+    return new SegmentWriterContext(
+        env, config, keys, packPlacements, packBatcher, slowShards, remoteShards, readers.forRepairs());
+  }
+
+  IoClass ioClass() {
+    return readers.ioClass();
+  }
+}

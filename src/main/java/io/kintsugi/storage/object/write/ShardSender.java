@@ -1,6 +1,7 @@
 package io.kintsugi.storage.object.write;
 
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ShardWritten;
 import io.kintsugi.contract.origin.OriginContract.WriteShard;
@@ -35,13 +36,14 @@ final class ShardSender implements WriteQuorumTracker.ShardWrite {
       ShardLocation target,
       String name,
       long sizeBytes,
+      IoClass ioClass,
       Runnable onStateChanged) {
     this.env = env;
     this.target = target;
     this.sizeBytes = sizeBytes;
     this.onStateChanged = onStateChanged;
     sink = env.streams().offer();
-    var request = new WriteShard(name, target.incarnation(), sizeBytes, sink.offer());
+    var request = new WriteShard(name, target.incarnation(), sizeBytes, sink.offer(), ioClass, null);
     env.bus()
         .requestWithBody(sink, OriginContract.WRITE_SHARD.at(target.originId()), request)
         .onSuccess(this::onResponse)

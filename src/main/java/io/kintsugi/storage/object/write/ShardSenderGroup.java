@@ -40,7 +40,7 @@ final class ShardSenderGroup {
       }
       var sender =
           new ShardSender(
-              env, target.location(), target.name(), target.sizeBytes(), quorumTracker::evaluate);
+              env, target.location(), target.name(), target.sizeBytes(), context.ioClass(), quorumTracker::evaluate);
       senders.add(sender);
       quorumTracker.add(sender);
     }

@@ -53,6 +53,10 @@ public final class BackgroundIoQueue {
     });
   }
 
+  long nanos() {
+    return env.nanos();
+  }
+
   private void dispatch() {
     if (dispatching) {
       return;

@@ -18,6 +18,7 @@ public final class IoStream {
   private final BackgroundIoQueue queue;
   private final IoClass ioClass;
   private final boolean measuresSeeks;
+  private long queuedNanos;
 
   /// @param measuresSeeks false if the time of a read is mostly that of the network
   public IoStream(
@@ -26,6 +27,12 @@ public final class IoStream {
     this.queue = queue;
     this.ioClass = ioClass;
     this.measuresSeeks = measuresSeeks;
+  }
+
+  /// Returns how long the operations have waited for their turn, which says nothing about the
+  /// origin's health.
+  public long queuedNanos() {
+    return queuedNanos;
   }
 
   public IoClass ioClass() {
@@ -85,6 +92,13 @@ public final class IoStream {
             }
           }
         };
-    return queue.submit(ioClass, this, () -> executor.runAccounted(accounted, onLateResult));
+    long submittedNanos = queue.nanos();
+    return queue.submit(
+        ioClass,
+        this,
+        () -> {
+          queuedNanos += queue.nanos() - submittedNanos;
+          return executor.runAccounted(accounted, onLateResult);
+        });
   }
 }

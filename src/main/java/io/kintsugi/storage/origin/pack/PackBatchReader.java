@@ -41,7 +41,10 @@ public final class PackBatchReader {
     }
     origin.requireReadable(request.incarnation());
     return origin
-        .runChecked(() -> new PackBatchReader(origin.driver()).read(request.locations()))
+        .newStream(request.ioClass())
+        .run(
+            bytes,
+            origin.checked(() -> new PackBatchReader(origin.driver()).read(request.locations())))
         .map(RecordsRead::new)
         .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.READ, cause)));
   }

@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin.pack;
 
 import io.kintsugi.common.shard.WriteSessionManager;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
 import io.kintsugi.contract.origin.OriginContract.Pack;
@@ -10,6 +11,7 @@ import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
 import io.kintsugi.contract.origin.OriginContract.WriteRecords;
 import io.kintsugi.contract.origin.OriginGcContract.SealPack;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.PackName;
@@ -82,6 +84,23 @@ public final class PackStore {
       writer.sealAfterFlush();
     }
     return Future.succeededFuture(new EmptyResponse());
+  }
+
+  /// Like [#write], but background work first waits for its turn on the device and is charged for
+  /// the flush. The flush itself must not wait, because clients may share it.
+  public Future<RecordsWritten> writeInTurn(WriteRecords request) {
+    var stream = origin.newStream(request.ioClass());
+    if (stream.ioClass() == IoClass.CLIENT || origin.kind() != OriginKind.LOCAL) {
+      return write(request);
+    }
+    return stream
+        .execute(0, () -> {})
+        .compose(_ -> {
+          var written = write(request);
+          var device = origin.ioExecutor().device();
+          var operation = device.begin(stream.ioClass());
+          return written.andThen(_ -> device.end(operation, totalBytes(request)));
+        });
   }
 
   /// Writes records to a pack. Completes when each is durable or has failed.

@@ -10,6 +10,7 @@ import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -79,9 +80,9 @@ public record ShardHandle(
   /// @param onlyRead whether nothing but `prefetch` will be read, so that the task which reads it
   ///   can also close the file
   static Future<ShardHandle> openUncached(
-      ShardOrigin origin, String name, Prefetch prefetch, boolean onlyRead) {
-    return origin.runChecked(
-        () -> {
+      ShardOrigin origin, IoStream io, String name, Prefetch prefetch, boolean onlyRead) {
+    return io.read(
+        origin.checked(() -> {
           var file = origin.driver().openUncached(name);
           if (onlyRead && file.prefersLargeReads()) {
             try (file) {
@@ -90,7 +91,8 @@ public record ShardHandle(
           }
           return prepareFile(file, file.prefersLargeReads() ? prefetch : Prefetch.NONE)
               .toHandle(() -> origin.closeAsync(file));
-        },
+        }),
+        handle -> handle.prefetch().stream().mapToLong(Buffer::length).sum(),
         lateHandle -> lateHandle.release().run());
   }
 
@@ -113,32 +115,31 @@ public record ShardHandle(
 
   /// Opens a packed shard through the handle cache.
   static Future<ShardHandle> openPacked(
-      ShardOrigin origin, PackHandleCache handles, PackLocation packLocation, Prefetch prefetch) {
+      ShardOrigin origin, IoStream io, PackHandleCache handles, PackLocation packLocation, Prefetch prefetch) {
     var handle = handles.acquire(packLocation.pack());
     if (handle != null) {
-      return origin
-          .run(() -> read(handle.file(), packLocation, prefetch))
+      return io.run(prefetch.lengthBytes(), () -> read(handle.file(), packLocation, prefetch))
           .map(result -> result.toHandle(() -> handles.release(handle)))
           .recover(cause -> {
             handles.invalidate(handle);
             handles.release(handle);
             // The cached handle belongs to a closed connection, so reopen the pack.
             return DriverErrorMapper.driverError(cause) instanceof DriverError.Disconnected
-                ? openAndCachePack(origin, handles, packLocation, prefetch)
+                ? openAndCachePack(origin, io, handles, packLocation, prefetch)
                 : Future.failedFuture(cause);
           });
     }
-    return openAndCachePack(origin, handles, packLocation, prefetch);
+    return openAndCachePack(origin, io, handles, packLocation, prefetch);
   }
 
   private static Future<ShardHandle> openAndCachePack(
-      ShardOrigin origin, PackHandleCache handles, PackLocation packLocation, Prefetch prefetch) {
+      ShardOrigin origin, IoStream io, PackHandleCache handles, PackLocation packLocation, Prefetch prefetch) {
     int generation = handles.generation();
-    return origin
-        .runChecked(
-            () ->
+    return io.run(
+            prefetch.lengthBytes(),
+            origin.checked(() ->
                 prepareRecord(
-                    origin.driver().openRead(packLocation.pack()), packLocation, prefetch),
+                    origin.driver().openRead(packLocation.pack()), packLocation, prefetch)),
             lateResult -> origin.closeAsync(lateResult.file()))
         .map(result -> {
           var handle = handles.addAndAcquire(packLocation.pack(), result.file(), generation);

@@ -12,6 +12,7 @@ import io.kintsugi.core.stream.RangeStreamer;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.local.LocalDriver;
 import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
 import io.kintsugi.storage.origin.shard.ShardHandle.Prefetch;
 import io.vertx.core.Future;
@@ -27,7 +28,11 @@ public final class ShardReader extends RangeStreamer {
   /// Uncached reads get no kernel read-ahead, so they are larger.
   private static final int MIN_UNCACHED_READ_BYTES = 2 * BUFFER_BYTES;
 
+  /// Leaves room for the alignment of a direct read.
+  private static final int MAX_UNCACHED_READ_BYTES = IoStream.MAX_OPERATION_BYTES - BUFFER_BYTES;
+
   private final ShardOrigin origin;
+  private final IoStream io;
   private final ReadShard request;
   private final ShardHandle shard;
   private final int readSizeBytes;
@@ -35,6 +40,7 @@ public final class ShardReader extends RangeStreamer {
 
   private ShardReader(
       ShardOrigin origin,
+      IoStream io,
       ReadShard request,
       ShardHandle shard,
       ByteStreamSink sink,
@@ -44,6 +50,7 @@ public final class ShardReader extends RangeStreamer {
         request.offset(),
         Math.clamp(shard.sizeBytes() - request.offset(), 0, request.lengthBytes()));
     this.origin = origin;
+    this.io = io;
     this.request = request;
     this.shard = shard;
     this.startNanos = startNanos;
@@ -54,7 +61,9 @@ public final class ShardReader extends RangeStreamer {
   private static int readSizeBytes(ShardOrigin origin, ReadShard request, ShardHandle shard) {
     int halfWindow = request.ticket().windowBytes() / 2 / BUFFER_BYTES * BUFFER_BYTES;
     if (request.uncached()) {
-      return Math.max(MIN_UNCACHED_READ_BYTES, shard.file().prefersLargeReads() ? halfWindow : 0);
+      return shard.file().prefersLargeReads()
+          ? Math.clamp(halfWindow, MIN_UNCACHED_READ_BYTES, MAX_UNCACHED_READ_BYTES)
+          : MIN_UNCACHED_READ_BYTES;
     }
     return Math.max(BUFFER_BYTES, origin.driver() instanceof LocalDriver ? halfWindow : 0);
   }
@@ -74,26 +83,27 @@ public final class ShardReader extends RangeStreamer {
     }
     origin.requireReadable(request.incarnation());
     long startNanos = origin.env().nanos();
-    return open(origin, handles, request)
+    var io = origin.newStream(request.ioClass());
+    return open(origin, io, handles, request)
         .transform(opened -> {
           if (opened.failed()) {
             return onOpenFailed(origin, request, opened.cause());
           }
           var sink = origin.env().streams().connect(request.ticket());
-          new ShardReader(origin, request, opened.result(), sink, startNanos).stream();
+          new ShardReader(origin, io, request, opened.result(), sink, startNanos).stream();
           return Future.succeededFuture(new ShardOpened(opened.result().sizeBytes()));
         });
   }
 
   private static Future<ShardHandle> open(
-      ShardOrigin origin, PackHandleCache handles, ReadShard request) {
+      ShardOrigin origin, IoStream io, PackHandleCache handles, ReadShard request) {
     var packLocation = request.packLocation();
     // A range of at most one block is read by the task that opens the shard.
     boolean oneBlock = request.lengthBytes() <= BUFFER_BYTES;
     var range =
         oneBlock ? new Prefetch(request.offset(), (int) request.lengthBytes()) : Prefetch.NONE;
     if (packLocation != null) {
-      return ShardHandle.openPacked(origin, handles, packLocation, range);
+      return ShardHandle.openPacked(origin, io, handles, packLocation, range);
     }
     if (!request.uncached()) {
       // Closing a remote file takes a round trip, which the response should not wait for.
@@ -101,9 +111,10 @@ public final class ShardReader extends RangeStreamer {
           ? ShardHandle.readFile(origin, request.name(), range)
           : ShardHandle.openFile(origin, request.name(), range);
     }
-    long length = Math.min(request.lengthBytes(), request.ticket().windowBytes());
+    long length = Math.min(request.lengthBytes(), Math.min(request.ticket().windowBytes(), MAX_UNCACHED_READ_BYTES));
     return ShardHandle.openUncached(
         origin,
+        io,
         request.name(),
         new Prefetch(request.offset(), (int) length),
         length == request.lengthBytes());
@@ -147,14 +158,15 @@ public final class ShardReader extends RangeStreamer {
     if (first && remainingBytes > BUFFER_BYTES) {
       shard.file().adviseSequentialRead(offset, offset + remainingBytes);
     }
+    int lengthBytes = (int) Math.min(readSizeBytes, remainingBytes);
     var read =
         first && !shard.prefetch().isEmpty()
             ? Future.succeededFuture(shard.prefetch())
-            : origin.run(() -> readRange(offset, (int) Math.min(readSizeBytes, remainingBytes)));
+            : io.read(lengthBytes, () -> readRange(offset, lengthBytes));
     return read.map(buffers -> {
       // Only the first read measures the origin; later ones also wait for the receiver.
       if (first && !isEnded()) {
-        origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos);
+        origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos - io.queuedNanos());
       }
       requireComplete(buffers, remainingBytes);
       return buffers;

@@ -1,7 +1,6 @@
 package io.kintsugi.storage.origin.shard;
 
-import io.kintsugi.storage.origin.runtime.ShardFlusher;
-import io.kintsugi.storage.origin.io.IoStream;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract.ShardWritten;
 import io.kintsugi.contract.origin.OriginContract.WriteShard;
 import io.kintsugi.core.FailureCode;
@@ -17,6 +16,8 @@ import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.io.IoStream;
+import io.kintsugi.storage.origin.runtime.ShardFlusher;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -34,6 +35,7 @@ public final class ShardWriter {
   private static final long WRITEBACK_BYTES = 2L << 20;
 
   private final ShardOrigin origin;
+  private final FlushGroups flushGroups;
   private final WriteShard request;
   private final ShardName name;
   private final StorageDriver.WriteHandle file;
@@ -45,13 +47,14 @@ public final class ShardWriter {
   private long receivedBytes;
   private long writebackOffset;
   private Future<?> writeback = Future.succeededFuture();
-  private Future<?> flush = Future.succeededFuture();
+  private Future<Long> flush = Future.succeededFuture();
   private boolean resuming;
   private boolean streamEnded;
   private boolean ended;
 
   private ShardWriter(
       ShardOrigin origin,
+      FlushGroups flushGroups,
       WriteShard request,
       ShardName name,
       int syncEpoch,
@@ -59,6 +62,7 @@ public final class ShardWriter {
       StorageDriver.WriteHandle file,
       ByteStreamSource source) {
     this.origin = origin;
+    this.flushGroups = flushGroups;
     this.request = request;
     this.name = name;
     this.syncEpoch = syncEpoch;
@@ -68,7 +72,8 @@ public final class ShardWriter {
   }
 
   /// Completes when the file and its name are durable.
-  public static Future<ShardWritten> start(ShardOrigin origin, WriteShard request) {
+  public static Future<ShardWritten> start(
+      ShardOrigin origin, FlushGroups flushGroups, WriteShard request) {
     var name = StoragePaths.parse(request.name());
     if (name.isEmpty() || request.sizeBytes() < 0) {
       return Future.failedFuture(
@@ -78,10 +83,12 @@ public final class ShardWriter {
     origin.requireKeyFor(name.get().writeId());
     int syncEpoch = origin.syncEpoch();
     var stream = origin.newStream(request.ioClass());
+    flushGroups.enter(request);
     return createWithRetry(origin, request, stream)
         .compose(file ->
-            new ShardWriter(origin, request, name.get(), syncEpoch, stream, file, accept(origin, request))
-                .run());
+            new ShardWriter(origin, flushGroups, request, name.get(), syncEpoch, stream, file, accept(origin, request))
+                .run())
+        .onFailure(_ -> flushGroups.leave(request));
   }
 
   /// Only creation is retried, because no stream data has been consumed yet.
@@ -213,10 +220,11 @@ public final class ShardWriter {
             .compose(_ -> {
               CrashPoint.SHARD_WRITTEN.hit();
               var written = new ShardFlusher.NewFile(file, name.partition(), syncEpoch);
-              return origin.makeDurable(List.of(written), stream);
+              return flushGroups.flush(request, written);
             });
     flush
-        .onSuccess(_ -> succeed(origin.env().nanos() - startNanos))
+        .onSuccess(flushNanos ->
+            succeed(stream.ioClass() == IoClass.CLIENT ? origin.env().nanos() - startNanos : flushNanos))
         .onFailure(this::onIoFailure);
   }
 

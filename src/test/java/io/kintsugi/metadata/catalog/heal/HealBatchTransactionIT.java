@@ -107,7 +107,7 @@ class HealBatchTransactionIT {
   }
 
   private static List<HealTask> claim(int max, int maxPacked) {
-    var request = new ClaimHeals(session, max, 60_000, false, null, maxPacked, null, null);
+    var request = new ClaimHeals(session, max, 60_000, false, null, maxPacked, null, null, null);
     return catalog.call(CLAIM_HEALS, request).tasks();
   }
 
@@ -147,6 +147,37 @@ class HealBatchTransactionIT {
     putDamaged("b", true);
     assertThat(claim(1, 10)).extracting(HealTask::key).containsExactly("file");
     assertThat(claim(1, 10)).extracting(HealTask::key).containsExactly("a", "b");
+  }
+
+  private static List<HealTask> claimRun(long bytes) {
+    var request = new ClaimHeals(session, 1, 60_000, false, null, null, null, null, bytes);
+    return catalog.call(CLAIM_HEALS, request).tasks();
+  }
+
+  @Test
+  void runEndsAtItsSizeOrAtASegmentWithMoreRedundancy() {
+    for (int i = 0; i < 6; i++) {
+      putDamaged("k" + i, false);
+    }
+    catalog.sql(
+        "UPDATE heal_task SET redundancy = redundancy - 1"
+            + " WHERE task_id IN (SELECT task_id FROM heal_task ORDER BY task_id DESC LIMIT 2)");
+    long bytes = 3 * segment("k0").shardBytes();
+    assertThat(claimRun(bytes)).extracting(HealTask::key).containsExactly("k4", "k5");
+    assertThat(claimRun(bytes)).extracting(HealTask::key).containsExactly("k0", "k1", "k2");
+  }
+
+  @Test
+  void batchAddsACopyBesideTheOldOne() {
+    putDamaged("k", false);
+    var task = claim(1, 0).getFirst();
+    var copy = new ShardMove(null, healed(task).moves().getFirst().location());
+    var heal =
+        new HealedSegment(
+            task.taskId(), task.attempt(), task.segment().writeId(), List.of(copy), RESULT);
+    assertThat(catalog.call(COMPLETE_HEALS, new CompleteHeals(session, List.of(heal))).taskIds())
+        .containsExactly(task.taskId());
+    assertThat(segment("k").locations()).hasSize(4).contains(copy.location());
   }
 
   @Test
