@@ -16,6 +16,7 @@ import io.kintsugi.storage.driver.StorageDriver.WatchHandle;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -153,6 +154,17 @@ public final class EncryptingDriver implements StorageDriver {
   @Override
   public Entry stat(String name) throws DriverException {
     return backend.stat(name);
+  }
+
+  @Override
+  public boolean canLocate() {
+    return backend.canLocate();
+  }
+
+  @Override
+  public Map<String, FilePosition> locate(String directory, List<String> fileNames)
+      throws DriverException {
+    return backend.locate(directory, fileNames);
   }
 
   @Override

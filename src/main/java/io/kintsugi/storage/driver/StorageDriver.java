@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -345,6 +346,23 @@ public interface StorageDriver extends AutoCloseable {
 
   /// Returns a file's size in bytes without opening it.
   long sizeOf(String name) throws DriverException;
+
+  /// Where a file is on its device.
+  ///
+  /// @param deviceOffset that of its first byte, or 0 if the file system does not tell
+  record FilePosition(long deviceOffset, long sizeBytes) {}
+
+  /// Returns whether [#locate] is supported.
+  default boolean canLocate() {
+    return false;
+  }
+
+  /// Returns the positions of a directory's files by name, so that they can be read in disk order.
+  /// Omits names that are not regular files.
+  default Map<String, FilePosition> locate(String directory, List<String> fileNames)
+      throws DriverException {
+    return Map.of();
+  }
 
   /// Returns whether a directory exists. The result is unspecified if a file has its name.
   default boolean hasDirectory(String directory) throws DriverException {

@@ -274,19 +274,25 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
     origin.requireOwned(request.incarnation());
     origin.requireScannable(request.scanTaskId(), request.depth());
     var readPermits = origin.throttle().readPermits(request.scanTaskId(), request.throttled());
+    var scanTaskId = request.scanTaskId();
+    var stream =
+        scanTaskId == null
+            ? origin.newStream(request.ioClass())
+            : origin.scanStreams().forTask(scanTaskId);
     var listings = origin.listings();
     if (listings != null
         && request.scanTaskId() != null
         && request.depth() == VerifyDepth.QUICK
         && packLocation == null) {
-      return ListedShardVerifier.verify(origin, listings, request, readPermits);
+      return ListedShardVerifier.verify(origin, listings, request, readPermits, stream);
     }
     return ShardVerifier.verify(
         origin,
         ShardVerifier.parseName(request.name()),
         packLocation,
         request.depth(),
-        readPermits);
+        readPermits,
+        stream);
   }
 
   private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyPartition request, ScanRateMeter scanRate) {

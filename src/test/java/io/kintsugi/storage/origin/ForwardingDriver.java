@@ -7,6 +7,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -133,6 +134,17 @@ public abstract class ForwardingDriver implements StorageDriver {
   @Override
   public ReadHandle openUncached(String name) throws DriverException {
     return delegate.openUncached(name);
+  }
+
+  @Override
+  public boolean canLocate() {
+    return delegate.canLocate();
+  }
+
+  @Override
+  public Map<String, FilePosition> locate(String directory, List<String> fileNames)
+      throws DriverException {
+    return delegate.locate(directory, fileNames);
   }
 
   @Override

@@ -51,6 +51,15 @@ final class DescriptorCalls {
   private static final int RWF_NOWAIT = 8;
   private static final int POSIX_FADV_WILLNEED = 3;
 
+  private static final long FS_IOC_FIEMAP = 0xC020660BL;
+
+  /// The size of a `struct fiemap` with one extent, followed by the offsets of its fields.
+  private static final int FIEMAP_BYTES = 88;
+
+  private static final int FM_LENGTH = 8;
+  private static final int FM_EXTENT_COUNT = 24;
+  private static final int FE_PHYSICAL = 40;
+
   static final int EOPNOTSUPP = 95;
   private static final int ENOENT = 2;
   private static final int EINTR = 4;
@@ -171,6 +180,26 @@ final class DescriptorCalls {
     }
   }
 
+  /// Returns the physical offset of a file's first extent, or 0 if the file system reports none.
+  static long deviceOffsetOf(int directory, Path entry) throws IOException {
+    int file =
+        openAt(
+            directory,
+            LocalFileNameCodec.encodeFileName(entry),
+            O_NOFOLLOW | O_NONBLOCK | O_NOCTTY);
+    try (var arena = Arena.ofConfined()) {
+      var map = arena.allocate(FIEMAP_BYTES, Long.BYTES);
+      map.set(JAVA_LONG, FM_LENGTH, 1);
+      map.set(JAVA_INT, FM_EXTENT_COUNT, 1);
+      int result = (int) LibC.IOCTL.invokeExact(file, FS_IOC_FIEMAP, map);
+      return result == 0 ? map.get(JAVA_LONG, FE_PHYSICAL) : 0;
+    } catch (Throwable e) {
+      throw new IllegalStateException("Failed to call ioctl", e);
+    } finally {
+      close(file);
+    }
+  }
+
   /// Calls `fcntl` with a command that takes a pointer.
   static void control(int descriptor, int command, MemorySegment argument) throws IOException {
     call(
@@ -276,6 +305,11 @@ final class DescriptorCalls {
             ERRNO);
     static final MethodHandle MKDIRAT =
         find("mkdirat", FunctionDescriptor.of(JAVA_INT, JAVA_INT, ADDRESS, JAVA_INT), ERRNO);
+    static final MethodHandle IOCTL =
+        find(
+            "ioctl",
+            FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, ADDRESS),
+            Linker.Option.firstVariadicArg(2));
     static final MethodHandle FCNTL =
         find(
             "fcntl",

@@ -6,6 +6,7 @@ import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.ListingPageBuilder;
 import io.kintsugi.storage.driver.StorageDriver.Entry;
+import io.kintsugi.storage.driver.StorageDriver.FilePosition;
 import io.kintsugi.storage.driver.StorageDriver.Kind;
 import io.kintsugi.storage.driver.StorageDriver.Listing;
 import io.kintsugi.storage.driver.StorageDriver.Page;
@@ -18,6 +19,8 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -98,6 +101,23 @@ final class LocalDirectoryLister {
             return names.page(after, limit);
           });
     }
+  }
+
+  static Map<String, FilePosition> locate(PathHandle directory, List<String> fileNames)
+      throws IOException {
+    var positions = new HashMap<String, FilePosition>();
+    for (var name : fileNames) {
+      try {
+        var file =
+            Files.readAttributes(directory.entry(name), BasicFileAttributes.class, NOFOLLOW_LINKS);
+        if (file.isRegularFile()) {
+          positions.put(name, new FilePosition(directory.deviceOffsetOf(name), file.size()));
+        }
+      } catch (NoSuchFileException _) {
+        // It was deleted after the listing.
+      }
+    }
+    return positions;
   }
 
   private static boolean isDirectory(Path path) {

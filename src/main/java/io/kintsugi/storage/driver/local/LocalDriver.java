@@ -38,6 +38,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -445,6 +446,17 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   boolean supportsDirectIo() {
     long blockBytes = statVfs.blockBytes(root);
     return blockBytes > 0 && DirectIoReader.ALIGNMENT % blockBytes == 0;
+  }
+
+  @Override
+  public boolean canLocate() {
+    return true;
+  }
+
+  @Override
+  public Map<String, FilePosition> locate(String directory, List<String> fileNames)
+      throws DriverException {
+    return callInDirectory(directory, handle -> LocalDirectoryLister.locate(handle, fileNames));
   }
 
   @Override

@@ -70,6 +70,12 @@ public final class MountedDriver extends LocalDriver {
     return null;
   }
 
+  /// Unsupported, because only the server knows its disks.
+  @Override
+  public boolean canLocate() {
+    return false;
+  }
+
   /// Does not use direct I/O, whose support and semantics depend on the server.
   @Override
   boolean supportsDirectIo() {

@@ -141,6 +141,11 @@ final class PathHandle implements AutoCloseable {
     }
   }
 
+  /// Returns where a file of this directory starts on its device, or 0 if that is unknown.
+  long deviceOffsetOf(String name) throws IOException {
+    return DescriptorCalls.deviceOffsetOf(descriptor, entry(name));
+  }
+
   /// Returns whether this file has further hard links, which may be outside the root.
   boolean hasOtherNames() throws IOException {
     return !attributes().isDirectory() && (Integer) Files.getAttribute(path, "unix:nlink") > 1;

@@ -9,6 +9,7 @@ import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginRefusal;
@@ -25,7 +26,10 @@ import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.health.DeviceMonitor;
 import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.io.BackgroundIoQueue;
+import io.kintsugi.storage.origin.io.DeviceScheduler;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.marker.OriginInitializer;
 import io.kintsugi.storage.origin.marker.OriginInitializer.Ownership;
@@ -39,6 +43,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -68,6 +73,7 @@ public final class ShardOrigin extends AbstractOrigin {
   private final OriginKeyState keyState;
   private final OriginInitializer initializer;
   private final BackgroundThrottle throttle;
+  private final ScanStreams scanStreams = new ScanStreams(this::newStream);
   private final BackgroundIoQueue backgroundQueue;
   private final Function<String, DeviceScheduler> schedulers;
   private final @Nullable ListingCache listings;
@@ -130,6 +136,10 @@ public final class ShardOrigin extends AbstractOrigin {
     deviceMonitor = new DeviceMonitor(context, env, healthTracker::recordDeviceHealth);
     retention = new RetentionMonitor(this);
     driver.purgeRemovedFiles(() -> context.runOnContext(_ -> retention.inspect()));
+  }
+
+  public ScanStreams scanStreams() {
+    return scanStreams;
   }
 
   public BackgroundThrottle throttle() {

@@ -100,15 +100,16 @@ public record ShardHandle(
   ///
   /// @param packLocation null for a standalone file
   public static Future<ShardHandle> openForVerify(
-      ShardOrigin origin, String name, @Nullable PackLocation packLocation) {
+      ShardOrigin origin, String name, @Nullable PackLocation packLocation, IoStream stream) {
     var driver = origin.driver();
-    return origin
-        .runChecked(
-            () ->
+    return stream
+        .run(
+            0,
+            origin.checked(() ->
                 packLocation == null
                     ? prepareFile(driver.openUncached(name), Prefetch.NONE)
                     : prepareRecord(
-                        driver.openUncached(packLocation.pack()), packLocation, Prefetch.NONE),
+                        driver.openUncached(packLocation.pack()), packLocation, Prefetch.NONE)),
             lateResult -> origin.closeAsync(lateResult.file()))
         .map(result -> result.toHandle(() -> origin.closeAsync(result.file())));
   }

@@ -5,6 +5,7 @@ import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.runtime.ListingCache;
 import io.kintsugi.storage.origin.runtime.ListingCache.ListedFile;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
@@ -21,7 +22,8 @@ public final class ListedShardVerifier {
       ShardOrigin origin,
       ListingCache listings,
       VerifyShard request,
-      LongFunction<Future<Void>> readPermits) {
+      LongFunction<Future<Void>> readPermits,
+      IoStream stream) {
     var path = ShardVerifier.parseName(request.name()).path();
     return listings
         .lookUp(path, request.incarnation())
@@ -35,7 +37,7 @@ public final class ListedShardVerifier {
           return file == null || !markerVerified
               ? Future.succeededFuture(
                   ShardFindingMapper.notFound(path, "file not found", markerVerified))
-              : verify(origin, listings, file, readPermits);
+              : verify(origin, listings, file, readPermits, stream);
         });
   }
 
@@ -43,7 +45,8 @@ public final class ListedShardVerifier {
       ShardOrigin origin,
       ListingCache listings,
       ListedFile file,
-      LongFunction<Future<Void>> readPermits) {
+      LongFunction<Future<Void>> readPermits,
+      IoStream stream) {
     if (!file.changed()) {
       return Future.succeededFuture(ShardFindingMapper.fromSize(file.name(), file.sizeBytes()));
     }
@@ -53,7 +56,7 @@ public final class ListedShardVerifier {
               file.name(), "its stored checksum has changed, and the monthly budget is used up"));
     }
     return ShardVerifier.verify(
-            origin, ShardVerifier.parseName(file.name()), VerifyDepth.DEEP, readPermits)
+            origin, ShardVerifier.parseName(file.name()), null, VerifyDepth.DEEP, readPermits, stream)
         .onSuccess(finding -> {
           if (finding.status() == ShardStatus.HEALTHY) {
             listings.recordTag(file.name(), file.tag());

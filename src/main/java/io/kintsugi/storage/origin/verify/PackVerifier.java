@@ -2,6 +2,7 @@ package io.kintsugi.storage.origin.verify;
 
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.MonthlyTraffic;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.RecordFindings;
@@ -15,6 +16,7 @@ import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.runtime.ListingCache;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
 import io.kintsugi.storage.origin.shard.ShardHandle;
@@ -35,6 +37,7 @@ public final class PackVerifier {
   private final VerifyDepth depth;
   private final List<ExpectedShard> records;
   private final LongFunction<Future<Void>> readPermits;
+  private final IoStream stream;
   private final List<ShardFinding> findings = new ArrayList<>();
   private long readBytes;
   private int consecutiveUnreadable;
@@ -45,6 +48,11 @@ public final class PackVerifier {
     this.depth = depth;
     this.records = records;
     readPermits = origin.throttle().readPermits(request.scanTaskId(), request.throttled());
+    var scanTaskId = request.scanTaskId();
+    stream =
+        scanTaskId == null
+            ? origin.newStream(request.throttled() ? IoClass.REPAIR : null)
+            : origin.scanStreams().forTask(scanTaskId);
   }
 
   public static Future<RecordFindings> verify(ShardOrigin origin, VerifyRecords request) {
@@ -111,8 +119,8 @@ public final class PackVerifier {
   }
 
   private Future<Void> verifySizes(String pack) {
-    return origin
-        .runChecked(() -> origin.driver().sizeOf(pack))
+    return stream
+        .run(0, origin.checked(() -> origin.driver().sizeOf(pack)))
         .map(packBytes -> {
           for (var record : records) {
             addIfUnhealthy(
@@ -124,12 +132,12 @@ public final class PackVerifier {
 
   private Future<Void> verifyContents(String pack) {
     origin.traffic().charge(MonthlyTraffic.REQUESTS_PER_SHARD, 0);
-    return origin
-        .runChecked(() -> openPack(pack), lateResult -> origin.closeAsync(lateResult.file()))
+    return stream
+        .run(0, origin.checked(() -> openPack(pack)), lateResult -> origin.closeAsync(lateResult.file()))
         .compose(open -> {
           var checker =
               new SequentialPackChecker(
-                  origin, open.file(), open.sizeBytes(), records, depth, readPermits);
+                  origin, open.file(), open.sizeBytes(), records, depth, readPermits, stream);
           return checker
               .run()
               .onComplete(_ -> {
@@ -165,7 +173,7 @@ public final class PackVerifier {
               record.name().path(), "skipped after repeated read failures"));
       return Future.succeededFuture();
     }
-    return ShardVerifier.verify(origin, record.name(), record.location(), depth, readPermits)
+    return ShardVerifier.verify(origin, record.name(), record.location(), depth, readPermits, stream)
         .map(finding -> {
           readBytes += finding.readBytes();
           consecutiveUnreadable =

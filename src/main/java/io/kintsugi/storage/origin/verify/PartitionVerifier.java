@@ -9,11 +9,14 @@ import io.kintsugi.contract.origin.OriginContract.VerifyPartition;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.StoragePaths.ShardName;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.StorageDriver.FilePosition;
 import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.ListingCache;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
@@ -23,22 +26,34 @@ import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.IntFunction;
 import java.util.function.LongFunction;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Verifies every shard file in one partition and streams the findings as JSON lines. Ignores files
 /// that are not named like shards.
+///
+/// Files are looked up in name order, in which neighbors were written together and share blocks of
+/// inodes. Their contents are then read in the order of their positions on the disk. A seek-bound
+/// disk finishes one partition before it starts the next, and always has a second read queued.
 public final class PartitionVerifier {
   private static final Logger LOG = LoggerFactory.getLogger(PartitionVerifier.class);
 
   private static final int STAT_BATCH_SIZE = 128;
 
-  /// Findings of a QUICK verification are buffered up to this size.
+  /// Findings are buffered up to this size, or until one arrives after the interval.
   private static final int FLUSH_BYTES = 16 * 1024;
+
+  private static final Duration FLUSH_INTERVAL = Duration.ofMillis(250);
+
+  /// Small files share a request for bandwidth until it has this size.
+  private static final int PERMIT_BYTES = 1 << 20;
 
   /// An idle stream receives a space, which JSON parsers ignore.
   private static final Duration KEEPALIVE_INTERVAL = Duration.ofSeconds(5);
@@ -47,6 +62,16 @@ public final class PartitionVerifier {
   private final VerifyPartition request;
   private final ByteStreamSink sink;
   private final LongFunction<Future<Void>> readPermits;
+  private final IoStream stream;
+  private final Future<?> earlierPartitions;
+  private final Map<String, FilePosition> positions = new HashMap<>();
+  private Future<Void> lastEmitted = Future.succeededFuture();
+  private Future<Void> permit = Future.succeededFuture();
+
+  /// The index of the first file that `permit` does not cover.
+  private int permitEnd;
+
+  private long flushedNanos;
   private Buffer lines = Buffer.buffer();
   private RuntimeEnvironment.Timer keepaliveTimer = () -> false;
   private boolean idle;
@@ -58,6 +83,12 @@ public final class PartitionVerifier {
     this.request = request;
     this.sink = sink;
     readPermits = origin.throttle().readPermits(request.scanTaskId(), true);
+    var scanTaskId = request.scanTaskId();
+    var scans = origin.scanStreams();
+    stream = scanTaskId == null ? origin.newStream(null) : scans.forTask(scanTaskId);
+    earlierPartitions =
+        scanTaskId == null ? Future.succeededFuture() : scans.enqueuePartition(sink.done());
+    flushedNanos = origin.env().nanos() - FLUSH_INTERVAL.toNanos();
   }
 
   /// Starts the verification. Results and errors are reported on the stream. The returned future
@@ -89,7 +120,8 @@ public final class PartitionVerifier {
         && (request.depth() == VerifyDepth.QUICK || origin.traffic().isExhausted())) {
       return verifyListed(listings);
     }
-    return listShards()
+    return awaitTurn()
+        .compose(_ -> listShards())
         .compose(names ->
             (request.depth() == VerifyDepth.QUICK ? verifySizes(names) : verifyContents(names))
                 .map(_ -> names.size()))
@@ -106,7 +138,7 @@ public final class PartitionVerifier {
                     index -> {
                       var file = listed.files().get(index);
                       return (request.depth() == VerifyDepth.QUICK
-                              ? ListedShardVerifier.verify(origin, listings, file, readPermits)
+                              ? ListedShardVerifier.verify(origin, listings, file, readPermits, stream)
                               : verifyContent(ShardVerifier.parseName(file.name())))
                           .compose(this::emit);
                     })
@@ -118,7 +150,7 @@ public final class PartitionVerifier {
   }
 
   private Future<List<ShardName>> listShards() {
-    return origin.runChecked(() -> {
+    return stream.run(0, origin.checked(() -> {
       var found = listFileNames();
       var names =
           found.stream()
@@ -135,7 +167,7 @@ public final class PartitionVerifier {
             found.size() - names.size());
       }
       return names;
-    });
+    }));
   }
 
   private List<String> listFileNames() throws DriverException {
@@ -144,29 +176,113 @@ public final class PartitionVerifier {
   }
 
   private Future<Void> verifyContents(List<ShardName> names) {
-    return sequentially(names.size(), index -> verifyContent(names.get(index)).compose(this::emit));
+    return sortByPosition(names)
+        .compose(sorted -> sequentially(sorted.size(), index -> startCheck(sorted, index)))
+        .compose(_ -> lastEmitted);
+  }
+
+  /// Leaves errors to the checks of the files, which can tell a bad sector from a failed disk.
+  private Future<List<ShardName>> sortByPosition(List<ShardName> names) {
+    if (names.isEmpty() || !origin.driver().canLocate()) {
+      return Future.succeededFuture(names);
+    }
+    var batches = SequentialFutures.partition(names, STAT_BATCH_SIZE);
+    return sequentially(batches.size(), index -> locate(batches.get(index)))
+        .transform(_ ->
+            origin
+                .env()
+                .compute(() ->
+                    names.stream().sorted(Comparator.comparingLong(this::deviceOffset)).toList()));
+  }
+
+  private Future<Void> locate(List<ShardName> names) {
+    var directory = StoragePaths.partitionPath(request.partition());
+    var fileNames = names.stream().map(ShardName::fileName).toList();
+    return stream
+        .run(0, origin.checked(() -> origin.driver().locate(directory, fileNames)))
+        .onSuccess(positions::putAll)
+        .mapEmpty();
+  }
+
+  private long deviceOffset(ShardName name) {
+    var position = positions.get(name.fileName());
+    return position == null ? Long.MAX_VALUE : position.deviceOffset();
+  }
+
+  /// Returns the size of a file that one operation can check, or else -1.
+  private long sizeIfSmall(ShardName name) {
+    var position = positions.get(name.fileName());
+    return position != null && bytesToRead(position.sizeBytes()) <= IoStream.MAX_OPERATION_BYTES
+        ? position.sizeBytes()
+        : -1;
+  }
+
+  private long bytesToRead(long sizeBytes) {
+    return ShardVerifier.bytesToRead(origin, request.depth(), sizeBytes);
+  }
+
+  /// Completes when the check of the next file may start.
+  private Future<Void> startCheck(List<ShardName> names, int index) {
+    var name = names.get(index);
+    long sizeBytes = sizeIfSmall(name);
+    var finding =
+        sizeBytes < 0
+            ? verifyContent(name)
+            : ifScannable(
+                name,
+                () ->
+                    ShardVerifier.verifyAtOnce(
+                        origin,
+                        name,
+                        sizeBytes,
+                        request.depth(),
+                        permitFor(names, index),
+                        readPermits,
+                        stream));
+    var previous = lastEmitted;
+    lastEmitted = previous.compose(_ -> finding).compose(this::emit);
+    // If a file takes several reads, that of the next file would come between them.
+    boolean singleRead = sizeBytes >= 0 && bytesToRead(sizeBytes) == sizeBytes;
+    return singleRead && ShardVerifier.isSeekBound(origin) ? previous : lastEmitted;
+  }
+
+  private Future<Void> permitFor(List<ShardName> names, int index) {
+    if (index >= permitEnd) {
+      long bytes = 0;
+      for (permitEnd = index; permitEnd < names.size() && bytes < PERMIT_BYTES; permitEnd++) {
+        long sizeBytes = sizeIfSmall(names.get(permitEnd));
+        if (sizeBytes < 0) {
+          break;
+        }
+        bytes += bytesToRead(sizeBytes);
+      }
+      permit = readPermits.apply(bytes);
+    }
+    return permit;
   }
 
   private Future<ShardFinding> verifyContent(ShardName name) {
+    return ifScannable(
+        name, () -> ShardVerifier.verify(origin, name, null, request.depth(), readPermits, stream));
+  }
+
+  private Future<ShardFinding> ifScannable(ShardName name, Supplier<Future<ShardFinding>> check) {
     try {
       origin.requireScannable(request.scanTaskId(), request.depth());
     } catch (KintsugiException e) {
       return Future.succeededFuture(ShardFindingMapper.unreachable(name.path(), e.text()));
     }
-    return ShardVerifier.verify(origin, name, request.depth(), readPermits);
+    return check.get();
   }
 
   private Future<Void> verifySizes(List<ShardName> names) {
-    int batches = Math.ceilDiv(names.size(), STAT_BATCH_SIZE);
+    var batches = SequentialFutures.partition(names, STAT_BATCH_SIZE);
     return sequentially(
-        batches,
-        batch -> {
-          int from = batch * STAT_BATCH_SIZE;
-          int to = Math.min(names.size(), from + STAT_BATCH_SIZE);
-          return origin
-              .runChecked(() -> checkSizes(names.subList(from, to)))
-              .compose(found -> sequentially(found.size(), index -> emit(found.get(index))));
-        });
+        batches.size(),
+        index ->
+            stream
+                .run(0, origin.checked(() -> checkSizes(batches.get(index))))
+                .compose(found -> SequentialFutures.forEach(found, this::emit)));
   }
 
   private List<ShardFinding> checkSizes(List<ShardName> names) {
@@ -185,7 +301,8 @@ public final class PartitionVerifier {
   private Future<Void> emit(ShardFinding finding) {
     readBytes += finding.readBytes();
     appendLine(JsonCodec.encodeToString(finding));
-    if (request.depth() != VerifyDepth.QUICK || lines.length() >= FLUSH_BYTES) {
+    if (lines.length() >= FLUSH_BYTES
+        || origin.env().nanos() - flushedNanos >= FLUSH_INTERVAL.toNanos()) {
       flush();
     }
     if (cancelled || !sink.writeQueueFull()) {
@@ -204,6 +321,7 @@ public final class PartitionVerifier {
   private void flush() {
     if (lines.length() > 0 && !cancelled) {
       idle = false;
+      flushedNanos = origin.env().nanos();
       var ready = lines;
       lines = Buffer.buffer();
       sink.write(ready).onFailure(_ -> cancelled = true);
@@ -219,6 +337,14 @@ public final class PartitionVerifier {
 
   /// Runs tasks in order, skipping them once the stream is cancelled.
   private Future<Void> sequentially(int count, IntFunction<Future<Void>> task) {
-    return VerifyLoop.run(count, index -> cancelled ? Future.succeededFuture() : task.apply(index));
+    return VerifyLoop.run(
+        count,
+        index -> awaitTurn().compose(_ -> cancelled ? Future.succeededFuture() : task.apply(index)));
+  }
+
+  private Future<?> awaitTurn() {
+    return !cancelled && ShardVerifier.isSeekBound(origin)
+        ? earlierPartitions
+        : Future.succeededFuture();
   }
 }

@@ -10,6 +10,7 @@ import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
 import io.kintsugi.storage.origin.verify.PackVerifier.ExpectedShard;
 import io.vertx.core.Future;
@@ -33,6 +34,7 @@ final class SequentialPackChecker {
   private final List<ExpectedShard> records;
   private final VerifyDepth depth;
   private final LongFunction<Future<Void>> readPermits;
+  private final IoStream stream;
   private final List<ExpectedShard> suspects = new ArrayList<>();
   private final byte[] headerArea = new byte[StripeLayout.FILE_HEADER_BYTES];
   private long packBytes;
@@ -51,13 +53,15 @@ final class SequentialPackChecker {
       long packBytes,
       List<ExpectedShard> records,
       VerifyDepth depth,
-      LongFunction<Future<Void>> readPermits) {
+      LongFunction<Future<Void>> readPermits,
+      IoStream stream) {
     this.origin = origin;
     this.pack = pack;
     this.packBytes = packBytes;
     this.records = records;
     this.depth = depth;
     this.readPermits = readPermits;
+    this.stream = stream;
   }
 
   long readBytes() {
@@ -95,7 +99,7 @@ final class SequentialPackChecker {
     long offset = neededOffset;
     readPermits
         .apply(length)
-        .compose(_ -> origin.run(() -> pack.read(ByteBuffer.wrap(target, 0, length), offset)))
+        .compose(_ -> stream.read(length, () -> pack.read(ByteBuffer.wrap(target, 0, length), offset)))
         .onSuccess(read -> {
           origin.healthTracker().recordDataRead();
           bufferOffset = offset;
@@ -135,7 +139,7 @@ final class SequentialPackChecker {
     long limit = Math.min(packBytes, neededOffset + READ_BYTES);
     for (int i = recordIndex; i < records.size() && end < limit; i++) {
       var location = records.get(i).location();
-      if (location.offset() - end > MAX_GAP_BYTES || !readsEntireRecord(location.sizeBytes())) {
+      if (location.offset() - end > maxGapBytes() || !readsEntireRecord(location.sizeBytes())) {
         break;
       }
       end = Math.max(end, location.offset() + location.sizeBytes());
@@ -143,8 +147,12 @@ final class SequentialPackChecker {
     return (int) (Math.max(neededOffset + neededBytes, Math.min(end, limit)) - neededOffset);
   }
 
+  private int maxGapBytes() {
+    return ShardVerifier.isSeekBound(origin) ? ShardVerifier.MAX_SKIP_BYTES : MAX_GAP_BYTES;
+  }
+
   private boolean readsEntireRecord(long recordBytes) {
-    return depth != VerifyDepth.NORMAL || recordBytes <= MAX_GAP_BYTES;
+    return depth != VerifyDepth.NORMAL || recordBytes <= maxGapBytes();
   }
 
   /// Checks the buffered data and returns whether more is needed. Runs off the event loop.

@@ -6,6 +6,7 @@ import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.format.ShardCheckResult;
 import io.kintsugi.core.format.ShardChecker;
 import io.kintsugi.core.format.ShardDigest;
@@ -17,38 +18,50 @@ import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.StorageDriver.BorrowedBuffer;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoStream;
+import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
 import io.kintsugi.storage.origin.runtime.VerifyBufferPool;
 import io.kintsugi.storage.origin.shard.BadSectorDetector;
 import io.kintsugi.storage.origin.shard.ShardHandle;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
-import java.util.OptionalInt;
+import java.util.Optional;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
-/// Verifies one shard on its origin to a given depth. Buffers one window at a time, and holds no
-/// thread while throttled.
+/// Verifies one shard on its origin to a given depth, and holds no thread while throttled.
+///
+/// The I/O thread that reads a window also checks it. Only on a seek-bound device are two windows
+/// read at a time, and checked in order on the compute pool.
 public final class ShardVerifier {
-  private static final byte[] EMPTY = new byte[0];
-
   /// The read size for backends that favor large reads.
-  private static final int LARGE_READ_BYTES = 2 << 20;
+  private static final int LARGE_READ_BYTES = IoStream.MAX_OPERATION_BYTES;
+
+  /// A hard disk transfers this much in the time that it would need to skip it.
+  static final int MAX_SKIP_BYTES = 1 << 20;
+
+  /// What reading only the header and the footer transfers, unless the footer is unusually long.
+  private static final int METADATA_BYTES = 2 * StripeLayout.FILE_HEADER_BYTES;
+
+  private record PendingRead(long offset, int length, Future<BorrowedBuffer> window) {}
 
   private final ShardOrigin origin;
   private final ShardName name;
-  private final ShardHandle shard;
+  private final StorageDriver.ReadHandle file;
   private final @Nullable PackLocation packLocation;
   private final long sizeBytes;
   private final VerifyDepth depth;
   private final LongFunction<Future<Void>> readPermits;
+  private final IoStream stream;
   private ShardChecker checker;
   private @Nullable ShardHeader recoveredHeader;
-  private byte[] window = EMPTY;
+  private @Nullable PendingRead readAhead;
+  private volatile int maxWindowBytes;
   private long readBytes;
   private boolean readAheadHinted;
 
@@ -56,26 +69,69 @@ public final class ShardVerifier {
       ShardOrigin origin,
       ShardName name,
       @Nullable PackLocation packLocation,
-      ShardHandle shard,
+      StorageDriver.ReadHandle file,
+      long sizeBytes,
       VerifyDepth depth,
-      LongFunction<Future<Void>> readPermits) {
+      LongFunction<Future<Void>> readPermits,
+      IoStream stream) {
     this.origin = origin;
     this.name = name;
     this.packLocation = packLocation;
-    this.shard = shard;
-    this.sizeBytes = shard.sizeBytes();
+    this.file = file;
+    this.sizeBytes = sizeBytes;
     this.depth = depth;
     this.readPermits = readPermits;
+    this.stream = stream;
+    maxWindowBytes = file.prefersLargeReads() ? LARGE_READ_BYTES : VerifyBufferPool.BUFFER_BYTES;
     checker = newChecker(ShardChecker.ExpectedShard.of(name));
   }
 
-  /// Verifies a standalone shard file.
-  static Future<ShardFinding> verify(
+  /// Returns how much the check of a file reads.
+  static long bytesToRead(ShardOrigin origin, VerifyDepth depth, long sizeBytes) {
+    return readsWhole(origin, depth, sizeBytes) ? sizeBytes : Math.min(sizeBytes, METADATA_BYTES);
+  }
+
+  private static boolean readsWhole(ShardOrigin origin, VerifyDepth depth, long sizeBytes) {
+    return depth == VerifyDepth.DEEP || (sizeBytes <= MAX_SKIP_BYTES && isSeekBound(origin));
+  }
+
+  static boolean isSeekBound(ShardOrigin origin) {
+    return origin.ioExecutor().device().isSeekBound();
+  }
+
+  /// Opens, checks and closes a file of known size in one operation. The root is not checked, so
+  /// the caller must verify the marker afterwards.
+  ///
+  /// @param permit covers [#bytesToRead]
+  /// @param readPermits for a second check, if the size has changed or the header is damaged
+  static Future<ShardFinding> verifyAtOnce(
       ShardOrigin origin,
       ShardName name,
+      long sizeBytes,
       VerifyDepth depth,
-      LongFunction<Future<Void>> readPermits) {
-    return verify(origin, name, null, depth, readPermits);
+      Future<Void> permit,
+      LongFunction<Future<Void>> readPermits,
+      IoStream stream) {
+    origin.traffic().charge(MonthlyTraffic.REQUESTS_PER_SHARD, 0);
+    IoTask<Optional<ShardFinding>> task =
+        () -> {
+          try (var file = origin.driver().openUncached(name.path())) {
+            return new ShardVerifier(origin, name, null, file, sizeBytes, depth, readPermits, stream)
+                .checkAtOnce();
+          }
+        };
+    return BadSectorDetector.verifyWithRetry(
+            origin,
+            name,
+            () ->
+                permit
+                    .compose(_ -> stream.read(bytesToRead(origin, depth, sizeBytes), task))
+                    .onSuccess(_ -> origin.healthTracker().recordDataRead())
+                    .compose(finding ->
+                        finding.isPresent()
+                            ? Future.succeededFuture(finding.get())
+                            : verifyContent(origin, name, null, depth, readPermits, stream)))
+        .recover(cause -> onReadFailed(origin, name.path(), null, cause));
   }
 
   /// Verifies a shard. Backend errors are returned as findings.
@@ -86,23 +142,40 @@ public final class ShardVerifier {
       ShardName name,
       @Nullable PackLocation packLocation,
       VerifyDepth depth,
-      LongFunction<Future<Void>> readPermits) {
+      LongFunction<Future<Void>> readPermits,
+      IoStream stream) {
     origin.traffic().charge(depth == VerifyDepth.QUICK ? 1 : MonthlyTraffic.REQUESTS_PER_SHARD, 0);
-    var finding =
-        depth == VerifyDepth.QUICK
-            ? BadSectorDetector.verifyWithRetry(
-                origin,
-                name,
-                () -> origin.runChecked(() -> verifySize(origin.driver(), name, packLocation)))
-            : BadSectorDetector.verifyWithRetry(
-                origin,
-                name,
-                () ->
-                    ShardHandle.openForVerify(origin, name.path(), packLocation)
-                        .compose(shard ->
-                            new ShardVerifier(origin, name, packLocation, shard, depth, readPermits)
-                                .run()));
-    return finding.recover(cause -> onReadFailed(origin, name.path(), packLocation, cause));
+    return BadSectorDetector.verifyWithRetry(
+            origin,
+            name,
+            () ->
+                depth == VerifyDepth.QUICK
+                    ? stream.run(
+                        0, origin.checked(() -> verifySize(origin.driver(), name, packLocation)))
+                    : verifyContent(origin, name, packLocation, depth, readPermits, stream))
+        .recover(cause -> onReadFailed(origin, name.path(), packLocation, cause));
+  }
+
+  private static Future<ShardFinding> verifyContent(
+      ShardOrigin origin,
+      ShardName name,
+      @Nullable PackLocation packLocation,
+      VerifyDepth depth,
+      LongFunction<Future<Void>> readPermits,
+      IoStream stream) {
+    return ShardHandle.openForVerify(origin, name.path(), packLocation, stream)
+        .compose(shard ->
+            new ShardVerifier(
+                    origin,
+                    name,
+                    packLocation,
+                    shard.file(),
+                    shard.sizeBytes(),
+                    depth,
+                    readPermits,
+                    stream)
+                .run()
+                .onComplete(_ -> shard.release().run()));
   }
 
   private static ShardFinding verifySize(
@@ -139,18 +212,28 @@ public final class ShardVerifier {
             report.header() == null && report.depth().readsBlocks() && recoveredHeader == null
                 ? retryWithFooter(report)
                 : Future.succeededFuture(report))
-        .map(report ->
-            ShardFindingMapper.fromCheckResult(
-                name.path(),
-                packLocation,
-                sizeBytes,
-                report,
-                report.header() == null ? recoveredHeader : report.header(),
-                readBytes))
-        .onSuccess(_ -> origin.healthTracker().recordDataRead())
-        // After a timeout, a read may still be writing to the buffer.
-        .onSuccess(_ -> VerifyBufferPool.SHARED.release(window))
-        .onComplete(_ -> shard.release().run());
+        .map(this::toFinding)
+        .onSuccess(_ -> origin.healthTracker().recordDataRead());
+  }
+
+  /// Runs the whole check on an I/O thread.
+  private Optional<ShardFinding> checkAtOnce() throws DriverException {
+    if (file.sizeBytes() != sizeBytes) {
+      return Optional.empty();
+    }
+    for (var range = checker.nextRange(); range != null; range = checker.nextRange()) {
+      int length = readLength(range);
+      checkWindow(readWindow(range.offset(), length), range.offset(), length);
+    }
+    return Optional.of(checker.result())
+        .filter(report -> report.header() != null)
+        .map(this::toFinding);
+  }
+
+  private ShardFinding toFinding(ShardCheckResult report) {
+    var header = report.header() == null ? recoveredHeader : report.header();
+    return ShardFindingMapper.fromCheckResult(
+        name.path(), packLocation, sizeBytes, report, header, readBytes);
   }
 
   /// Recovers the block layout from the footer when the header is damaged, to determine whether the
@@ -197,74 +280,103 @@ public final class ShardVerifier {
   }
 
   private Future<ShardCheckResult> check() {
-    Promise<ShardCheckResult> checked = Promise.promise();
-    checkNextRange(checked);
-    return checked.future();
+    return SequentialFutures.repeat(this::checkNextWindow)
+        .eventually(this::discardReadAhead)
+        .map(_ -> checker.result());
   }
 
-  private void checkNextRange(Promise<ShardCheckResult> checked) {
+  /// Completes with false once the check is complete.
+  private Future<Boolean> checkNextWindow() {
     var range = checker.nextRange();
     if (range == null) {
-      checked.complete(checker.result());
-      return;
+      return Future.succeededFuture(false);
     }
-    hintReadAhead(range.offset());
-    boolean large = shard.file().prefersLargeReads();
-    int length = readLength(range, large ? LARGE_READ_BYTES : VerifyBufferPool.BUFFER_BYTES);
-    readPermits
-        .apply(length)
-        .compose(_ ->
-            large ? checkZeroCopy(range.offset(), length) : checkBuffered(range.offset(), length))
-        .onSuccess(_ -> checkNextRange(checked))
-        .onFailure(checked::fail);
+    long offset = range.offset();
+    var pending = readAhead;
+    if (pending != null && pending.offset() != offset) {
+      return discardReadAhead().map(true);
+    }
+    hintReadAhead(offset);
+    int length = pending == null ? readLength(range) : pending.length();
+    long end = offset + length;
+    boolean readsAhead = depth == VerifyDepth.DEEP && end < sizeBytes && isSeekBound(origin);
+    if (pending == null && !readsAhead) {
+      return readPermits
+          .apply(length)
+          .compose(_ ->
+              stream.read(length, () -> checkWindow(readWindow(offset, length), offset, length)))
+          .map(true);
+    }
+    var current = pending == null ? startRead(offset, length) : pending;
+    readAhead = readsAhead ? startRead(end, windowLength(end)) : null;
+    return current
+        .window()
+        .compose(window -> origin.env().compute(() -> checkWindow(window, offset, length)))
+        .map(true);
   }
 
-  /// Extends a read over the following complete blocks, up to `maxBytes`.
-  private int readLength(ShardChecker.ReadRange range, int maxBytes) {
-    long remaining = sizeBytes - range.offset();
-    int headerBytes = range.offset() == 0 ? StripeLayout.FILE_HEADER_BYTES : 0;
+  private PendingRead startRead(long offset, int length) {
+    var window =
+        readPermits
+            .apply(length)
+            .compose(_ ->
+                stream.read(
+                    () -> readWindow(offset, length), _ -> length, late -> late.release().run()));
+    return new PendingRead(offset, length, window);
+  }
+
+  /// Completes when the read has ended, so that the file can be closed.
+  private Future<?> discardReadAhead() {
+    var pending = readAhead;
+    readAhead = null;
+    return pending == null
+        ? Future.succeededFuture()
+        : pending.window().onSuccess(window -> window.release().run()).otherwiseEmpty();
+  }
+
+  private int readLength(ShardChecker.ReadRange range) {
+    return readsWhole(origin, depth, sizeBytes)
+        ? Math.max(range.length(), windowLength(range.offset()))
+        : range.length();
+  }
+
+  /// Returns the length up to the end of the file, or else of the last block that fits a window.
+  private int windowLength(long offset) {
+    int maxBytes = maxWindowBytes;
+    long remaining = Math.max(0, sizeBytes - offset);
+    int headerBytes = offset == 0 ? StripeLayout.FILE_HEADER_BYTES : 0;
     int alignedBytes = maxBytes - (maxBytes - headerBytes) % StripeLayout.BLOCK_BYTES;
-    return depth == VerifyDepth.NORMAL
-        ? range.length()
-        : (int) Math.max(range.length(), remaining <= maxBytes ? remaining : alignedBytes);
+    return remaining <= maxBytes ? (int) remaining : alignedBytes;
   }
 
-  /// Checks the driver's own buffer on the I/O thread and returns the number of bytes read.
-  private Future<Integer> checkZeroCopy(long offset, int length) {
-    return origin
-        .run(() -> {
-          var borrowed = shard.file().readPooled(offset, length);
-          if (borrowed == null) {
-            return OptionalInt.empty();
-          }
-          try {
-            return OptionalInt.of(feed(borrowed.bytes(), offset, length));
-          } finally {
-            borrowed.release().run();
-          }
-        })
-        .compose(read -> {
-          readBytes += read.orElse(0);
-          return read.isEmpty()
-              ? checkBuffered(offset, length)
-              : Future.succeededFuture(read.getAsInt());
-        });
-  }
-
-  private Future<Integer> checkBuffered(long offset, int length) {
-    if (window.length < length) {
-      window = VerifyBufferPool.SHARED.acquire(length);
+  /// Reads into the driver's own buffer if it has one. Blocks.
+  private BorrowedBuffer readWindow(long offset, int length) throws DriverException {
+    var borrowed = file.prefersLargeReads() ? file.readPooled(offset, length) : null;
+    if (borrowed != null) {
+      return borrowed;
     }
-    return readInto(window, offset, length)
-        .map(read -> ByteBuffer.wrap(window, 0, read))
-        .compose(bytes -> origin.env().compute(() -> feed(bytes, offset, length)));
+    maxWindowBytes = VerifyBufferPool.BUFFER_BYTES;
+    var buffer = VerifyBufferPool.SHARED.acquire(length);
+    int read = file.read(ByteBuffer.wrap(buffer, 0, length), offset);
+    return new BorrowedBuffer(
+        ByteBuffer.wrap(buffer, 0, read), () -> VerifyBufferPool.SHARED.release(buffer));
+  }
+
+  /// Checks and releases a window, and returns its length. Runs off the event loop.
+  private int checkWindow(BorrowedBuffer window, long offset, int requestedBytes) {
+    try {
+      readBytes += window.bytes().remaining();
+      return feed(window.bytes(), offset, requestedBytes);
+    } finally {
+      window.release().run();
+    }
   }
 
   /// After the first window, a deep check reads sequentially.
   private void hintReadAhead(long offset) {
     if (depth != VerifyDepth.NORMAL && offset > 0 && !readAheadHinted) {
       readAheadHinted = true;
-      shard.file().adviseSequentialRead(offset, sizeBytes);
+      file.adviseSequentialRead(offset, sizeBytes);
     }
   }
 
@@ -290,14 +402,10 @@ public final class ShardVerifier {
 
   private Future<byte[]> read(long offset, int length) {
     var bytes = new byte[length];
-    return readInto(bytes, offset, length)
+    return stream
+        .read(length, () -> file.read(ByteBuffer.wrap(bytes), offset))
+        .onSuccess(read -> readBytes += read)
         .map(read -> read == length ? bytes : Arrays.copyOf(bytes, read));
-  }
-
-  private Future<Integer> readInto(byte[] bytes, long offset, int length) {
-    return origin
-        .run(() -> shard.file().read(ByteBuffer.wrap(bytes, 0, length), offset))
-        .onSuccess(read -> readBytes += read);
   }
 
   /// Parses a shard path, or fails with INVALID_REQUEST.
