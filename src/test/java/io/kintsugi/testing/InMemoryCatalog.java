@@ -62,6 +62,7 @@ import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.WriteId;
 import io.vertx.core.Future;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HexFormat;
@@ -118,6 +119,13 @@ public final class InMemoryCatalog {
   private final AtomicLong taskIds = new AtomicLong();
 
   public volatile Instant created = Instant.EPOCH;
+
+  /// If set, supplies the creation times of scans and the times of their coverage.
+  public volatile @Nullable InstantSource scanClock;
+
+  /// Makes the store look larger to scans.
+  public volatile long extraObjects;
+
 
   public final Map<String, OpenSession> sessions = new ConcurrentHashMap<>();
 
@@ -431,7 +439,7 @@ public final class InMemoryCatalog {
                 : Future.succeededFuture(scanUnits()));
     bus.handle(
         CatalogScanContract.GET_HORIZON,
-        _ -> Future.succeededFuture(new CatalogScanContract.Horizon(Instant.now())));
+        _ -> Future.succeededFuture(new CatalogScanContract.Horizon(scanTimeOr(Instant.now()))));
     bus.handle(
         CatalogScanContract.LIST_SHARDS, request -> Future.succeededFuture(listShards(request)));
     bus.handle(
@@ -487,7 +495,7 @@ public final class InMemoryCatalog {
         .forEach(
             row -> partitions.add(StoragePaths.partition(WriteId.parse(row.segment().writeId()))));
     long bytes = rows.values().stream().mapToLong(row -> row.segment().sizeBytes()).sum();
-    return new PartitionList(List.copyOf(partitions), rows.size(), bytes, null);
+    return new PartitionList(List.copyOf(partitions), rows.size() + extraObjects, bytes, null);
   }
 
   private ShardRows listShards(ListShards request) {
@@ -508,9 +516,14 @@ public final class InMemoryCatalog {
     return new ShardRows(page, null);
   }
 
+  private Instant scanTimeOr(Instant fallback) {
+    var source = scanClock;
+    return source == null ? fallback : source.instant();
+  }
+
   private ScanRow createScan(CreateScan request) {
     var id = "scan-" + (scans.size() + 1);
-    var now = Instant.ofEpochSecond(scans.size());
+    var now = scanTimeOr(Instant.ofEpochSecond(scans.size()));
     var row =
         new ScanRow(
             id,

@@ -49,10 +49,15 @@ public final class RuntimeSettingsContract {
 
     /// Returns how many scan tasks may run at once.
     public int scanTaskLimit() {
-      return Math.max(
-          1,
-          Math.min(
-              scan.concurrentScanners(), system.maxConcurrentOperations() - healWorkerLimit()));
+      return packTaskLimit(0);
+    }
+
+    /// Returns the limit for starting the scan of a pack. Such a task reads only one origin, so the
+    /// default grows with the pool.
+    public int packTaskLimit(int origins) {
+      int scanners = scan.concurrentScanners();
+      int wanted = scanners == ScanPolicy.DEFAULT_SCANNERS ? Math.max(scanners, origins) : scanners;
+      return Math.max(1, Math.min(wanted, system.maxConcurrentOperations() - healWorkerLimit()));
     }
   }
 
@@ -79,6 +84,10 @@ public final class RuntimeSettingsContract {
       Map<String, Long> maxVerificationAgeMillis) {
     /// In a change, removes the maximum verification age of a bucket.
     public static final long NO_MAX_AGE = -1;
+
+    public static final long DEFAULT_INTERVAL_MILLIS = 86_400_000;
+    public static final double DEFAULT_DEEP_PROBABILITY = 0.1;
+    public static final int DEFAULT_SCANNERS = 4;
 
     public ScanPolicy {
       priorityBuckets = List.copyOf(priorityBuckets);

@@ -41,6 +41,10 @@ public final class AutoScanPolicy {
         : new DueScan(ScanSpec.selectiveScan(cause), priority);
   }
 
+  static boolean blocksPeriodicScans(ScanSpec open) {
+    return open.isFullScan() || open.isRolling();
+  }
+
   /// Returns the periodic scan to start, or null if none is due.
   ///
   /// @param lastEnded when the last full scan ended
@@ -53,7 +57,7 @@ public final class AutoScanPolicy {
       double random) {
     var interval = Duration.ofMillis(policy.defaultScanIntervalMillis());
     if (!Schedules.isDue(lastEnded, interval, now)
-        || openScans.stream().anyMatch(scan -> scan.spec().isFullScan())) {
+        || openScans.stream().anyMatch(scan -> blocksPeriodicScans(scan.spec()))) {
       return null;
     }
     var mode = random < policy.deepScanProbability() ? ScanMode.DEEP : policy.defaultScanMode();

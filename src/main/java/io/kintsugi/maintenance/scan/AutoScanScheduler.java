@@ -2,16 +2,21 @@ package io.kintsugi.maintenance.scan;
 
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
+import io.kintsugi.contract.catalog.CatalogScanContract.PartitionList;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.heal.Priority;
+import io.kintsugi.contract.model.scan.ScanMode;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.Schedules;
+import io.kintsugi.maintenance.scan.plan.RollingSchedule;
 import io.kintsugi.maintenance.scan.task.DamageClassifier;
 import io.kintsugi.maintenance.scan.task.ScanSpec;
 import io.kintsugi.maintenance.scan.task.ScanStateMachine;
+import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -40,6 +45,10 @@ final class AutoScanScheduler {
   private boolean replacementScanDue;
   private boolean verificationDue;
   private boolean deviceScanDue;
+  private boolean rollingDeepScanDue;
+
+  /// When the last pair of rolling scans began, or null if periodic scans are full scans.
+  private @Nullable Instant rollingDayBegan;
 
   AutoScanScheduler(RuntimeEnvironment env, ScanCoordinator coordinator) {
     this.env = env;
@@ -69,6 +78,15 @@ final class AutoScanScheduler {
 
   void onFullScanEnded(Instant endedAt) {
     lastFullScanEnded = endedAt;
+  }
+
+  void onPeriodicScanEnded(ScanSpec spec, Instant created) {
+    rollingDeepScanDue = spec.isRolling() && spec.mode() == ScanMode.QUICK;
+    if (rollingDeepScanDue) {
+      rollingDayBegan = created;
+    } else if (!spec.isRolling()) {
+      rollingDayBegan = null;
+    }
   }
 
   /// Returns whether the origin has a new incarnation, which means that it lost its data.
@@ -106,7 +124,7 @@ final class AutoScanScheduler {
         ? null
         : runs.stream()
             .filter(
-                run -> run.spec().isFullScan() && run.state() instanceof ScanStateMachine.Paused)
+                run -> AutoScanPolicy.blocksPeriodicScans(run.spec()) && run.state() instanceof ScanStateMachine.Paused)
             .findFirst()
             .map(run ->
                 "%s is paused and blocks periodic scans; resume or cancel it. No full scan has completed since %s"
@@ -122,12 +140,10 @@ final class AutoScanScheduler {
     if (replacementScanDue && AutoScanPolicy.isReplacementScanPending(openScans)) {
       replacementScanDue = false;
     }
-    var now = env.clock().instant();
-    double random = env.random().nextDouble();
     var due =
         replacementScanDue
             ? AutoScanPolicy.afterOriginReplaced()
-            : AutoScanPolicy.periodicScanIfDue(policies.scan(), ended, now, openScans, random);
+            : periodicScanIfDue(policies.scan(), ended, openScans);
     if (due == null && deviceScanDue) {
       due =
           AutoScanPolicy.selectiveScanUnlessOpen(
@@ -140,19 +156,47 @@ final class AutoScanScheduler {
               ScanSpec.Trigger.VERIFICATION_AGE, Priority.NORMAL, openScans);
     }
     if (due != null) {
-      startScan(due);
+      startScan(due, policies.scan());
     }
   }
 
-  private void startScan(AutoScanPolicy.DueScan due) {
+  /// Rolling scans keep their time of day, and other scans do not postpone them.
+  private AutoScanPolicy.@Nullable DueScan periodicScanIfDue(
+      ScanPolicy policy, Instant fullScanEnded, List<AutoScanPolicy.OpenScan> openScans) {
+    var dayBegan = RollingSchedule.isAllowedBy(policy) ? rollingDayBegan : null;
+    if (dayBegan != null && rollingDeepScanDue) {
+      return openScans.stream().anyMatch(scan -> AutoScanPolicy.blocksPeriodicScans(scan.spec()))
+          ? null
+          : new AutoScanPolicy.DueScan(ScanSpec.rollingScan(ScanMode.DEEP), Priority.LOW);
+    }
+    return AutoScanPolicy.periodicScanIfDue(
+        policy,
+        dayBegan == null ? fullScanEnded : dayBegan,
+        env.clock().instant(),
+        openScans,
+        env.random().nextDouble());
+  }
+
+  private Future<ScanRun> createScan(
+      AutoScanPolicy.DueScan due, ScanPolicy policy, PartitionList units) {
+    if (!due.spec().isFullScan()) {
+      return coordinator.createScan(due.spec(), due.priority(), 0, 0);
+    }
+    boolean rolling =
+        due.spec().cause() == ScanSpec.Trigger.INTERVAL
+            && RollingSchedule.isAllowedBy(policy)
+            && RollingSchedule.isLarge(units.objects(), units.bytes());
+    return rolling
+        ? coordinator.createScan(ScanSpec.rollingScan(ScanMode.QUICK), due.priority(), 0, 0)
+        : coordinator.createScan(due.spec(), due.priority(), units.objects(), units.scopeBytes());
+  }
+
+  private void startScan(AutoScanPolicy.DueScan due, ScanPolicy policy) {
     starting = true;
     var cause = due.spec().cause();
     env.bus()
         .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
-        .compose(units ->
-            due.spec().isFullScan()
-                ? coordinator.createScan(due.spec(), due.priority(), units.objects(), units.scopeBytes())
-                : coordinator.createScan(due.spec(), due.priority(), 0, 0))
+        .compose(units -> createScan(due, policy, units))
         .onSuccess(_ -> {
           lastFailure = null;
           replacementScanDue &= cause != ScanSpec.Trigger.ORIGIN_REPLACED;

@@ -11,6 +11,7 @@ import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
 import io.kintsugi.contract.model.scan.ScanStrategy;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.FilesChanged;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
@@ -103,7 +104,7 @@ final class ExternalChangeVerifier {
         .request(
             OriginContract.VERIFY_SHARD.at(shard.originId()),
             new VerifyShard(
-                shard.name().path(), shard.incarnation(), VerifyDepth.DEEP, null, true));
+                shard.name().path(), shard.incarnation(), VerifyDepth.DEEP, null, true, null, IoClass.SCAN));
   }
 
   private void recordFinding(ChangedShard shard, ShardFinding finding) {

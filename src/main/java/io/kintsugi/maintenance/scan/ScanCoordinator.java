@@ -30,6 +30,7 @@ import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.maintenance.scan.plan.RemoteVerificationPlanner;
+import io.kintsugi.maintenance.scan.plan.RollingSchedule;
 import io.kintsugi.maintenance.scan.plan.SegmentRangePlanner;
 import io.kintsugi.maintenance.scan.plan.SmartScanPlanner;
 import io.kintsugi.maintenance.scan.plan.VerificationAgePlanner;
@@ -225,6 +226,11 @@ final class ScanCoordinator {
                 .onSuccess(_ -> policies = policies == null ? currentPolicies : policies))
         .compose(openScans -> {
           adopt(openScans);
+          return history.findLastPeriodicScans();
+        })
+        .compose(periodic -> {
+          periodic.forEach(
+              row -> autoScheduler.onPeriodicScanEnded(ScanRun.decodeSpec(row), row.created()));
           return history.findLastFullScan();
         })
         .compose(last ->
@@ -372,7 +378,7 @@ final class ScanCoordinator {
 
   private void planUnits(ScanRun run, ScanCheckpoint checkpoint, Policies currentPolicies) {
     run.setPlanning(true);
-    plan(run.spec(), checkpoint, currentPolicies)
+    plan(run, checkpoint, currentPolicies)
         .onSuccess(scanning -> {
           run.setPlanning(false);
           // Discard the plan if the scan was paused or cancelled in the meantime.
@@ -391,12 +397,17 @@ final class ScanCoordinator {
   }
 
   private Future<ScanStateMachine.Scanning> plan(
-      ScanSpec spec, ScanCheckpoint checkpoint, Policies currentPolicies) {
+      ScanRun run, ScanCheckpoint checkpoint, Policies currentPolicies) {
+    var spec = run.spec();
     return switch (spec.strategy()) {
       case FULL -> unitLister.plan(spec, checkpoint, currentPolicies.scan().priorityBuckets());
       case INCREMENTAL, TARGETED -> new SegmentRangePlanner(env).plan(spec, checkpoint);
       case SMART ->
           switch (spec.cause()) {
+            case INTERVAL ->
+                new RollingScanPlanner(env, unitLister)
+                    .plan(
+                        spec, checkpoint, run.created(), currentPolicies.scan().priorityBuckets());
             case VERIFICATION_AGE ->
                 planDueUnits(currentPolicies.scan())
                     .map(units -> ScanStateMachine.startRanked(checkpoint, units));
@@ -461,18 +472,28 @@ final class ScanCoordinator {
     return switch (step.action()) {
       case ScanStateMachine.Action.Wait() -> false;
       case ScanStateMachine.Action.Finish() -> {
-        if (run.deviceChecker().hasCheckedRecently()) {
-          finish(run, ScanState.COMPLETED, null);
-        } else {
-          checkDevices(run);
-        }
+        complete(run, null);
         yield false;
       }
       case ScanStateMachine.Action.RunUnit action -> {
+        if (isTimeUp(run, currentPolicies.scan())) {
+          if (run.tasks().isEmpty()) {
+            complete(
+                run,
+                "Reached its daily time limit; partitions and packs left for the next day: "
+                    + scanning.pendingUnits());
+          }
+          yield false;
+        }
         if (waitsForWindow(run, currentPolicies)) {
           yield false;
         }
-        if (runningTasks() >= currentPolicies.scanTaskLimit()) {
+        int taskLimit =
+            ScanUnit.parse(action.unit()) instanceof ScanUnit.Pack
+                ? currentPolicies.packTaskLimit(scanning.checkpoint().incarnations().size())
+                : currentPolicies.scanTaskLimit();
+        // More urgent scans would otherwise never find the number of tasks below their limit.
+        if (runningTasks() >= (isMostUrgent(run) ? taskLimit : currentPolicies.scanTaskLimit())) {
           run.setWaitingReason(run.tasks().isEmpty() ? "Waiting for other scans" : null);
           yield false;
         }
@@ -481,6 +502,29 @@ final class ScanCoordinator {
         yield true;
       }
     };
+  }
+
+  private boolean isMostUrgent(ScanRun run) {
+    return runs.values().stream()
+        .filter(other -> other.state() instanceof ScanStateMachine.Scanning)
+        .allMatch(other -> MOST_URGENT_FIRST.compare(run, other) <= 0);
+  }
+
+  private boolean isTimeUp(ScanRun run, ScanPolicy policy) {
+    return run.spec().isRolling()
+        && RollingSchedule.isTimeUp(
+            policy,
+            run.spec().mode(),
+            Duration.ofMillis(run.activeMillis()),
+            Duration.between(run.created(), env.clock().instant()));
+  }
+
+  private void complete(ScanRun run, @Nullable String reason) {
+    if (run.deviceChecker().hasCheckedRecently()) {
+      finish(run, ScanState.COMPLETED, reason);
+    } else {
+      checkDevices(run);
+    }
   }
 
   private int runningTasks() {
@@ -582,9 +626,12 @@ final class ScanCoordinator {
         .addKeyValue("task", run.scanId())
         .log(
             "Scan ended status={} unreachableOrigins={}", status, finalStatus.unreachableOrigins());
-    if (status == ScanState.COMPLETED && run.spec().isFullScan()) {
+    if (status == ScanState.COMPLETED && (run.spec().isFullScan() || run.spec().isRolling())) {
       autoScheduler.onFullScanEnded(env.clock().instant());
       lastError = null;
+    }
+    if (run.spec().cause() == ScanSpec.Trigger.INTERVAL) {
+      autoScheduler.onPeriodicScanEnded(run.spec(), run.created());
     }
     if (run.spec().cause() == ScanSpec.Trigger.VERIFICATION_AGE) {
       ageMonitor.invalidate();

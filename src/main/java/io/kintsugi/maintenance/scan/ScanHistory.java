@@ -10,6 +10,7 @@ import io.kintsugi.contract.maintenance.ScanContract.ListScans;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.maintenance.scan.task.ScanSpec;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -27,7 +28,7 @@ final class ScanHistory {
 
   private final RuntimeEnvironment env;
 
-  /// The last completed scan of all data.
+  /// The last completed scan of all data, or rolling scan.
   ///
   /// @param ended its end time, or the cluster's creation time if there was none
   /// @param incarnations the origin incarnations at its start, by origin id
@@ -91,7 +92,16 @@ final class ScanHistory {
   }
 
   private static boolean isCompletedFullScan(ScanRow row) {
-    return row.status() == ScanState.COMPLETED && ScanRun.decodeSpec(row).isFullScan();
+    var spec = ScanRun.decodeSpec(row);
+    return row.status() == ScanState.COMPLETED && (spec.isFullScan() || spec.isRolling());
+  }
+
+  /// Returns the last two periodic scans that have ended, oldest first.
+  Future<List<ScanRow>> findLastPeriodicScans() {
+    Predicate<ScanRow> filter =
+        row -> row.ended() != null && ScanRun.decodeSpec(row).cause() == ScanSpec.Trigger.INTERVAL;
+    return collect(new ArrayList<>(), null, 2, MAX_PAGES, filter)
+        .map(page -> page.rows().reversed());
   }
 
   private Future<Page> collect(

@@ -10,7 +10,9 @@ import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -28,6 +30,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -41,6 +44,16 @@ final class ScanUnitLister {
   private static final int PACKS_PER_REQUEST = 64;
 
   private final RuntimeEnvironment env;
+  private final Set<String> objectStores = ConcurrentHashMap.newKeySet();
+
+  /// Everything that a scan can cover.
+  ///
+  /// @param incarnations those of the origins with a valid marker, by id
+  record StoreUnits(
+      List<String> partitions,
+      List<PackRef> packs,
+      List<OriginState> origins,
+      Map<String, String> incarnations) {}
 
   ScanUnitLister(RuntimeEnvironment env) {
     this.env = env;
@@ -49,8 +62,21 @@ final class ScanUnitLister {
   /// Returns the running state that continues from the checkpoint.
   Future<ScanStateMachine.Scanning> plan(
       ScanSpec spec, ScanCheckpoint checkpoint, List<String> priorityBuckets) {
+    return listStore()
+        .compose(store ->
+            (checkpoint.started() || priorityBuckets.isEmpty()
+                    ? Future.succeededFuture(List.<String>of())
+                    : findPriorityUnits(spec, store.partitions(), store.packs(), priorityBuckets))
+                .map(priorityUnits -> {
+                  var units = new TreeSet<>(store.partitions());
+                  store.packs().forEach(pack -> units.add(unitId(spec, pack)));
+                  return ScanStateMachine.start(
+                      checkpoint, List.copyOf(units), priorityUnits, store.incarnations());
+                }));
+  }
+
+  Future<StoreUnits> listStore() {
     var partitions = new TreeSet<String>();
-    var packs = new ArrayList<PackRef>();
     var incarnations = new HashMap<String, String>();
     return env.bus()
         .request(CatalogScanContract.LIST_PARTITIONS, new CatalogScanContract.ListPartitions())
@@ -58,25 +84,22 @@ final class ScanUnitLister {
           partitions.addAll(units.partitions());
           return queryOrigins(partitions, incarnations);
         })
-        .compose(_ -> listPacks().map(packs::addAll))
-        .compose(_ ->
-            checkpoint.started() || priorityBuckets.isEmpty()
-                ? Future.succeededFuture(List.<String>of())
-                : findPriorityUnits(spec, List.copyOf(partitions), packs, priorityBuckets))
-        .map(priorityUnits -> {
-          var units = new TreeSet<>(partitions);
-          packs.forEach(pack -> units.add(unitId(spec, pack)));
-          return ScanStateMachine.start(
-              checkpoint, List.copyOf(units), priorityUnits, incarnations);
-        });
+        .compose(origins ->
+            listPacks()
+                .map(
+                    packs -> new StoreUnits(List.copyOf(partitions), packs, origins, incarnations)));
   }
 
   /// A quick scan without an object limit checks all packs of an origin as one unit.
-  private static String unitId(ScanSpec spec, PackRef pack) {
+  private String unitId(ScanSpec spec, PackRef pack) {
     boolean inventoryOnly = spec.depth() == VerifyDepth.QUICK && spec.maxObjects() == null;
-    return inventoryOnly
-        ? new ScanUnit.PackInventory(pack.originId()).id()
-        : new ScanUnit.Pack(pack.originId(), pack.pack()).id();
+    return inventoryOnly ? new ScanUnit.PackInventory(pack.originId()).id() : packId(pack);
+  }
+
+  /// Keeps the packs of an object store in the order of its listings. May be called on any thread.
+  String packId(PackRef pack) {
+    var unit = new ScanUnit.Pack(pack.originId(), pack.pack());
+    return objectStores.contains(pack.originId()) ? unit.id() : unit.interleavedId();
   }
 
   private Future<List<PackRef>> listPacks() {
@@ -139,19 +162,23 @@ final class ScanUnitLister {
 
   /// Ignores unresponsive origins, because the catalog already lists every partition with live
   /// shards.
-  private Future<Void> queryOrigins(Set<String> partitions, Map<String, String> incarnations) {
+  private Future<List<OriginState>> queryOrigins(
+      Set<String> partitions, Map<String, String> incarnations) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(response -> {
           var requests = new ArrayList<Future<?>>();
           for (var origin : response.origins()) {
+            if (origin.kind() == OriginKind.S3) {
+              objectStores.add(origin.id());
+            }
             var incarnation = origin.incarnation();
             if (DamageClassifier.hasValidMarker(origin) && incarnation != null) {
               incarnations.put(origin.id(), incarnation);
               requests.add(listPartitions(origin.id(), incarnation, partitions));
             }
           }
-          return Future.join(requests).otherwiseEmpty().mapEmpty();
+          return Future.join(requests).otherwiseEmpty().map(response.origins());
         });
   }
 

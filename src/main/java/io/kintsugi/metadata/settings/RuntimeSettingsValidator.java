@@ -49,10 +49,10 @@ final class RuntimeSettingsValidator {
         new ScanPolicy(
             1,
             ScanMode.NORMAL,
-            Duration.ofHours(24).toMillis(),
-            0.1,
+            ScanPolicy.DEFAULT_INTERVAL_MILLIS,
+            ScanPolicy.DEFAULT_DEEP_PROBABILITY,
             0,
-            4,
+            ScanPolicy.DEFAULT_SCANNERS,
             false,
             List.of(),
             List.of(),

@@ -2,6 +2,11 @@ package io.kintsugi.maintenance.scan;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.GetUnitHistory;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.UnitHistories;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.UnitHistory;
 import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.contract.maintenance.ScanContract.ScanId;
 import io.kintsugi.contract.maintenance.ScanContract.ScanStatus;
@@ -17,11 +22,17 @@ import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.format.PackName;
+import io.kintsugi.core.format.StoragePaths;
+import io.kintsugi.maintenance.scan.task.ScanSpec;
 import io.kintsugi.maintenance.scan.task.ScanStateMachine;
+import io.kintsugi.maintenance.scan.task.ScanUnit;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.runtime.BackgroundThrottle;
 import io.kintsugi.storage.origin.runtime.TrafficMeter;
@@ -31,6 +42,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -225,6 +237,128 @@ class ScanSimulationTest {
     simulation.advance(Duration.ofSeconds(6));
     assertThat(status(id).complete()).isTrue();
     assertThat(startedPartitions()).doesNotHaveDuplicates();
+  }
+
+  /// Stores 48 partitions, each of which takes 5 ms, under an otherwise default policy.
+  private void startPeriodicScans(long extraObjects, double deepProbability) throws Exception {
+    storePartitions(48);
+    readsPerUnit = _ -> 1;
+    services.catalog.extraObjects = extraObjects;
+    services.catalog.scanClock = simulation.env().clock();
+    services.policy.scan =
+        new ScanPolicy(
+            5, ScanMode.NORMAL, 86_400_000, deepProbability, 0, 4, false, List.of(), List.of(), Map.of());
+    simulation.run(env ->
+        env.bus()
+            .handle(
+                CatalogScanSelectionContract.GET_UNIT_HISTORY,
+                request -> Future.succeededFuture(history(request))));
+    startService();
+  }
+
+  /// All partitions were read in full two days before the simulation.
+  private UnitHistories history(GetUnitHistory request) {
+    var times = new HashMap<String, Instant>();
+    for (int number = 0; number < 48; number++) {
+      times.put(StoragePaths.partition(number), Instant.parse("2025-12-30T00:00:00Z"));
+    }
+    for (var row : services.catalog.coverage) {
+      if (row.depth().equals("deep") || request.depth().equals("quick")) {
+        times.put(row.partition(), row.at());
+      }
+    }
+    return new UnitHistories(
+        times.entrySet().stream()
+            .map(time -> new UnitHistory(time.getKey(), time.getValue(), null, 0))
+            .toList());
+  }
+
+  private List<String> checkedAt(VerifyDepth depth) {
+    return services.origins.partitionChecks.stream()
+        .filter(check -> check.originId().equals("disk-a") && check.request().depth() == depth)
+        .map(check -> check.request().partition())
+        .toList();
+  }
+
+  private void skip(Duration time) throws Exception {
+    simulation.run(_ -> simulation.env().advance(time));
+    simulation.advance(Duration.ofSeconds(4));
+  }
+
+  private List<ScanStatus> scans() throws Exception {
+    return call(ScanContract.LIST_SCANS, new ScanContract.ListScans(null, null, 100)).scans();
+  }
+
+  @Test
+  void largeStoreGetsQuickCheckAndPartOfDeepPassDaily() throws Exception {
+    startPeriodicScans(2_000_000, 0.1);
+    skip(Duration.ZERO);
+    assertThat(checkedAt(VerifyDepth.QUICK)).hasSize(46);
+    assertThat(checkedAt(VerifyDepth.DEEP)).containsExactly("000", "001");
+    skip(Duration.ofHours(23));
+    assertThat(startedPartitions()).hasSize(48);
+    skip(Duration.ofHours(1));
+    assertThat(startedPartitions()).hasSize(96);
+    assertThat(checkedAt(VerifyDepth.DEEP)).containsExactly("000", "001", "002", "003");
+    assertThat(scans()).hasSize(4).noneMatch(ScanStatus::wholeStore);
+  }
+
+  @Test
+  void restartAfterQuickCheckContinuesWithDeepScan() throws Exception {
+    services.catalog.scans.put(
+        "scan-1",
+        new ScanRow(
+            "scan-1",
+            JsonCodec.encodeToString(ScanSpec.rollingScan(ScanMode.QUICK)),
+            Priority.LOW,
+            ScanState.COMPLETED,
+            null,
+            simulation.env().clock().instant(),
+            simulation.env().clock().instant(),
+            1));
+    startPeriodicScans(2_000_000, 0.1);
+    skip(Duration.ZERO);
+    assertThat(checkedAt(VerifyDepth.QUICK)).isEmpty();
+    assertThat(checkedAt(VerifyDepth.DEEP)).containsExactly("000", "001");
+  }
+
+  @Test
+  void rollingScanStopsWhenItsTimeIsUpAndContinuesNextDay() throws Exception {
+    startPeriodicScans(2_000_000, 0.1);
+    var gate = Promise.<Void>promise();
+    services.origins.readDelay = (_, _, _, _) -> gate.future();
+    skip(Duration.ZERO);
+    skip(Duration.ofMinutes(31));
+    simulation.run(_ -> gate.complete());
+    skip(Duration.ZERO);
+    assertThat(checkedAt(VerifyDepth.QUICK)).containsExactly("002", "003", "004", "005");
+    assertThat(scans().getLast().reason()).endsWith("left for the next day: 42");
+    skip(Duration.ofDays(1));
+    assertThat(checkedAt(VerifyDepth.QUICK).get(4)).isEqualTo("006");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, 0.1", "2000000, 0.2"})
+  void smallStoreOrChangedPolicyKeepsFullScans(long extraObjects, double deepProbability)
+      throws Exception {
+    startPeriodicScans(extraObjects, deepProbability);
+    simulation.advance(Duration.ofMillis(1_500));
+    assertThat(scans()).hasSize(1).allMatch(ScanStatus::wholeStore);
+    assertThat(checkedAt(VerifyDepth.QUICK)).isEmpty();
+  }
+
+  @Test
+  void packsOfAllOriginsAreScannedSideBySideUnlessLimited() throws Exception {
+    var packs =
+        List.of(
+            new ScanUnit.Pack("disk-a", new PackName(1, 9).path()),
+            new ScanUnit.Pack("disk-b", new PackName(2, 9).path()),
+            new ScanUnit.Pack("disk-a", new PackName(1, 10).path()));
+    assertThat(packs.stream().map(ScanUnit.Pack::interleavedId).sorted().map(ScanUnit::parse))
+        .containsExactlyElementsOf(packs);
+    assertThat(services.policy.policies().packTaskLimit(12)).isEqualTo(12);
+    setPolicy(0, 2);
+    assertThat(services.policy.policies().packTaskLimit(12)).isEqualTo(2);
   }
 
   @Test

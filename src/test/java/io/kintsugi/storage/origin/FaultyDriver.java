@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -92,6 +93,9 @@ final class FaultyDriver extends ForwardingDriver {
 
   final AtomicInteger closedDuringRead = new AtomicInteger();
 
+  /// Positions on the disk by file name; 0 for all others.
+  final Map<String, Long> deviceOffsets = new ConcurrentHashMap<>();
+
   FaultyDriver(Path root) {
     super(new LocalDriver(root));
   }
@@ -146,6 +150,15 @@ final class FaultyDriver extends ForwardingDriver {
     throwIfSet(onDirectory.get(directory));
     var page = super.list(directory, after, limit);
     return new Page(page.entries().stream().map(this::maskAttributes).toList(), page.next());
+  }
+
+  @Override
+  public Map<String, FilePosition> locate(String directory, List<String> fileNames)
+      throws DriverException {
+    var positions = new HashMap<>(super.locate(directory, fileNames));
+    positions.replaceAll(
+        (name, real) -> new FilePosition(deviceOffsets.getOrDefault(name, 0L), real.sizeBytes()));
+    return positions;
   }
 
   private Entry maskAttributes(Entry entry) {

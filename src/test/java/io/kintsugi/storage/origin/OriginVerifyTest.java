@@ -20,6 +20,7 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
@@ -42,6 +43,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.UnaryOperator;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -351,6 +353,75 @@ class OriginVerifyTest {
       assertThat(result.summary().names()).isEqualTo(4);
       assertThat(result.summary().readBytes() == 0).isEqualTo(depth == QUICK);
     }
+  }
+
+  @Test
+  void partitionIsReadInDiskOrder() throws Exception {
+    fixture.write("disk-1", OTHERS, 0);
+    driver.deviceOffsets.put(SHARDS.name(0).fileName(), 1L << 40);
+    assertThat(scanPartition(DEEP))
+        .extracting(ShardFinding::name)
+        .containsExactly(OTHERS.name(0).path(), SHARDS.name(0).path());
+  }
+
+  @Test
+  void seekBoundDiskReadsSmallShardsWhole() throws Exception {
+    assertThat(scanPartition(NORMAL).getFirst().readBytes()).isLessThan(8192);
+    makeSeekBound();
+    driver.reads.set(0);
+    assertThat(scanPartition(NORMAL)).extracting(ShardFinding::status).containsExactly(HEALTHY);
+    assertThat(driver.reads).hasValue(1);
+  }
+
+  @Test
+  void partitionScanFindsDamagedHeaderAndBadSector() throws Exception {
+    damage(file -> flip(file, 20));
+    assertThat(scanPartition(DEEP).getFirst().manifestOnly()).isTrue();
+    damage(file -> file);
+    driver.badSectorOffset = 300_000;
+    assertThat(scanPartition(DEEP)).extracting(ShardFinding::status).containsExactly(CORRUPT);
+  }
+
+  @Test
+  void seekBoundDiskHasNextReadOfLargeShardQueued() throws Exception {
+    // The footer starts 100 bytes before the end of the third window.
+    var large =
+        ShardFiles.of(
+            ShardFiles.writeId(3), ShardFiles.GEOMETRY, 2 * (12L * StripeLayout.PAYLOAD_BYTES - 100));
+    fixture.write("disk-1", large, 0);
+    makeSeekBound();
+    driver.reads.set(0);
+    var hang = new CountDownLatch(1);
+    driver.hangOnRead = hang;
+    var finding = fixture.env().bus().request(VERIFY_SHARD.at("disk-1"), scanRequest(large));
+    Awaitility.await().until(() -> driver.reads.get() == 2);
+    hang.countDown();
+    assertThat(finding.await().status()).isEqualTo(HEALTHY);
+
+    for (int offset : new int[] {20, 2_500_000}) {
+      Files.write(fixture.path(large, 0, "disk-1"), flip(large.file(0), offset));
+      var damaged = fixture.verify("disk-1", large, 0, DEEP);
+      assertThat(damaged.status()).isEqualTo(CORRUPT);
+      assertThat(damaged.manifestOnly()).isEqualTo(offset == 20);
+    }
+    assertThat(driver.closedDuringRead).hasValue(0);
+  }
+
+  private List<ShardFinding> scanPartition(VerifyDepth depth) throws Exception {
+    return fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), depth, null).findings();
+  }
+
+  private VerifyShard scanRequest(ShardFiles shards) throws Exception {
+    return new VerifyShard(
+        shards.name(0).path(), fixture.incarnation("disk-1"), DEEP, null, false, null, IoClass.SCAN);
+  }
+
+  private void makeSeekBound() throws Exception {
+    driver.readDelayMillis = 15;
+    for (int i = 0; i < 10; i++) {
+      fixture.request(VERIFY_SHARD.at("disk-1"), scanRequest(SHARDS));
+    }
+    driver.readDelayMillis = 0;
   }
 
   @Test

@@ -49,6 +49,15 @@ public record ScanSpec(
     return new ScanSpec(ScanStrategy.SMART, ScanMode.DEEP, List.of(), true, null, cause, null);
   }
 
+  /// Returns one day's part of the periodic scans of a large store.
+  public static ScanSpec rollingScan(ScanMode mode) {
+    return new ScanSpec(ScanStrategy.SMART, mode, List.of(), true, null, Trigger.INTERVAL, null);
+  }
+
+  public boolean isRolling() {
+    return strategy == ScanStrategy.SMART && cause == Trigger.INTERVAL;
+  }
+
   public ScanSelection parameters() {
     return selection == null ? ScanSelection.NONE : selection;
   }

@@ -134,6 +134,11 @@ public sealed interface ScanStateMachine {
 
   /// Starts or resumes a scan that lists only its remaining units, in the order to scan them.
   static Scanning startRanked(ScanCheckpoint checkpoint, List<ScanUnit> remaining) {
+    return startRanked(checkpoint, remaining, Map.of());
+  }
+
+  static Scanning startRanked(
+      ScanCheckpoint checkpoint, List<ScanUnit> remaining, Map<String, String> incarnations) {
     var ids = new ArrayList<String>();
     var lastUnit = checkpoint.lastUnit();
     if (lastUnit != null) {
@@ -141,7 +146,7 @@ public sealed interface ScanStateMachine {
       ids.addAll(Collections.nCopies(ScanUnit.rankOf(lastUnit) + 1, lastUnit));
     }
     remaining.forEach(unit -> ids.add(unit.rankedId(ids.size())));
-    return start(checkpoint, ids, List.of(), Map.of());
+    return start(checkpoint, ids, List.of(), incarnations);
   }
 
   /// Puts the given units ahead of the other unstarted ones. The checkpoint can only describe a

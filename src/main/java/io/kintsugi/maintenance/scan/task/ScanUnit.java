@@ -3,6 +3,7 @@ package io.kintsugi.maintenance.scan.task;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.StoragePaths;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
@@ -26,6 +27,14 @@ public sealed interface ScanUnit {
     @Override
     public String id() {
       return pack + SEPARATOR + originId;
+    }
+
+    /// Returns an id that sorts by the pack's number, after all plain ids. Names start with a write
+    /// session of one origin, so in their order a scan would read one disk at a time.
+    public String interleavedId() {
+      long number = PackName.parse(pack).map(PackName::number).orElse(0L);
+      var digits = Long.toString(1_000_000_000 + (number % 1_000_000_000)).substring(1);
+      return "~" + digits + RANK_SEPARATOR + id();
     }
   }
 

@@ -1,11 +1,5 @@
 package io.kintsugi.storage.origin.runtime;
 
-import java.util.List;
-import java.util.function.Function;
-import io.kintsugi.storage.origin.io.DeviceScheduler;
-import io.kintsugi.storage.origin.io.BackgroundIoQueue;
-import io.kintsugi.storage.origin.io.IoStream;
-import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -39,6 +33,7 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
