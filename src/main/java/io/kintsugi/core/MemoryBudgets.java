@@ -115,6 +115,11 @@ public record MemoryBudgets(long heapBytes) {
     return heapBytes / 4;
   }
 
+  /// What downloads have prefetched into the page cache, divided among the instances of `object`.
+  public long offHeapPrefetchBytes() {
+    return Math.min(heapBytes / 4, 2048 * MIB);
+  }
+
   /// DuckDB's limit.
   public long offHeapAnalyticsBytes() {
     return heapBytes / 2;

@@ -82,8 +82,13 @@ public final class OriginContract {
   public static final RpcMethod<ReadShard, ShardOpened> READ_SHARD =
       new RpcMethod<>("origin.call.read-shard.v1", ReadShard.class, ShardOpened.class);
 
-  /// Reads and verifies blocks of one stripe, if this node's page cache holds all of them or, for a
-  /// long read, soon will. It reports no damage: after a miss, the caller uses [#READ_SHARD].
+  /// Reads a few MiB of a shard into the page cache of its node. Responds once they are there, or
+  /// when it is not worth waiting because the disk is slow. It reports no damage.
+  public static final RpcMethod<PrefetchShard, ShardPrefetched> PREFETCH_SHARD =
+      new RpcMethod<>("origin.call.prefetch-shard.v1", PrefetchShard.class, ShardPrefetched.class);
+
+  /// Reads and verifies blocks of one stripe, if this node's page cache holds all of them. It
+  /// reports no damage: after a miss, the caller uses [#READ_SHARD].
   public static final RpcMethod<ReadCachedStripe, CachedStripe> READ_CACHED_STRIPE =
       new RpcMethod<>(
               "origin.call.read-cached-stripe.v1", ReadCachedStripe.class, CachedStripe.class, 250)
@@ -542,11 +547,17 @@ public final class OriginContract {
 
   public record ShardOpened(long sizeBytes) {}
 
+  /// Requests a range of a standalone shard file.
+  ///
+  /// @param exact false if the kernel may read further, because the rest of the shard is needed too
+  public record PrefetchShard(
+      String name, String incarnation, long offset, long lengthBytes, boolean exact) {}
+
+  public record ShardPrefetched(boolean cached) {}
+
   /// Requests the same parts of `stripeCount` stripes of a segment, starting with `stripe`.
   ///
-  /// @param prefetchStripes how many stripes to read into the page cache, from `stripe` on; 0 to
-  ///   respond with a miss at once
-  /// @param cold whether to prefetch even if the first is there, because earlier ones were not
+  /// @param cold whether they were prefetched, so that any page evicted since is waited for
   public record ReadCachedStripe(
       String writeId,
       ErasureLayout layout,
@@ -554,7 +565,6 @@ public final class OriginContract {
       int footerBytes,
       int stripe,
       int stripeCount,
-      int prefetchStripes,
       boolean cold,
       List<CellRange> cells) {
     public ReadCachedStripe {
@@ -566,9 +576,7 @@ public final class OriginContract {
   public record CellRange(ShardLocation location, int from, int to) {}
 
   /// The bytes of each requested range, stripe after stripe, or an empty list for a miss.
-  ///
-  /// @param cold whether the request had to wait for the disks
-  public record CachedStripe(List<InlineBytes> cells, boolean cold) {
+  public record CachedStripe(List<InlineBytes> cells) {
     public CachedStripe {
       cells = List.copyOf(cells);
     }

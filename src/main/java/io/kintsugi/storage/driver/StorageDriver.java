@@ -579,8 +579,12 @@ public interface StorageDriver extends AutoCloseable {
     /// @param wait false to give up unless the range is cached
     @Nullable BorrowedBuffer read(long position, int lengthBytes, boolean wait);
 
-    /// Starts reading a range into the page cache. May wait for the disk.
+    /// Starts reading exactly this range into the page cache. May wait for the disk.
     void prefetch(long position, long lengthBytes);
+
+    /// Waits until a range is in the page cache, and returns false on any error. Unless the range
+    /// was prefetched, the kernel reads ahead beyond it.
+    boolean load(long position, long lengthBytes);
 
     @Override
     void close();

@@ -16,6 +16,7 @@ import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.storage.object.read.HedgedReadController;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
+import io.kintsugi.storage.object.read.PrefetchBudget;
 import io.kintsugi.storage.object.support.BucketConfigCache;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.kintsugi.storage.object.support.ForegroundLoadReporter;
@@ -78,7 +79,10 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
     var hedging =
         new HedgedReadController(env, origins, dataPathConfig.slowReadMillis() * 1_000_000);
     hedging.start();
-    var readers = new ObjectReaderFactory(env, origins, hedging, keys, IoClass.CLIENT);
+    var prefetchBudget =
+        new PrefetchBudget(
+            MemoryBudgets.PROCESS.offHeapPrefetchBytes() / context.getInstanceCount());
+    var readers = new ObjectReaderFactory(env, origins, hedging, prefetchBudget, keys, IoClass.CLIENT);
     var writers =
         new SegmentWriterContext(
             env,

@@ -50,6 +50,7 @@ import io.kintsugi.storage.origin.runtime.ShardOrigin;
 import io.kintsugi.storage.origin.shard.CachedStripeReader;
 import io.kintsugi.storage.origin.shard.FlushGroups;
 import io.kintsugi.storage.origin.shard.ShardHandle;
+import io.kintsugi.storage.origin.shard.ShardPrefetchQueue;
 import io.kintsugi.storage.origin.shard.ShardReader;
 import io.kintsugi.storage.origin.shard.ShardRemover;
 import io.kintsugi.storage.origin.shard.ShardWriter;
@@ -77,6 +78,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   private final Supplier<Future<Void>> confirmOwnership;
   private Runnable stopCachedReads = () -> {};
   private @Nullable PackStore packs;
+  private @Nullable ShardPrefetchQueue prefetches;
   private @Nullable OriginWatcher watcher;
 
   ShardOriginHost(
@@ -131,6 +133,9 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   @Override
   public Future<?> stop() {
     stopCachedReads.run();
+    if (prefetches != null) {
+      prefetches.close();
+    }
     if (watcher != null) {
       watcher.close();
     }
@@ -182,6 +187,8 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
                           origin.withCircuitBreaker(
                               IoOperationType.WRITE, () -> packs.writeInTurn(request))));
         });
+    prefetches = new ShardPrefetchQueue(context, origin);
+    bus.handle(OriginContract.PREFETCH_SHARD.at(id), prefetches::add);
     bus.handle(
         READ_SHARD.at(id),
         request -> {

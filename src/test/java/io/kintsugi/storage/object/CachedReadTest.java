@@ -95,7 +95,7 @@ class CachedReadTest extends ObjectTestBase {
 
   @Test
   void missSendsTheRestOfTheSegmentToStreams() {
-    middleHandler = _ -> Future.succeededFuture(new CachedStripe(List.of(), false));
+    middleHandler = _ -> Future.succeededFuture(new CachedStripe(List.of()));
 
     assertDownload(0, body.length());
 
@@ -103,6 +103,35 @@ class CachedReadTest extends ObjectTestBase {
     assertThat(streamReads()).isPositive();
     awaitCounted("hit", 2);
     awaitCounted("miss", 1);
+  }
+
+  @Test
+  void longReadPrefetchesOnlyAfterAMissAndThenStaysWithThePageCache() {
+    var large = ObjectFixture.randomBytes(2, 20 * STRIPE);
+    fixture.put("k", large);
+    var prefetches = new AtomicInteger();
+    fixture.call(() -> {
+      var bus = fixture.env().bus();
+      for (var origin : fixture.origins) {
+        bus.handle(
+            OriginContract.PREFETCH_SHARD.at(origin.id),
+            _ -> {
+              prefetches.incrementAndGet();
+              return Future.succeededFuture(new OriginContract.ShardPrefetched(true));
+            });
+      }
+      return bus.registered();
+    });
+    assertContent("k", large);
+    assertThat(prefetches).hasValue(0);
+
+    middleHandler =
+        request ->
+            request.cold() ? hit(request) : Future.succeededFuture(new CachedStripe(List.of()));
+    assertContent("k", large);
+
+    assertThat(prefetches).hasValue(9);
+    assertThat(streamReads()).isZero();
   }
 
   /// The bus drops a late reply, whose blocks are left to the garbage collector.
@@ -114,7 +143,7 @@ class CachedReadTest extends ObjectTestBase {
         _ ->
             fixture
                 .pollUntil(() -> streamReads() > 0, 1500)
-                .map(new CachedStripe(List.of(wrong, wrong, wrong), false));
+                .map(new CachedStripe(List.of(wrong, wrong, wrong)));
 
     assertDownload(0, body.length());
 
@@ -152,7 +181,7 @@ class CachedReadTest extends ObjectTestBase {
         cells.add(lease(file.getBytes(payload + cell.from(), payload + cell.to())));
       }
     }
-    return Future.succeededFuture(new CachedStripe(cells, false));
+    return Future.succeededFuture(new CachedStripe(cells));
   }
 
   private InlineBytes lease(byte[] bytes) {

@@ -7,20 +7,27 @@ import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CellRange;
+import io.kintsugi.contract.origin.OriginContract.PrefetchShard;
 import io.kintsugi.contract.origin.OriginContract.ReadCachedStripe;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.format.StripeLayout;
+import io.kintsugi.storage.driver.StorageDriver.BorrowedBuffer;
+import io.kintsugi.storage.driver.StorageDriver.CachedFile;
 import io.kintsugi.storage.driver.local.LocalDriver;
 import io.kintsugi.testing.BlockForgery;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
@@ -40,8 +47,9 @@ class CachedStripeTest {
   private final ShardFiles shards = ShardFiles.of(ShardFiles.writeId(1));
   private final CompletableFuture<Boolean> released = new CompletableFuture<>();
   private final AtomicInteger hungOpens = new AtomicInteger();
+  private final List<Long> advisedBytes = new CopyOnWriteArrayList<>();
   private volatile boolean hanging;
-  private int prefetchStripes;
+  private boolean cold;
   private OriginFixture fixture;
 
   @BeforeEach
@@ -60,7 +68,8 @@ class CachedStripeTest {
               hungOpens.incrementAndGet();
               released.join();
             }
-            return cache.openCached(name);
+            var file = cache.openCached(name);
+            return file == null ? null : new AdviceRecorder(file, advisedBytes);
           }
         });
     for (int index = 0; index < 2; index++) {
@@ -154,8 +163,8 @@ class CachedStripeTest {
   }
 
   @Test
-  void longReadWaitsForTheDiskButNotForAHungOne() throws Exception {
-    prefetchStripes = 8;
+  void prefetchedReadWaitsForEvictedPagesButNotForAHungDisk() throws Exception {
+    cold = true;
     assertHit(cell(0, 0, CELL), cell(1, 0, CELL));
     Awaitility.await()
         .atMost(Duration.ofSeconds(30))
@@ -165,6 +174,84 @@ class CachedStripeTest {
         });
     hanging = true;
     assertThat(read(cell(0, 0, CELL), cell(1, 0, CELL))).isEmpty();
+  }
+
+  @Test
+  void hungDiskHoldsOnePrefetchAndReleasesAllCallers() throws Exception {
+    hanging = true;
+
+    for (int i = 0; i < 10; i++) {
+      assertThat(prefetch(1)).isFalse();
+    }
+
+    Awaitility.await().until(() -> prefetch(0));
+    assertThat(hungOpens).hasValue(1);
+    released.complete(true);
+    Awaitility.await().until(() -> prefetch(1));
+  }
+
+  @Test
+  void adviceCoversMoreThanTheKernelAcceptsAtOnceButOnlyItsRange() throws Exception {
+    int lengthBytes = 20 << 20;
+    var path = Files.write(fixture.directory.resolve("large"), new byte[lengthBytes + 65_536]);
+    evict(path);
+
+    try (var file = Objects.requireNonNull(new LocalDriver(fixture.directory).openCached("large"));
+        var channel = FileChannel.open(path);
+        var arena = Arena.ofShared()) {
+      file.prefetch(0, lengthBytes);
+
+      var pages = channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size(), arena);
+      Awaitility.await().until(pages.asSlice(0, lengthBytes)::isLoaded);
+      assertThat(file.load(0, lengthBytes)).isTrue();
+      assertThat(pages.isLoaded()).isFalse();
+    }
+  }
+
+  @Test
+  void streamAdvisesAllOfASmallShardAtOnce() throws Exception {
+    long lengthBytes = ShardFiles.footerOffset() - ShardFiles.blockOffset(0);
+
+    fixture.read("disk-0", shards, 0, ShardFiles.blockOffset(0), lengthBytes);
+
+    assertThat(advisedBytes).containsExactly(lengthBytes);
+  }
+
+  private record AdviceRecorder(CachedFile file, List<Long> lengths) implements CachedFile {
+    @Override
+    public long sizeBytes() {
+      return file.sizeBytes();
+    }
+
+    @Override
+    public @Nullable BorrowedBuffer read(long position, int lengthBytes, boolean wait) {
+      return file.read(position, lengthBytes, wait);
+    }
+
+    @Override
+    public void prefetch(long position, long lengthBytes) {
+      lengths.add(lengthBytes);
+      file.prefetch(position, lengthBytes);
+    }
+
+    @Override
+    public boolean load(long position, long lengthBytes) {
+      return file.load(position, lengthBytes);
+    }
+
+    @Override
+    public void close() {
+      file.close();
+    }
+  }
+
+  private boolean prefetch(int index) throws Exception {
+    var id = "disk-" + index;
+    var request =
+        new PrefetchShard(shards.name(index).path(), fixture.incarnation(id), 0, CELL, true);
+    return fixture
+        .onContext(() -> fixture.env().bus().request(OriginContract.PREFETCH_SHARD.at(id), request))
+        .cached();
   }
 
   /// Removes a file from the page cache.
@@ -215,8 +302,7 @@ class CachedStripeTest {
             (int) (shards.file(0).length - ShardFiles.footerOffset()),
             firstStripe,
             stripeCount,
-            prefetchStripes,
-            false,
+            cold,
             List.of(cells));
     return fixture
         .onContext(

@@ -49,6 +49,7 @@ final class DescriptorCalls {
   private static final int SYNC_FILE_RANGE_WRITE_AND_WAIT = 7;
   private static final int SEEK_END = 2;
   private static final int RWF_NOWAIT = 8;
+  private static final int POSIX_FADV_SEQUENTIAL = 2;
   private static final int POSIX_FADV_WILLNEED = 3;
 
   private static final long FS_IOC_FIEMAP = 0xC020660BL;
@@ -125,11 +126,32 @@ final class DescriptorCalls {
 
   /// Starts reading a range into the page cache. A later read reports any error.
   static void prefetch(int descriptor, long position, long lengthBytes) {
+    advise(descriptor, position, lengthBytes, POSIX_FADV_WILLNEED);
+  }
+
+  /// Reads a range into the page cache without copying it, by sending it to `/dev/null`. Returns the
+  /// number of bytes, or -1.
+  static long load(int descriptor, long position, long lengthBytes) {
+    advise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL);
+    int sink;
     try {
-      int _ =
-          (int)
-              CachedReads.FADVISE.invokeExact(
-                  descriptor, position, lengthBytes, POSIX_FADV_WILLNEED);
+      sink = openAt(AT_FDCWD, LocalFileNameCodec.encode("/dev/null"), O_WRONLY);
+    } catch (IOException _) {
+      return -1;
+    }
+    try (var arena = Arena.ofConfined()) {
+      var offset = arena.allocateFrom(JAVA_LONG, position);
+      return (long) CachedReads.SENDFILE.invokeExact(sink, descriptor, offset, lengthBytes);
+    } catch (Throwable e) {
+      throw new IllegalStateException("Failed to call sendfile", e);
+    } finally {
+      close(sink);
+    }
+  }
+
+  private static void advise(int descriptor, long position, long lengthBytes, int advice) {
+    try {
+      int _ = (int) CachedReads.FADVISE.invokeExact(descriptor, position, lengthBytes, advice);
     } catch (Throwable e) {
       throw new IllegalStateException("Failed to call posix_fadvise", e);
     }
@@ -277,6 +299,9 @@ final class DescriptorCalls {
         LibC.find(
             "posix_fadvise",
             FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT));
+    static final MethodHandle SENDFILE =
+        LibC.find(
+            "sendfile", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, JAVA_INT, ADDRESS, JAVA_LONG));
     static final MethodHandle LSEEK =
         LibC.find("lseek", FunctionDescriptor.of(JAVA_LONG, JAVA_INT, JAVA_LONG, JAVA_INT));
   }

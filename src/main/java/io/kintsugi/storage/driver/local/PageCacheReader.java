@@ -15,6 +15,12 @@ import org.slf4j.LoggerFactory;
 final class PageCacheReader {
   private static final Logger LOG = LoggerFactory.getLogger(PageCacheReader.class);
 
+  /// Linux silently cuts advice to the device's read-ahead or its largest request, whichever is
+  /// more. Each large step is therefore followed by small ones, which do nothing unless it was cut.
+  private static final int MAX_ADVICE_BYTES = 1 << 20;
+
+  private static final int MIN_ADVICE_BYTES = 128 << 10;
+
   private final Path root;
   private volatile boolean supported = DescriptorCalls.canReadCached();
 
@@ -70,7 +76,16 @@ final class PageCacheReader {
 
     @Override
     public void prefetch(long position, long lengthBytes) {
-      DescriptorCalls.prefetch(descriptor, position, lengthBytes);
+      for (long done = 0; done < lengthBytes; done += MIN_ADVICE_BYTES) {
+        long stepBytes = done % MAX_ADVICE_BYTES == 0 ? MAX_ADVICE_BYTES : MIN_ADVICE_BYTES;
+        DescriptorCalls.prefetch(
+            descriptor, position + done, Math.min(stepBytes, lengthBytes - done));
+      }
+    }
+
+    @Override
+    public boolean load(long position, long lengthBytes) {
+      return DescriptorCalls.load(descriptor, position, lengthBytes) == lengthBytes;
     }
 
     @Override

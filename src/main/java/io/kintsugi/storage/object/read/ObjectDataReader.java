@@ -24,9 +24,9 @@ public final class ObjectDataReader implements ContentReader {
 
   private final ShardContentSource source;
   private final long endOffset;
-  private final ArrayDeque<SegmentSlice> slices;
   private final ArrayDeque<Future<List<Buffer>>> prefetched = new ArrayDeque<>();
   private final ArrayDeque<SegmentReader> openReaders = new ArrayDeque<>();
+  private SegmentPrefetcher segments;
   private long nextOffset;
   private @Nullable SegmentReader current;
   private int nextStripe;
@@ -36,7 +36,7 @@ public final class ObjectDataReader implements ContentReader {
     this.source = source;
     nextOffset = offset;
     endOffset = offset + lengthBytes;
-    slices = new ArrayDeque<>(source.slices(offset, lengthBytes));
+    segments = source.openSegments(offset, lengthBytes);
   }
 
   /// Estimates the peak memory use of a read of this length.
@@ -68,6 +68,7 @@ public final class ObjectDataReader implements ContentReader {
     for (var buffer : buffers) {
       nextOffset += buffer.length();
     }
+    segments.onStripeDelivered();
     return buffers;
   }
 
@@ -84,22 +85,24 @@ public final class ObjectDataReader implements ContentReader {
   /// Continues with the segments that the source has loaded.
   private Future<List<Buffer>> resume() {
     discardReadAhead();
-    slices.addAll(source.slices(nextOffset, endOffset - nextOffset));
+    segments = source.openSegments(nextOffset, endOffset - nextOffset);
     return next();
   }
 
   private void discardReadAhead() {
+    segments.close();
     openReaders.forEach(SegmentReader::close);
     openReaders.clear();
     prefetched.forEach(
         stripe -> stripe.onSuccess(buffers -> buffers.forEach(BufferLease::release)));
     prefetched.clear();
-    slices.clear();
     current = null;
   }
 
   private void prefetch() {
-    while (prefetched.size() <= PREFETCH_STRIPES) {
+    // Without streams there is memory for another stripe, so reading overlaps all of the sending.
+    boolean deeper = segments.isStarted() && current != null && current.readsFromCache();
+    while (prefetched.size() <= PREFETCH_STRIPES + (deeper ? 1 : 0)) {
       var reader = currentReader();
       if (reader == null) {
         return;
@@ -113,11 +116,11 @@ public final class ObjectDataReader implements ContentReader {
     if (reader != null && nextStripe <= reader.range().lastStripe()) {
       return reader;
     }
-    var slice = slices.poll();
-    if (slice == null) {
+    var nextReader = segments.nextSegment();
+    if (nextReader == null) {
       return null;
     }
-    var nextReader = source.openSegment(slice);
+    source.rememberFailuresOf(nextReader);
     // Only the most recent readers can still have stripes in flight.
     while (openReaders.size() > PREFETCH_STRIPES + 1) {
       openReaders.remove().close();

@@ -25,6 +25,8 @@ sealed interface ReadSourceSelection {
   enum Preference {
     /// Its block has already been received.
     ARRIVED,
+    /// It is good, and its disk has been asked to read ahead.
+    PREFETCHED,
     GOOD,
     /// It was slow or failed for another stripe, or its origin is slow or unhealthy.
     POOR,
@@ -117,7 +119,7 @@ sealed interface ReadSourceSelection {
     }
     boolean useSecondBest =
         explore
-            && sorted.getFirst().preference() != Preference.ARRIVED
+            && sorted.getFirst().preference() == Preference.GOOD
             && !sorted.get(Math.min(1, sorted.size() - 1)).isPoor()
             && OriginRouter.mayExplore(sorted.stream().map(Candidate::rank).toList());
     return new Direct(List.of(sorted.get(useSecondBest ? 1 : 0)));

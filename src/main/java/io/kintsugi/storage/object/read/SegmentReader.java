@@ -38,21 +38,13 @@ final class SegmentReader {
   /// memory that the streams' windows would.
   private static final int CACHED_STRIPES_PER_REQUEST = 2;
 
-  /// A range of at least this many stripes keeps as many ahead in the page cache.
-  private static final int PREFETCH_STRIPES = 8;
-
-  /// A read stops prefetching once its requests have taken longer than this, plus the allowance for
-  /// each stripe. Its disks are then the limit, and streams can hedge a slow one.
-  private static final long PREFETCH_ALLOWANCE_NANOS = 200_000_000;
-
-  private static final long STRIPE_ALLOWANCE_NANOS = 10_000_000;
-
   private final ObjectReaderFactory factory;
   private final FindObject lookupRequest;
   private final Segment segment;
   private final ShardHeader header;
   private final StripeLayout.Range range;
   private final ReadDamageReporter damageReporter;
+  private final SegmentPrefetcher prefetcher;
   private final List<ShardReplica> replicas;
 
   /// The cached stripes that have arrived and not been taken, in order.
@@ -61,8 +53,7 @@ final class SegmentReader {
   private @Nullable Future<Set<String>> pendingLookup;
   private Future<Boolean> allCached = Future.succeededFuture(true);
   private List<ShardReplica> lastSources = List.of();
-  private long cachedRequestNanos;
-  private boolean cold;
+  private boolean lastRequestHit;
   private boolean closed;
 
   SegmentReader(
@@ -70,7 +61,9 @@ final class SegmentReader {
       ObjectEntry entry,
       SegmentSlice slice,
       List<ShardReplica> replicas,
-      ReadDamageReporter damageReporter) {
+      ReadDamageReporter damageReporter,
+      SegmentPrefetcher prefetcher) {
+    this.prefetcher = prefetcher;
     this.factory = factory;
     this.damageReporter = damageReporter;
     segment = slice.segment();
@@ -80,6 +73,10 @@ final class SegmentReader {
     header = ShardHeaders.of(segment, 0);
     range = header.layout().range(slice.offset(), slice.lengthBytes());
     this.replicas = replicas;
+  }
+
+  Segment segment() {
+    return segment;
   }
 
   StripeLayout.Range range() {
@@ -92,7 +89,8 @@ final class SegmentReader {
   }
 
   /// Gets the requested bytes of a stripe from this node's page cache, with one request at a time.
-  /// After the first miss only `fromStreams` is used, because streams run on to the range's end.
+  /// After a miss that prefetching does not resolve, only `fromStreams` is used, because streams
+  /// run on to the range's end.
   ///
   /// @param sources the shards that hold those bytes, or none if they must be decoded
   Future<List<Buffer>> readCached(
@@ -103,9 +101,12 @@ final class SegmentReader {
         allCached
             .compose(hit ->
                 hit && !closed && cachedStripes.isEmpty()
-                    ? requestCached(directSources(stripe, sources), decoder(stripe))
+                    ? fillCached(stripe, sources)
                     : Future.succeededFuture())
-            .map(_ -> cachedStripes.isEmpty() ? List.of() : cachedStripes.remove());
+            .compose(_ ->
+                cachedStripes.isEmpty()
+                    ? prefetcher.awaitStripe(this, lastStreamedWith(stripe)).map(List.<Buffer>of())
+                    : Future.succeededFuture(cachedStripes.remove()));
     // This stripe must open the streams before the next one learns of the miss.
     var result =
         cached.compose(
@@ -114,9 +115,35 @@ final class SegmentReader {
     return result;
   }
 
-  /// Between the first and the last stripe, each needs the same shards.
+  /// The first miss of a long read starts the prefetcher, and the request is then repeated.
+  private Future<Void> fillCached(int stripe, Supplier<List<ShardReplica>> sources) {
+    boolean prefetching = prefetcher.isStarted();
+    return prefetcher
+        .awaitStripe(this, stripe)
+        .compose(cold -> requestCached(directSources(stripe, sources), decoder(stripe), cold))
+        .compose(_ ->
+            cachedStripes.isEmpty() && !prefetching && prefetcher.start()
+                ? fillCached(stripe, sources)
+                : Future.succeededFuture());
+  }
+
+  /// Returns how far a stream runs ahead. It would cost a seek if it overtook the prefetcher.
+  private int lastStreamedWith(int stripe) {
+    return Math.min(range.lastStripe(), stripe + ShardBlockStream.WINDOW_BLOCKS + 1);
+  }
+
+  /// Returns the shards for an inclusive range of stripes, of which the first may need fewer.
+  List<ShardReplica> selectSources(int first, int last) {
+    int stripe = first < last && range.from(first) > 0 ? first + 1 : first;
+    return new StripeReader(factory.env(), factory.hedging(), this, stripe).selectSources();
+  }
+
+  /// Between the first and the last stripe, each needs the same shards. They must also be those
+  /// that the prefetcher selects.
   private List<ShardReplica> directSources(int stripe, Supplier<List<ShardReplica>> select) {
-    if (stripe <= range.firstStripe() + 1 || stripe == range.lastStripe()) {
+    if (stripe <= range.firstStripe() + 1
+        || stripe == range.lastStripe()
+        || (prefetcher.isStarted() && !lastSources.stream().allMatch(ShardReplica::isPrefetched))) {
       lastSources = select.get();
     }
     return lastSources;
@@ -130,13 +157,15 @@ final class SegmentReader {
         && factory.env().node().equals(state.node());
   }
 
-  private Future<Void> requestCached(List<ShardReplica> sources, StripeDecoder decoder) {
-    if (sources.isEmpty() || !sources.stream().allMatch(this::isOnOwnDisk)) {
+  private Future<Void> requestCached(
+      List<ShardReplica> sources, StripeDecoder decoder, boolean cold) {
+    if (closed || sources.isEmpty() || !sources.stream().allMatch(this::isOnOwnDisk)) {
+      lastRequestHit = false;
       return Future.succeededFuture();
     }
     int stripe = decoder.stripe();
     int stripeCount =
-        stripe == range.firstStripe()
+        stripe == range.firstStripe() || prefetcher.endsWindow(this, stripe)
             ? 1
             : Math.clamp(range.lastStripe() - stripe, 1, CACHED_STRIPES_PER_REQUEST);
     var cells = new ArrayList<CellRange>();
@@ -153,22 +182,17 @@ final class SegmentReader {
             segment.footerBytes(),
             stripe,
             stripeCount,
-            prefetchStripes(stripe),
             cold,
             cells);
-    long startNanos = factory.env().nanos();
     return factory
         .env()
         .bus()
         .request(OriginContract.READ_CACHED_STRIPE, request)
-        .map(cached -> {
-          cold |= cached.cold();
-          return cached.cells().stream().map(InlineBytes::buffer).toList();
-        })
+        .map(cached -> cached.cells().stream().map(InlineBytes::buffer).toList())
         .andThen(factory.hedging()::recordCachedRead)
         .otherwise(List.of())
         .onSuccess(read -> {
-          cachedRequestNanos += factory.env().nanos() - startNanos;
+          lastRequestHit = !read.isEmpty();
           if (stripe == range.firstStripe()) {
             read.forEach(_ -> factory.hedging().recordRead());
           }
@@ -180,15 +204,6 @@ final class SegmentReader {
           }
         })
         .mapEmpty();
-  }
-
-  private int prefetchStripes(int stripe) {
-    long allowanceNanos =
-        PREFETCH_ALLOWANCE_NANOS + STRIPE_ALLOWANCE_NANOS * (stripe - range.firstStripe());
-    boolean isLong = range.lastStripe() - range.firstStripe() + 1 >= PREFETCH_STRIPES;
-    return isLong && cachedRequestNanos < allowanceNanos
-        ? Math.min(PREFETCH_STRIPES, range.lastStripe() - stripe + 1)
-        : 0;
   }
 
   private void releaseCached() {
@@ -205,6 +220,11 @@ final class SegmentReader {
     return replica.location().durable()
         && replica.failureStatus() == null
         && !factory.origins().isFromPreviousIncarnation(replica.location());
+  }
+
+  /// Returns whether stripes have come from the page cache, and none from streams.
+  boolean readsFromCache() {
+    return lastRequestHit;
   }
 
   boolean isInFlight(ShardReplica replica, int stripe) {
@@ -238,14 +258,17 @@ final class SegmentReader {
       }
     }
     var location = replica.location();
-    var name =
-        StoragePaths.shardPath(
-            header.writeId(), location.index(), WriteId.parse(location.attemptId()));
+    var name = shardName(location);
     var blocks = new ShardBlockStream.BlockRange(stripe, Math.max(last, stripe), lastResort);
     var stream =
         new ShardBlockStream(factory.env(), factory.ioClass(), segment, range.layout(), location, name, blocks);
     replica.streams().add(stream);
     return stream;
+  }
+
+  String shardName(ShardLocation location) {
+    return StoragePaths.shardPath(
+        header.writeId(), location.index(), WriteId.parse(location.attemptId()));
   }
 
   /// Returns the last stripe that needs this shard. The range may end before the shard's cell in

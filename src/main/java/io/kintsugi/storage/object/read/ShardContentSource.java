@@ -96,14 +96,14 @@ public final class ShardContentSource implements ContentSource {
     return entry;
   }
 
-  /// Splits a range into segment slices. They may cover only its start, or nothing; see
-  /// [#loadPage].
-  List<SegmentSlice> slices(long offset, long lengthBytes) {
+  /// Opens the segments of a range. They may cover only its start, or nothing; see [#loadPage].
+  SegmentPrefetcher openSegments(long offset, long lengthBytes) {
     long knownBytes = partial ? SegmentSlice.coveredBytes(entry.segments(), offset) : lengthBytes;
-    return SegmentSlice.split(entry.segments(), offset, Math.min(lengthBytes, knownBytes));
+    var slices = SegmentSlice.split(entry.segments(), offset, Math.min(lengthBytes, knownBytes));
+    return new SegmentPrefetcher(factory, this, slices);
   }
 
-  SegmentReader openSegment(SegmentSlice slice) {
+  SegmentReader openSegment(SegmentSlice slice, SegmentPrefetcher prefetcher) {
     var segment = slice.segment();
     var replicas = new ArrayList<ShardReplica>();
     if (segment.equals(lastSegment)) {
@@ -111,9 +111,13 @@ public final class ShardContentSource implements ContentSource {
     } else {
       segment.locations().forEach(location -> replicas.add(new ShardReplica(location)));
     }
-    lastSegment = segment;
-    lastReplicas = replicas;
-    return new SegmentReader(factory, entry, slice, replicas, damageReporter);
+    return new SegmentReader(factory, entry, slice, replicas, damageReporter, prefetcher);
+  }
+
+  /// Lets the next reader of this segment start with the failures that this one sees.
+  void rememberFailuresOf(SegmentReader reader) {
+    lastSegment = reader.segment();
+    lastReplicas = reader.replicas();
   }
 
   /// Looks up the segments from this offset on, and returns whether any of them is new.

@@ -12,6 +12,7 @@ final class ShardReplica {
   private final List<ShardBlockStream> streams = new ArrayList<>();
   private boolean suspect;
   private boolean silent;
+  private boolean prefetched;
   private long overdueNanos;
   private @Nullable ShardStatus failureStatus;
 
@@ -77,6 +78,14 @@ final class ShardReplica {
 
   boolean isSilent() {
     return silent;
+  }
+
+  void markPrefetched() {
+    prefetched = true;
+  }
+
+  boolean isPrefetched() {
+    return prefetched;
   }
 
   void markUnreadable(ShardStatus status) {

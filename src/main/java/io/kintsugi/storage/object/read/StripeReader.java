@@ -106,6 +106,16 @@ final class StripeReader {
     return segment.readCached(stripe, this::directSources, this::readFromStreams);
   }
 
+  /// Returns the shards that a read would start with now.
+  List<ShardReplica> selectSources() {
+    var usable = usableReplicas();
+    return switch (select(usable)) {
+      case ReadSourceSelection.Direct(var shards) -> toReplicas(shards, usable);
+      case ReadSourceSelection.Rebuild(var shards) -> toReplicas(shards, usable);
+      case ReadSourceSelection.Insufficient() -> List.of();
+    };
+  }
+
   private List<ShardReplica> directSources() {
     var usable = usableReplicas();
     return select(usable) instanceof ReadSourceSelection.Direct(var shards)
@@ -211,8 +221,11 @@ final class StripeReader {
     if (replaced.contains(replica)) {
       return ReadSourceSelection.Preference.LATE;
     }
-    return replica.isSuspect() || rating.poor() || isOnSilentNode(replica)
-        ? ReadSourceSelection.Preference.POOR
+    if (replica.isSuspect() || rating.poor() || isOnSilentNode(replica)) {
+      return ReadSourceSelection.Preference.POOR;
+    }
+    return replica.isPrefetched()
+        ? ReadSourceSelection.Preference.PREFETCHED
         : ReadSourceSelection.Preference.GOOD;
   }
 

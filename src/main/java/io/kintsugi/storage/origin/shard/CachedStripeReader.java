@@ -44,10 +44,10 @@ import org.jspecify.annotations.Nullable;
 /// The first block that is not cached or not intact makes the request a miss. The caller then reads
 /// from each origin's own threads, which wait for disks in parallel and report their faults.
 ///
-/// A long read first asks all disks for the next stripes, and waits for those that it needs. Any
-/// other waits for a disk only to open a file. If that takes too long, the request becomes a miss
-/// and the task is left behind. An origin that holds [#MAX_THREADS_PER_ORIGIN] such tasks is
-/// skipped, so a hung disk cannot take the threads of the others.
+/// A task waits for a disk only to open a file, or for prefetched pages that have been evicted. If
+/// that takes too long, the request becomes a miss and the task is left behind. An origin that
+/// holds [#MAX_THREADS_PER_ORIGIN] such tasks is skipped, so a hung disk cannot take the threads of
+/// the others.
 public final class CachedStripeReader {
   private static final int MAX_THREADS_PER_ORIGIN = 16;
   private static final int MAX_THREADS = 4 * MAX_THREADS_PER_ORIGIN;
@@ -56,14 +56,14 @@ public final class CachedStripeReader {
   /// Less than one seek of a hard disk.
   private static final Duration OPEN_TIMEOUT = Duration.ofMillis(5);
 
-  /// For the whole of a request that prefetches. It is less than the timeout of the call.
-  private static final Duration PREFETCH_TIMEOUT = Duration.ofMillis(200);
+  /// For the whole of a request whose files were opened before. Less than the call's timeout.
+  private static final Duration REQUEST_TIMEOUT = Duration.ofMillis(200);
 
   /// Shorter ranges go to the heap, where they occupy only their own length. So do those of less
   /// than a quarter of their block.
   private static final int MIN_POOLED_BYTES = 16 * 1024;
 
-  private static final CachedStripe MISS = new CachedStripe(List.of(), false);
+  private static final CachedStripe MISS = new CachedStripe(List.of());
 
   private record Source(ShardOrigin origin, OriginIoStats stats, Semaphore threads) {}
 
@@ -124,7 +124,6 @@ public final class CachedStripeReader {
     private final Promise<CachedStripe> result = Promise.promise();
     private RuntimeEnvironment.Timer timer = () -> false;
     private volatile long openingSinceNanos = NOT_OPENING;
-    private boolean waitsForDisks;
 
     ReadTask(RuntimeEnvironment env, ReadCachedStripe request) {
       this.env = env;
@@ -133,8 +132,8 @@ public final class CachedStripeReader {
 
     /// Only the time in `open` counts, because a busy processor delays every other step too.
     void watch() {
-      if (request.prefetchStripes() > 0) {
-        timer = env.after(PREFETCH_TIMEOUT, () -> result.tryComplete(MISS));
+      if (request.cold() || request.stripeCount() > 1) {
+        timer = env.after(REQUEST_TIMEOUT, () -> result.tryComplete(MISS));
         return;
       }
       long since = openingSinceNanos;
@@ -147,31 +146,17 @@ public final class CachedStripeReader {
 
     void complete(List<Buffer> cells) {
       timer.cancel();
-      if (!result.tryComplete(
-          new CachedStripe(cells.stream().map(InlineBytes::of).toList(), waitsForDisks))) {
+      if (!result.tryComplete(new CachedStripe(cells.stream().map(InlineBytes::of).toList()))) {
         cells.forEach(BufferLease::release);
       }
     }
 
     /// Returns all ranges or none. Blocks.
     List<Buffer> readCells() {
-      var cells = tryReadCells();
-      if (cells.isEmpty() && request.prefetchStripes() > 0 && prefetchAll()) {
-        waitsForDisks = true;
-        return tryReadCells();
-      }
-      return cells;
-    }
-
-    private List<Buffer> tryReadCells() {
       int columns = request.cells().size();
       var cells = new Buffer[request.stripeCount() * columns];
       boolean complete =
           forEachShard((source, file, header, column) -> {
-            if (request.cold()) {
-              // Earlier requests have asked for all but the last of the stripes ahead.
-              prefetch(file, header, request.prefetchStripes() - request.stripeCount());
-            }
             for (int row = 0; row < request.stripeCount(); row++) {
               var range = request.cells().get(column);
               var cell = readPieces(source, file, header, request.stripe() + row, range);
@@ -186,21 +171,6 @@ public final class CachedStripeReader {
         Stream.of(cells).filter(Objects::nonNull).forEach(BufferLease::release);
       }
       return complete ? List.of(cells) : List.of();
-    }
-
-    private boolean prefetchAll() {
-      return forEachShard((_, file, header, _) -> {
-        prefetch(file, header, 0);
-        return true;
-      });
-    }
-
-    private void prefetch(StorageDriver.CachedFile file, ShardHeader header, int skippedStripes) {
-      if (request.prefetchStripes() > 0) {
-        file.prefetch(
-            header.layout().blockOffset(request.stripe() + skippedStripes),
-            (long) (request.prefetchStripes() - skippedStripes) * StripeLayout.BLOCK_BYTES);
-      }
     }
 
     /// Opens the shards one at a time, and returns false at the first miss.
@@ -270,12 +240,12 @@ public final class CachedStripeReader {
       int lengthBytes = ShardBlock.pieceEnd(range.to(), cellBytes) - start;
       int headBytes = start == 0 ? StripeLayout.BLOCK_HEADER_BYTES : 0;
       long position = blockOffset + StripeLayout.BLOCK_HEADER_BYTES + start - headBytes;
-      var read = file.read(position, headBytes + lengthBytes, waitsForDisks);
+      var read = file.read(position, headBytes + lengthBytes, request.cold());
       if (read == null) {
         return null;
       }
       try (var lease = new BufferLease(read.release())) {
-        var head = start == 0 ? read.bytes() : readHead(file, blockOffset, waitsForDisks);
+        var head = start == 0 ? read.bytes() : readHead(file, blockOffset, request.cold());
         var pieces = read.bytes().slice(headBytes, lengthBytes);
         var key = source.origin().keys().findGeneration(header.writeId().generation());
         boolean intact =

@@ -54,10 +54,21 @@ public record ShardHandle(
     static final Prefetch NONE = new Prefetch(0, 0);
   }
 
-  static Future<ShardHandle> openFile(ShardOrigin origin, String name, Prefetch prefetch) {
+  /// Opens a standalone file.
+  ///
+  /// @param advice a range that a local disk starts to read into the page cache, in one access
+  static Future<ShardHandle> openFile(
+      ShardOrigin origin, String name, Prefetch prefetch, Prefetch advice) {
     return origin
         .runChecked(
-            () -> prepareFile(origin.driver().openRead(name), prefetch),
+            () -> {
+              try (var file = origin.driver().openCached(name)) {
+                if (file != null) {
+                  file.prefetch(advice.offset(), advice.lengthBytes());
+                }
+              }
+              return prepareFile(origin.driver().openRead(name), prefetch);
+            },
             lateResult -> origin.closeAsync(lateResult.file()))
         .map(result -> result.toHandle(() -> origin.closeAsync(result.file())));
   }

@@ -25,6 +25,9 @@ import java.util.List;
 public final class ShardReader extends RangeStreamer {
   private static final int BUFFER_BYTES = ShardHandle.BUFFER_BYTES;
 
+  /// Covers every read that is too short for the [ShardPrefetchQueue].
+  private static final int MAX_ADVICE_BYTES = 8 * BUFFER_BYTES;
+
   /// Uncached reads get no kernel read-ahead, so they are larger.
   private static final int MIN_UNCACHED_READ_BYTES = 2 * BUFFER_BYTES;
 
@@ -106,10 +109,12 @@ public final class ShardReader extends RangeStreamer {
       return ShardHandle.openPacked(origin, io, handles, packLocation, range);
     }
     if (!request.uncached()) {
+      var advice =
+          new Prefetch(request.offset(), (int) Math.min(request.lengthBytes(), MAX_ADVICE_BYTES));
       // Closing a remote file takes a round trip, which the response should not wait for.
       return oneBlock && origin.driver() instanceof LocalDriver
           ? ShardHandle.readFile(origin, request.name(), range)
-          : ShardHandle.openFile(origin, request.name(), range);
+          : ShardHandle.openFile(origin, request.name(), range, advice);
     }
     long length = Math.min(request.lengthBytes(), Math.min(request.ticket().windowBytes(), MAX_UNCACHED_READ_BYTES));
     return ShardHandle.openUncached(
