@@ -24,7 +24,7 @@ final class DirectoryFiller {
   private static final int ENTRIES =
       (int) (EmulatedDisk.CAPACITY_BYTES / SHARD_BYTES / StoragePaths.PARTITIONS);
   private static final String INDEX = ".99.";
-  private static final int WRITES_PER_PARTITION = 256;
+  private static final int IDS_PER_PARTITION = 256;
 
   /// Fewer than a directory block holds, so that file data separates any two blocks.
   private static final int BATCH_SIZE = 32;
@@ -42,9 +42,11 @@ final class DirectoryFiller {
 
   /// Fills the partitions of these shards and of the writes that will follow them, on all disks.
   void fill(Collection<Path> shards, int followingWrites) throws Exception {
+    // A write takes one id for itself and one for each shard.
+    int followingIds = followingWrites * (1 + disks.size());
     for (var shard : shards) {
       int first = Integer.parseInt(shard.getParent().getFileName().toString(), 16);
-      for (int i = 0; i <= Math.ceilDiv(followingWrites, WRITES_PER_PARTITION); i++) {
+      for (int i = 0; i <= Math.ceilDiv(followingIds, IDS_PER_PARTITION); i++) {
         partitions.add(StoragePaths.partition((first + i) % StoragePaths.PARTITIONS));
       }
     }
@@ -114,9 +116,9 @@ final class DirectoryFiller {
   }
 
   private static Path entry(Path directory, int number) {
-    long run = number / WRITES_PER_PARTITION;
+    long run = number / IDS_PER_PARTITION;
     long counter =
-        (run * WRITES_PER_PARTITION * StoragePaths.PARTITIONS) + (number % WRITES_PER_PARTITION);
+        (run * IDS_PER_PARTITION * StoragePaths.PARTITIONS) + (number % IDS_PER_PARTITION);
     var id = "0".repeat(WriteId.TEXT_CHARS - 16) + HexFormat.of().toHexDigits(counter);
     return directory.resolve(id + INDEX + id);
   }

@@ -83,6 +83,10 @@ final class HddWorkloads {
   private HddResult put(HddCell cell) throws Exception {
     int size = cell.sizeBytes();
     int count = cell.isLarge() ? Math.min(16, 5 + (2 * cell.streams())) : 512 * MIB / size;
+    if (filler != null) {
+      // Filling the partitions for more would take minutes.
+      count = Math.min(count, 512);
+    }
     prepareWrites(size, count);
     var before = listShards();
     var window = beginMeasurement();
