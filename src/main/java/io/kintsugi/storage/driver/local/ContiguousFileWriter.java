@@ -19,6 +19,7 @@ import java.util.concurrent.atomic.AtomicLong;
 final class ContiguousFileWriter implements WriteHandle {
   private static final int RESERVED_PER_WRITTEN_BYTE = 16;
   private static final long MAX_STEP_BYTES = 64L << 20;
+  private static final int XFS_SPECULATION_BYTES = 64 << 10;
   private static final int FREE_PER_RESERVED_BYTE = 16;
 
   private final WriteHandle file;
@@ -48,12 +49,24 @@ final class ContiguousFileWriter implements WriteHandle {
 
   @Override
   public synchronized void write(ByteBuffer bytes) throws DriverException {
+    if (writtenBytes == 0 && bytes.remaining() < sizeBytes && wouldLeaveGap()) {
+      allocate(sizeBytes);
+    }
     writtenBytes += bytes.remaining();
     setReservedBytes(Math.max(0, reservedBytes - bytes.remaining()));
     if (writtenBytes > nextStepOffset) {
       preallocate();
     }
     file.write(bytes);
+  }
+
+  /// XFS expects a file that grows in several writes to grow further. It frees the surplus on
+  /// close, when the next file is already behind it, so that scans would pass over as much unused
+  /// space as data.
+  private boolean wouldLeaveGap() {
+    return driver.isOnXfs()
+        && sizeBytes > XFS_SPECULATION_BYTES
+        && sizeBytes < DirectIoWriter.CHUNK_BYTES;
   }
 
   private void preallocate() throws DriverException {
@@ -63,6 +76,10 @@ final class ContiguousFileWriter implements WriteHandle {
     setReservedBytes(Math.clamp(Math.min(allowedBytes, sizeBytes - writtenBytes), 0, stepBytes));
     long end = writtenBytes + reservedBytes;
     nextStepOffset = Math.max(end, writtenBytes + DirectIoWriter.CHUNK_BYTES);
+    allocate(end);
+  }
+
+  private void allocate(long end) throws DriverException {
     driver.callOnFile(
         name, handle -> !handle.hasOtherNames() && DescriptorCalls.allocate(handle.path(), end));
   }

@@ -8,6 +8,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.kintsugi.common.filesystem.MountTable;
 import java.util.concurrent.atomic.AtomicLong;
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.common.filesystem.RealPaths;
@@ -82,6 +83,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   private volatile Expectation expectation = new Expectation(null);
   private volatile @Nullable RootCheck rootCheck;
   private volatile int deniedModeBits;
+  private volatile boolean onXfs;
 
   public LocalDriver(Path root) {
     this.root = root.toAbsolutePath().normalize();
@@ -90,6 +92,10 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   final Path root() {
     return root;
+  }
+
+  final boolean isOnXfs() {
+    return onXfs;
   }
 
   /// Hook that runs before every path access.
@@ -701,6 +707,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
         && !expected.identity().equals(identityKey(identityOf(handle)))) {
       return false;
     }
+    var holder = MountTable.findHolder(realPath, MountTable.entries());
+    onXfs = holder != null && holder.mount().type().equals("xfs");
     expected.accepted().set(key);
     return true;
   }
