@@ -154,15 +154,19 @@ function Space({ space: { layout, free_bytes: free, buckets } }) {
 
 function HeldDeletions({ id, bucket, versions }) {
   const decide = (field, value = bucket) => () => request('POST', url`/api/v1/imports/${id}/actions`, { action: 'sync', [field]: value });
+  const count = format.plural(versions, 'version');
   return html`
     <div class="alert alert-danger" role="status">
-      <p>The source has lost data of <span class="name">${bucket}</span>, and this may be its last copy. The errors below have the details.</p>
-      <${ConfirmButton} style="btn-default" label="Keep the copies" title="Keep the copies in ${bucket}?" action=${decide('keep_copies')}>
-        They stay until you delete them here, or the source writes their keys again. Later changes at the source are followed again.
-      <//>${' '}
-      <${ConfirmButton} style="btn-default" label="Confirm the deletions" title="Delete the copies in ${bucket}?" confirmName=${bucket} action=${decide('confirm_deletions', `${bucket}:${versions}`)}>
-        The ${versions} versions that the source no longer has are deleted here too. This cannot be undone.
-      <//>
+      <p>The source has lost ${count} of <strong>${bucket}</strong>, and this store may have the last copy. The errors below have the details.</p>
+      <div class="actions">
+        <${ConfirmButton} style="btn-default" label="Keep the copies" title="Keep the copies in ${bucket}?" action=${decide('keep_copies')} done="Keeping the copies in ${bucket}">
+          They stay until you delete them here, or the source writes their keys again. Later changes at the source are followed again.
+        <//>
+        <${ConfirmButton} style="btn-default" label="Confirm the deletions" title="Delete the copies in ${bucket}?" confirmName=${bucket}
+          action=${decide('confirm_deletions', `${bucket}:${versions}`)} done="Confirmed the deletions in ${bucket}">
+          This deletes the ${count} that the source no longer has. It cannot be undone.
+        <//>
+      </div>
     </div>`;
 }
 
