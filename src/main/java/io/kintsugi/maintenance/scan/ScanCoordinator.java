@@ -125,7 +125,7 @@ final class ScanCoordinator {
 
   ScanStatus statusOf(ScanRow row) {
     var run = runs.get(row.scanId());
-    return run == null ? ScanRun.status(row) : run.status();
+    return run == null ? ScanRun.status(row) : run.statusUnder(policies);
   }
 
   SubsystemStatus subsystemStatus() {

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.maintenance.ScanContract.ScanStatus;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.contract.origin.DeviceCheck;
@@ -13,6 +14,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.maintenance.scan.plan.RollingSchedule;
 import io.kintsugi.maintenance.scan.task.CommitWatermarkCache;
 import io.kintsugi.maintenance.scan.task.ScanCheckpoint;
 import io.kintsugi.maintenance.scan.task.ScanEstimator;
@@ -245,6 +247,11 @@ final class ScanRun {
   }
 
   ScanStatus status() {
+    return statusUnder(null);
+  }
+
+  /// @param policies null to ignore the time limit of a rolling scan
+  ScanStatus statusUnder(@Nullable Policies policies) {
     var checkpoint = ScanStateMachine.checkpointOf(state, activeMillis());
     var inner = state instanceof ScanStateMachine.Paused(var previous) ? previous : state;
     var counters = checkpoint.counters();
@@ -254,6 +261,13 @@ final class ScanRun {
           tasks.values().stream().mapToLong(running -> running.task().scannedBytes()).sum();
       counters = scanning.totalCounters().plusBytes(runningBytes);
       fraction = ScanStateMachine.fraction(scanning, runningBytes);
+    }
+    if (policies != null && spec.isRolling()) {
+      long elapsedMillis = activeMillis();
+      var age = Duration.between(created, env.clock().instant());
+      long leftMillis =
+          RollingSchedule.millisLeft(policies.scan(), spec.mode(), Duration.ofMillis(elapsedMillis), age);
+      fraction = ScanEstimator.fractionWithin(fraction, elapsedMillis, leftMillis);
     }
     var status = visibleStatus();
     return new ScanStatus(

@@ -58,13 +58,19 @@ public final class RollingSchedule {
   /// Returns whether a scan must start no further unit. Windows or a bandwidth limit take the place
   /// of the Deep scan's own limit.
   public static boolean isTimeUp(ScanPolicy policy, ScanMode mode, Duration active, Duration age) {
+    return millisLeft(policy, mode, active, age) <= 0;
+  }
+
+  /// Returns how long a scan can run until its time is up.
+  public static long millisLeft(ScanPolicy policy, ScanMode mode, Duration active, Duration age) {
     if (mode == ScanMode.QUICK) {
       double openMillis =
           ScanWindows.openFraction(policy.scanWindows()) * Duration.ofDays(1).toMillis();
-      return active.compareTo(MAX_QUICK_TIME) >= 0 || active.toMillis() >= openMillis / 4;
+      return Math.min(MAX_QUICK_TIME.toMillis(), Math.round(openMillis / 4)) - active.toMillis();
     }
     boolean limited = !policy.scanWindows().isEmpty() || policy.bandwidthLimitMbps() > 0;
-    return age.compareTo(MAX_DEEP_AGE) >= 0 || (!limited && active.compareTo(MAX_DEEP_TIME) >= 0);
+    long byAge = MAX_DEEP_AGE.minus(age).toMillis();
+    return limited ? byAge : Math.min(byAge, MAX_DEEP_TIME.minus(active).toMillis());
   }
 
   /// Orders the units that have not been checked since a scan began. Those of one day stay in the

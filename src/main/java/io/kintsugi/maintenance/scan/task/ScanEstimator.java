@@ -33,9 +33,12 @@ public final class ScanEstimator {
     } else if (fraction > 0) {
       remaining = (long) (activeMillis * (1 - fraction) / fraction);
     }
+    // Automatic scans of a part of the store do not know their size in advance.
+    boolean extrapolated = objectsTotal == 0 && fraction > 0 && !completed;
+    long total = extrapolated ? Math.round(counters.objects() / fraction) : objectsTotal;
     return new Progress(
         counters.objects(),
-        Math.max(objectsTotal, counters.objects()),
+        Math.max(total, counters.objects()),
         counters.bytes(),
         counters.physicalBytes(),
         counters.issues(),
@@ -45,6 +48,13 @@ public final class ScanEstimator {
         activeMillis,
         remaining,
         counters.unreachable());
+  }
+
+  /// Returns the progress of a scan that stops in `leftMillis` even if it has not finished.
+  public static double fractionWithin(double fraction, long activeMillis, long leftMillis) {
+    return fraction == 0
+        ? 0
+        : Math.max(fraction, (double) activeMillis / (activeMillis + Math.max(1, leftMillis)));
   }
 
   /// Estimates the duration of a scan.

@@ -226,10 +226,10 @@ function Overview() {
         <${Card} title="Active alerts" actions=${html`<a href="#/alerts">View all</a>`}>
           <${Loaded} resource=${alerts}>${(data) => html`<${AlertList} alerts=${data.alerts} max=${MAX_ALERTS} />`}<//>
         <//>
+        ${estimates && html`<${Durations} estimates=${estimates} />`}
       </div>
       <div>
         <${Card} title="Live activity" id="activity"><${Activity} /><//>
-        ${estimates && html`<${Durations} estimates=${estimates} />`}
         <${Card} title="Components"><${Components} health=${health} obstacle=${healingObstacle(inputs)} /><//>
       </div>
     </div>`;

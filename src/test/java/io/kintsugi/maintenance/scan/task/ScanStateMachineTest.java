@@ -175,6 +175,16 @@ class ScanStateMachineTest {
   }
 
   @Test
+  void timeLeftOfARollingScanEndsAtItsLimit() {
+    var counters = new ScanCounters(50, 0, 0, 0, 0, List.of());
+    double fraction = ScanEstimator.fractionWithin(0.01, 10_000, 30_000);
+    var progress = ScanEstimator.progress(counters, fraction, 0, 10_000, false);
+    assertThat(progress.remainingMillis()).isEqualTo(30_000);
+    assertThat(progress.objectsTotal()).isEqualTo(200);
+    assertThat(ScanEstimator.fractionWithin(0.5, 10_000, 30_000)).isEqualTo(0.5);
+  }
+
+  @Test
   void progressReachesHundredOnlyWhenCompleted() {
     var counters = new ScanCounters(50, 5_000, 9_000, 2, 1, List.of());
     var progress = ScanEstimator.progress(counters, 0.5, 100, 10_000, false);
