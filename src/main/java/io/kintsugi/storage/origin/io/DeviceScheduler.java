@@ -90,7 +90,7 @@ public final class DeviceScheduler {
       case CLIENT, URGENT -> 1;
       case REPAIR -> 0.25;
       case CLEANUP -> 0.2;
-      case SCAN -> 0.05;
+      case SCAN -> 0.1;
     };
   }
 

@@ -94,13 +94,14 @@ public final class BackgroundThrottle {
     return lastScanRequest;
   }
 
-  /// Returns whether the operator has set a rate for the times when clients are busy.
-  boolean hasFixedRate() {
-    return limitMbps != HealPolicy.DEFAULT_THROTTLE_MBPS;
+  /// Returns whether the operator has set a higher rate than the guaranteed share provides.
+  boolean favorsRepairs() {
+    return limitMbps > HealPolicy.DEFAULT_THROTTLE_MBPS;
   }
 
   private long bytesPerSecond() {
-    return hasFixedRate() && clientLoad.isBusy() ? limitMbps * BYTES_PER_MEGABYTE : 0;
+    boolean fixed = limitMbps != HealPolicy.DEFAULT_THROTTLE_MBPS;
+    return fixed && clientLoad.isBusy() ? limitMbps * BYTES_PER_MEGABYTE : 0;
   }
 
   private void loadPoliciesOnce() {

@@ -608,9 +608,9 @@ public final class ShardOrigin extends AbstractOrigin {
   ///
   /// @param ioClass null for that of clients
   public IoStream newStream(@Nullable IoClass ioClass) {
-    // A rate that the operator has chosen for repairs takes the place of their share.
+    // A higher rate that the operator has chosen for repairs takes the place of their share.
     var effective =
-        ioClass == IoClass.REPAIR && throttle.hasFixedRate()
+        ioClass == IoClass.REPAIR && throttle.favorsRepairs()
             ? IoClass.URGENT
             : Objects.requireNonNullElse(ioClass, IoClass.CLIENT);
     return new IoStream(ioExecutor, backgroundQueue, effective, !liveConfig.remote());

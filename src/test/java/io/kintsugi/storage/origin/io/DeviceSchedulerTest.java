@@ -62,7 +62,7 @@ class DeviceSchedulerTest {
 
   /// Beside each client, an operation of 10 ms takes 10 ms longer.
   @ParameterizedTest
-  @CsvSource({"REPAIR, 1, 25", "REPAIR, 3, 25", "CLEANUP, 1, 20", "SCAN, 1, 5", "SCAN, 15, 5"})
+  @CsvSource({"REPAIR, 1, 25", "REPAIR, 3, 25", "CLEANUP, 1, 20", "SCAN, 1, 10", "SCAN, 7, 10"})
   void busyClientsLeaveGuaranteedShare(IoClass ioClass, int clients, double percent) {
     alternateReads(14 * MILLISECOND);
     for (int i = 0; i < clients; i++) {
@@ -94,7 +94,7 @@ class DeviceSchedulerTest {
   void scanYieldsToRepairButRepairNotToScan() {
     alternateReads(14 * MILLISECOND);
     var repair = device.begin(REPAIR);
-    assertThat(rateOf(SCAN, 20 * MILLISECOND)).isCloseTo(5, within(0.5));
+    assertThat(rateOf(SCAN, 20 * MILLISECOND)).isCloseTo(10, within(0.5));
     device.end(repair, MIB);
     device.begin(SCAN);
     assertThat(rateOf(REPAIR, 20 * MILLISECOND)).isEqualTo(50);
