@@ -47,8 +47,9 @@ sealed interface WriteQuorum {
     if (counts.durable() < counts.quorum()) {
       return new Wait();
     }
+    // A shard that has just missed a shared flush waits for two, which may include repairs.
     return counts.pending() == 0
         ? new Commit()
-        : new WaitAtMost(Math.max(graceNanos, 2 * medianNanos));
+        : new WaitAtMost(Math.max(graceNanos, 5 * medianNanos));
   }
 }

@@ -23,7 +23,7 @@ class WriteQuorumTest {
   void waitsBrieflyForStragglers() {
     assertThat(decide(6, 2, 7, 0)).isEqualTo(new WriteQuorum.WaitAtMost(200));
     assertThat(WriteQuorum.decide(new WriteQuorum.ShardCounts(8, 7, 7, 0), 500, 200))
-        .isEqualTo(new WriteQuorum.WaitAtMost(1_000));
+        .isEqualTo(new WriteQuorum.WaitAtMost(2_500));
   }
 
   @Test
