@@ -51,7 +51,7 @@ public final class PackVerifier {
     var scanTaskId = request.scanTaskId();
     stream =
         scanTaskId == null
-            ? origin.newStream(request.throttled() ? IoClass.REPAIR : null)
+            ? origin.newStream(request.throttled() ? IoClass.REPAIR : IoClass.URGENT)
             : origin.scanStreams().forTask(scanTaskId);
   }
 
