@@ -9,7 +9,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.format.ShardHeader;
-import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.io.ByteArrayOutputStream;
 import java.util.List;

@@ -26,7 +26,6 @@ import io.kintsugi.maintenance.heal.repair.HealClaim.RepairOutcome;
 import io.kintsugi.maintenance.heal.throttle.DiskTurns;
 import io.kintsugi.maintenance.heal.throttle.HealMemoryBudget;
 import io.kintsugi.maintenance.heal.throttle.HealThrottle;
-import io.kintsugi.metadata.journal.PoolMembership.Member;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -60,8 +59,6 @@ public final class SegmentRepair {
 
   /// An attempt may run one reconstruction pass per shard plus this many before it is requeued.
   private static final int EXTRA_PASSES = 3;
-
-  private static final byte[] NO_FOOTER = {};
 
   private final RuntimeEnvironment env;
   private final HealThrottle throttle;
@@ -218,8 +215,8 @@ public final class SegmentRepair {
     // Only this strategy needs the footer to place a shard.
     if (member != null && claim.task().strategy() != PlacementStrategy.CONSISTENT_HASH) {
       return destinations == null
-          ? placeAndReconstruct(sources, targets, NO_FOOTER)
-          : reconstruct(sources, destinations, NO_FOOTER);
+          ? placeAndReconstruct(sources, targets, /* footer= */ new byte[0])
+          : reconstruct(sources, destinations, /* footer= */ new byte[0]);
     }
     var footerLocator = new FooterLocator(env, keys, segment, shards);
     return footerLocator

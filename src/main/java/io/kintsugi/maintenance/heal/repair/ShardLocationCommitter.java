@@ -21,7 +21,6 @@ import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.maintenance.heal.repair.HealClaim.RepairOutcome;
-import io.kintsugi.metadata.journal.PoolMembership.Member;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;

@@ -10,7 +10,6 @@ import io.kintsugi.core.format.ShardHeader;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.maintenance.heal.throttle.HealThrottle;
-import io.kintsugi.metadata.journal.PoolMembership.Member;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;

@@ -9,7 +9,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.ErasureGeometry;
 import io.kintsugi.core.format.ShardDigest;
 import io.kintsugi.core.format.ShardHeader;
-import io.kintsugi.metadata.journal.PoolMembership.Member;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
