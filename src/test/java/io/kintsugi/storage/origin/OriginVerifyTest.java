@@ -374,6 +374,19 @@ class OriginVerifyTest {
   }
 
   @Test
+  void damagedFilesDoNotHideTheRestOfTheirBatch() throws Exception {
+    makeSeekBound();
+    for (int i = 2; i <= 6; i++) {
+      var shards = ShardFiles.of(ShardFiles.writeId(i), ShardFiles.GEOMETRY, i == 5 ? 700_000 : 1000);
+      Files.write(fixture.path(shards, 0, "disk-1"), i == 3 ? flip(shards.file(0), 20) : shards.file(0));
+    }
+    driver.badSectorOffset = 300_000;
+    assertThat(scanPartition(DEEP))
+        .extracting(ShardFinding::status)
+        .containsExactly(CORRUPT, HEALTHY, CORRUPT, HEALTHY, CORRUPT, HEALTHY);
+  }
+
+  @Test
   void partitionScanFindsDamagedHeaderAndBadSector() throws Exception {
     damage(file -> flip(file, 20));
     assertThat(scanPartition(DEEP).getFirst().manifestOnly()).isTrue();

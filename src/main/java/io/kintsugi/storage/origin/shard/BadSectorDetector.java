@@ -55,14 +55,17 @@ public final class BadSectorDetector {
   /// confined to this shard.
   public static Future<ShardFinding> verifyWithRetry(
       ShardOrigin origin, ShardName name, Supplier<Future<ShardFinding>> verification) {
-    return verification
-        .get()
-        .recover(firstFailure ->
-            requireIsolatedError(origin, firstFailure)
-                .compose(_ ->
-                    verification
-                        .get()
-                        .recover(secondFailure -> onRepeatedFailure(origin, name, secondFailure))));
+    return verification.get().recover(failure -> retry(origin, name, failure, verification));
+  }
+
+  /// Like [#verifyWithRetry], after the first attempt has failed.
+  public static Future<ShardFinding> retry(
+      ShardOrigin origin,
+      ShardName name,
+      Throwable firstFailure,
+      Supplier<Future<ShardFinding>> verification) {
+    return requireIsolatedError(origin, firstFailure)
+        .compose(_ -> verification.get().recover(again -> onRepeatedFailure(origin, name, again)));
   }
 
   /// Reports the damage itself, because bad sectors are so slow that the caller may have given up.

@@ -20,6 +20,7 @@ import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.ListingCache;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
+import io.kintsugi.storage.origin.verify.ShardVerifier.SizedFile;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -32,7 +33,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.IntFunction;
 import java.util.function.LongFunction;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,7 +41,8 @@ import org.slf4j.LoggerFactory;
 ///
 /// Files are looked up in name order, in which neighbors were written together and share blocks of
 /// inodes. Their contents are then read in the order of their positions on the disk. A seek-bound
-/// disk finishes one partition before it starts the next, and always has a second read queued.
+/// disk finishes one partition before it starts the next. Small files are read one after the other
+/// from the drive's read-ahead, because two threads would overtake each other and lose revolutions.
 public final class PartitionVerifier {
   private static final Logger LOG = LoggerFactory.getLogger(PartitionVerifier.class);
 
@@ -52,8 +53,10 @@ public final class PartitionVerifier {
 
   private static final Duration FLUSH_INTERVAL = Duration.ofMillis(250);
 
-  /// Small files share a request for bandwidth until it has this size.
-  private static final int PERMIT_BYTES = 1 << 20;
+  /// On a seek-bound disk, files share an operation up to this size and number.
+  private static final int MAX_BATCH_BYTES = 1536 * 1024;
+
+  private static final int MAX_BATCH_FILES = 8;
 
   /// An idle stream receives a space, which JSON parsers ignore.
   private static final Duration KEEPALIVE_INTERVAL = Duration.ofSeconds(5);
@@ -65,12 +68,7 @@ public final class PartitionVerifier {
   private final IoStream stream;
   private final Future<?> earlierPartitions;
   private final Map<String, FilePosition> positions = new HashMap<>();
-  private Future<Void> lastEmitted = Future.succeededFuture();
-  private Future<Void> permit = Future.succeededFuture();
-
-  /// The index of the first file that `permit` does not cover.
-  private int permitEnd;
-
+  private int checkedFiles;
   private long flushedNanos;
   private Buffer lines = Buffer.buffer();
   private RuntimeEnvironment.Timer keepaliveTimer = () -> false;
@@ -177,8 +175,8 @@ public final class PartitionVerifier {
 
   private Future<Void> verifyContents(List<ShardName> names) {
     return sortByPosition(names)
-        .compose(sorted -> sequentially(sorted.size(), index -> startCheck(sorted, index)))
-        .compose(_ -> lastEmitted);
+        .compose(sorted ->
+            SequentialFutures.repeat(() -> awaitTurn().compose(_ -> verifyNext(sorted))));
   }
 
   /// Leaves errors to the checks of the files, which can tell a bad sector from a failed disk.
@@ -209,70 +207,61 @@ public final class PartitionVerifier {
     return position == null ? Long.MAX_VALUE : position.deviceOffset();
   }
 
-  /// Returns the size of a file that one operation can check, or else -1.
-  private long sizeIfSmall(ShardName name) {
-    var position = positions.get(name.fileName());
-    return position != null && bytesToRead(position.sizeBytes()) <= IoStream.MAX_OPERATION_BYTES
-        ? position.sizeBytes()
-        : -1;
-  }
-
-  private long bytesToRead(long sizeBytes) {
-    return ShardVerifier.bytesToRead(origin, request.depth(), sizeBytes);
-  }
-
-  /// Completes when the check of the next file may start.
-  private Future<Void> startCheck(List<ShardName> names, int index) {
-    var name = names.get(index);
-    long sizeBytes = sizeIfSmall(name);
-    var finding =
-        sizeBytes < 0
-            ? verifyContent(name)
-            : ifScannable(
-                name,
-                () ->
-                    ShardVerifier.verifyAtOnce(
-                        origin,
-                        name,
-                        sizeBytes,
-                        request.depth(),
-                        permitFor(names, index),
-                        readPermits,
-                        stream));
-    var previous = lastEmitted;
-    lastEmitted = previous.compose(_ -> finding).compose(this::emit);
-    // If a file takes several reads, that of the next file would come between them.
-    boolean singleRead = sizeBytes >= 0 && bytesToRead(sizeBytes) == sizeBytes;
-    return singleRead && ShardVerifier.isSeekBound(origin) ? previous : lastEmitted;
-  }
-
-  private Future<Void> permitFor(List<ShardName> names, int index) {
-    if (index >= permitEnd) {
-      long bytes = 0;
-      for (permitEnd = index; permitEnd < names.size() && bytes < PERMIT_BYTES; permitEnd++) {
-        long sizeBytes = sizeIfSmall(names.get(permitEnd));
-        if (sizeBytes < 0) {
-          break;
-        }
-        bytes += bytesToRead(sizeBytes);
-      }
-      permit = readPermits.apply(bytes);
+  /// Completes with false if there was nothing left to check.
+  private Future<Boolean> verifyNext(List<ShardName> names) {
+    if (cancelled || checkedFiles == names.size()) {
+      return Future.succeededFuture(false);
     }
-    return permit;
+    return verifyFirst(names.subList(checkedFiles, names.size()))
+        .compose(findings -> {
+          checkedFiles += findings.size();
+          return SequentialFutures.forEach(findings, this::emit);
+        })
+        .map(true);
   }
 
   private Future<ShardFinding> verifyContent(ShardName name) {
-    return ifScannable(
-        name, () -> ShardVerifier.verify(origin, name, null, request.depth(), readPermits, stream));
+    return verifyFirst(List.of(name)).map(List::getFirst);
   }
 
-  private Future<ShardFinding> ifScannable(ShardName name, Supplier<Future<ShardFinding>> check) {
+  /// Checks the first of the files, and those that fit into the same operation.
+  private Future<List<ShardFinding>> verifyFirst(List<ShardName> names) {
+    var first = names.getFirst();
     try {
       origin.requireScannable(request.scanTaskId(), request.depth());
     } catch (KintsugiException e) {
-      return Future.succeededFuture(ShardFindingMapper.unreachable(name.path(), e.text()));
+      return Future.succeededFuture(List.of(ShardFindingMapper.unreachable(first.path(), e.text())));
     }
-    return check.get();
+    var batch = nextBatch(names);
+    return batch.isEmpty()
+        ? ShardVerifier.verify(origin, first, null, request.depth(), readPermits, stream)
+            .map(finding -> List.of(finding))
+        : ShardVerifier.verifyBatch(origin, batch, request.depth(), readPermits, stream);
+  }
+
+  /// Returns nothing if the first file is too large for one operation, or of unknown size.
+  private List<SizedFile> nextBatch(List<ShardName> names) {
+    // The scheduler learns from single files whether the device is still seek-bound.
+    int maxFiles = checkedFiles > 0 && ShardVerifier.isSeekBound(origin) ? MAX_BATCH_FILES : 1;
+    var batch = new ArrayList<SizedFile>();
+    long batchBytes = 0;
+    for (var name : names.subList(0, Math.min(names.size(), maxFiles))) {
+      var position = positions.get(name.fileName());
+      if (position == null) {
+        break;
+      }
+      batchBytes += position.sizeBytes();
+      boolean fits =
+          batch.isEmpty()
+              ? ShardVerifier.bytesToRead(origin, request.depth(), batchBytes)
+                  <= IoStream.MAX_OPERATION_BYTES
+              : batchBytes <= MAX_BATCH_BYTES;
+      if (!fits) {
+        break;
+      }
+      batch.add(new SizedFile(name, position.sizeBytes()));
+    }
+    return batch;
   }
 
   private Future<Void> verifySizes(List<ShardName> names) {

@@ -30,8 +30,11 @@ import io.kintsugi.storage.origin.shard.ShardHandle;
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
-import java.util.Optional;
+import java.util.List;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.LongFunction;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Verifies one shard on its origin to a given depth, and holds no thread while throttled.
@@ -47,6 +50,8 @@ public final class ShardVerifier {
 
   /// What reading only the header and the footer transfers, unless the footer is unusually long.
   private static final int METADATA_BYTES = 2 * StripeLayout.FILE_HEADER_BYTES;
+
+  record SizedFile(ShardName name, long sizeBytes) {}
 
   private record PendingRead(long offset, int length, Future<BorrowedBuffer> window) {}
 
@@ -99,39 +104,54 @@ public final class ShardVerifier {
     return origin.ioExecutor().device().isSeekBound();
   }
 
-  /// Opens, checks and closes a file of known size in one operation. The root is not checked, so
-  /// the caller must verify the marker afterwards.
-  ///
-  /// @param permit covers [#bytesToRead]
-  /// @param readPermits for a second check, if the size has changed or the header is damaged
-  static Future<ShardFinding> verifyAtOnce(
+  /// Opens, checks and closes files in one operation, and returns the findings of at least the first.
+  /// It ends with any file that needs a second attempt. The root is not checked, so the caller must
+  /// verify the marker afterwards.
+  static Future<List<ShardFinding>> verifyBatch(
       ShardOrigin origin,
-      ShardName name,
-      long sizeBytes,
+      List<SizedFile> files,
       VerifyDepth depth,
-      Future<Void> permit,
       LongFunction<Future<Void>> readPermits,
       IoStream stream) {
-    origin.traffic().charge(MonthlyTraffic.REQUESTS_PER_SHARD, 0);
-    IoTask<Optional<ShardFinding>> task =
+    origin.traffic().charge((long) files.size() * MonthlyTraffic.REQUESTS_PER_SHARD, 0);
+    // After a timeout, the task may still be adding to it.
+    var checked = new ConcurrentLinkedQueue<ShardFinding>();
+    IoTask<Boolean> task =
         () -> {
-          try (var file = origin.driver().openUncached(name.path())) {
-            return new ShardVerifier(origin, name, null, file, sizeBytes, depth, readPermits, stream)
-                .checkAtOnce();
+          for (var next : files) {
+            try (var file = origin.driver().openUncached(next.name().path())) {
+              var finding =
+                  new ShardVerifier(
+                          origin, next.name(), null, file, next.sizeBytes(), depth, readPermits, stream)
+                      .checkAtOnce();
+              if (finding == null) {
+                return false;
+              }
+              checked.add(finding);
+            }
           }
+          return true;
         };
-    return BadSectorDetector.verifyWithRetry(
-            origin,
-            name,
-            () ->
-                permit
-                    .compose(_ -> stream.read(bytesToRead(origin, depth, sizeBytes), task))
-                    .onSuccess(_ -> origin.healthTracker().recordDataRead())
-                    .compose(finding ->
-                        finding.isPresent()
-                            ? Future.succeededFuture(finding.get())
-                            : verifyContent(origin, name, null, depth, readPermits, stream)))
-        .recover(cause -> onReadFailed(origin, name.path(), null, cause));
+    long bytes = files.stream().mapToLong(file -> bytesToRead(origin, depth, file.sizeBytes())).sum();
+    return readPermits
+        .apply(bytes)
+        // The time of several files does not show whether the device had to seek.
+        .compose(_ -> files.size() == 1 ? stream.read(bytes, task) : stream.run(bytes, task))
+        .onSuccess(_ -> origin.healthTracker().recordDataRead())
+        .transform(outcome -> {
+          var findings = List.copyOf(checked);
+          if (findings.size() == files.size()) {
+            return Future.succeededFuture(findings);
+          }
+          var name = files.get(findings.size()).name();
+          Supplier<Future<ShardFinding>> alone =
+              () -> verifyContent(origin, name, null, depth, readPermits, stream);
+          return (outcome.failed()
+                  ? BadSectorDetector.retry(origin, name, outcome.cause(), alone)
+                  : BadSectorDetector.verifyWithRetry(origin, name, alone))
+              .recover(cause -> onReadFailed(origin, name.path(), null, cause))
+              .map(last -> Stream.concat(findings.stream(), Stream.of(last)).toList());
+        });
   }
 
   /// Verifies a shard. Backend errors are returned as findings.
@@ -216,18 +236,18 @@ public final class ShardVerifier {
         .onSuccess(_ -> origin.healthTracker().recordDataRead());
   }
 
-  /// Runs the whole check on an I/O thread.
-  private Optional<ShardFinding> checkAtOnce() throws DriverException {
+  /// Runs the whole check on an I/O thread. Returns null if the size has changed or the header is
+  /// damaged.
+  private @Nullable ShardFinding checkAtOnce() throws DriverException {
     if (file.sizeBytes() != sizeBytes) {
-      return Optional.empty();
+      return null;
     }
     for (var range = checker.nextRange(); range != null; range = checker.nextRange()) {
       int length = readLength(range);
       checkWindow(readWindow(range.offset(), length), range.offset(), length);
     }
-    return Optional.of(checker.result())
-        .filter(report -> report.header() != null)
-        .map(this::toFinding);
+    var report = checker.result();
+    return report.header() == null ? null : toFinding(report);
   }
 
   private ShardFinding toFinding(ShardCheckResult report) {
