@@ -43,6 +43,7 @@ final class AutoScanScheduler {
   private @Nullable FailureCode lastFailure;
   private boolean starting;
   private boolean replacementScanDue;
+  private boolean replacementScanUnfinished;
   private boolean verificationDue;
   private boolean deviceScanDue;
   private boolean rollingDeepScanDue;
@@ -78,6 +79,10 @@ final class AutoScanScheduler {
 
   void onFullScanEnded(Instant endedAt) {
     lastFullScanEnded = endedAt;
+  }
+
+  void onReplacementScanEnded(boolean completed) {
+    replacementScanUnfinished = !completed;
   }
 
   void onPeriodicScanEnded(ScanSpec spec, Instant created) {
@@ -186,6 +191,8 @@ final class AutoScanScheduler {
         due.spec().cause() == ScanSpec.Trigger.INTERVAL
             && RollingSchedule.isAllowedBy(policy)
             && RollingSchedule.isLarge(units.objects(), units.bytes());
+    // Rolling scans would take days to find the rest of the lost shards.
+    replacementScanDue |= rolling && replacementScanUnfinished;
     return rolling
         ? coordinator.createScan(ScanSpec.rollingScan(ScanMode.QUICK), due.priority(), 0, 0)
         : coordinator.createScan(due.spec(), due.priority(), units.objects(), units.scopeBytes());

@@ -630,6 +630,9 @@ final class ScanCoordinator {
       autoScheduler.onFullScanEnded(env.clock().instant());
       lastError = null;
     }
+    if (run.spec().cause() == ScanSpec.Trigger.ORIGIN_REPLACED) {
+      autoScheduler.onReplacementScanEnded(status == ScanState.COMPLETED);
+    }
     if (run.spec().cause() == ScanSpec.Trigger.INTERVAL) {
       autoScheduler.onPeriodicScanEnded(run.spec(), run.created());
     }

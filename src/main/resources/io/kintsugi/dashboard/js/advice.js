@@ -79,7 +79,7 @@ export const ALERT_ADVICE = new Map(Object.entries({
   OriginStalled: ['Check the kernel log and the cable or server. The origin returns to service by itself.', 'origins'],
   RedundancyReduced: ['If the number does not fall, check that healing is on and that enough origins have free space.', 'tasks'],
   DataUnrecoverable: ['Reconnect any origin that is down, and do not erase it. A deep scan finds the objects; restore those from a backup.', 'origins', 'scan'],
-  VerificationOverdue: ['Start a deep scan, and raise the share that is verified in depth. A remote origin may need a larger budget.', 'scan', 'policies'],
+  VerificationOverdue: ['Start a deep scan. Set scan windows of over six hours for a large store, or raise the share that is verified in depth for a small one. A remote origin may need a larger budget.', 'scan', 'policies'],
   VerificationAgeExceeded: ['Resume paused scans, raise the bandwidth limit, or widen the scan windows.', 'tasks', 'policies'],
   VerificationBandwidthTooLow: ['Raise the bandwidth limit or the maximum verification age, or widen the scan windows.', 'policies'],
   HealStalled: ['Check whether healing is stopped or blocked, and that an origin has free space.', 'tasks'],
