@@ -100,9 +100,7 @@ public final class ObjectDataReader implements ContentReader {
   }
 
   private void prefetch() {
-    // Without streams there is memory for another stripe, so reading overlaps all of the sending.
-    boolean deeper = segments.isStarted() && current != null && current.readsFromCache();
-    while (prefetched.size() <= PREFETCH_STRIPES + (deeper ? 1 : 0)) {
+    while (prefetched.size() <= PREFETCH_STRIPES) {
       var reader = currentReader();
       if (reader == null) {
         return;

@@ -53,7 +53,6 @@ final class SegmentReader {
   private @Nullable Future<Set<String>> pendingLookup;
   private Future<Boolean> allCached = Future.succeededFuture(true);
   private List<ShardReplica> lastSources = List.of();
-  private boolean lastRequestHit;
   private boolean closed;
 
   SegmentReader(
@@ -160,7 +159,6 @@ final class SegmentReader {
   private Future<Void> requestCached(
       List<ShardReplica> sources, StripeDecoder decoder, boolean cold) {
     if (closed || sources.isEmpty() || !sources.stream().allMatch(this::isOnOwnDisk)) {
-      lastRequestHit = false;
       return Future.succeededFuture();
     }
     int stripe = decoder.stripe();
@@ -192,7 +190,6 @@ final class SegmentReader {
         .andThen(factory.hedging()::recordCachedRead)
         .otherwise(List.of())
         .onSuccess(read -> {
-          lastRequestHit = !read.isEmpty();
           if (stripe == range.firstStripe()) {
             read.forEach(_ -> factory.hedging().recordRead());
           }
@@ -220,11 +217,6 @@ final class SegmentReader {
     return replica.location().durable()
         && replica.failureStatus() == null
         && !factory.origins().isFromPreviousIncarnation(replica.location());
-  }
-
-  /// Returns whether stripes have come from the page cache, and none from streams.
-  boolean readsFromCache() {
-    return lastRequestHit;
   }
 
   boolean isInFlight(ShardReplica replica, int stripe) {
