@@ -1,5 +1,6 @@
 package io.kintsugi.storage.origin.shard;
 
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
 import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
@@ -33,7 +34,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Deletes, quarantines and restores shard files and packs for garbage collection. Every operation
-/// is idempotent, and each file is a separate I/O task.
+/// is idempotent.
 ///
 /// A batch processes its files, syncs their directories and rereads the marker before it responds.
 /// A file reported as not found is therefore really absent, and not on an unmounted disk.
@@ -42,6 +43,7 @@ public final class ShardRemover {
 
   private static final Logger LOG = LoggerFactory.getLogger(ShardRemover.class);
   private static final int MAX_NAMES = 256;
+  private static final long TASK_NANOS = 10_000_000;
   private static final int MAX_PAGE_SIZE = 1000;
 
   private final ShardOrigin origin;
@@ -234,15 +236,11 @@ public final class ShardRemover {
     origin.requireNotInSafeMode();
     var stream = origin.newStream(request.ioClass());
     var results = new ArrayList<PathResult>();
-    Future<Void> done = Future.succeededFuture();
-    for (var name : request.names()) {
-      done =
-          done.compose(_ -> applyToPath(stream, name, action))
-              .map(outcome -> {
-                results.add(outcome);
-                return null;
-              });
-    }
+    var names = request.names();
+    Future<Void> done =
+        SequentialFutures.repeat(() ->
+            applyToNext(stream, names.subList(results.size(), names.size()), action)
+                .map(step -> results.addAll(step) && results.size() < names.size()));
     done = done.andThen(_ -> origin.invalidateListings());
     var unsynced = new HashSet<String>();
     for (var directory : directories) {
@@ -265,14 +263,31 @@ public final class ShardRemover {
         });
   }
 
-  private Future<PathResult> applyToPath(IoStream stream, String name, PathAction action) {
-    return stream.run(0, origin.checked(() -> action.apply(origin.driver(), name)))
+  /// Processes the first names in one task, until its time is up or one of them fails.
+  private Future<List<PathResult>> applyToNext(
+      IoStream stream, List<String> names, PathAction action) {
+    if (names.isEmpty()) {
+      return Future.succeededFuture(List.of());
+    }
+    var results = new ArrayList<PathResult>();
+    IoTask<List<PathResult>> task =
+        () -> {
+          long startNanos = origin.env().nanos();
+          do {
+            results.add(action.apply(origin.driver(), names.get(results.size())));
+          } while (results.size() < names.size() && origin.env().nanos() - startNanos < TASK_NANOS);
+          return results;
+        };
+    return stream
+        .run(0, origin.checked(task))
         .recover(cause -> {
           var failure = origin.recordRemovalFailure(cause);
           // A driver error fails only this path. A timeout or shutdown fails the batch.
-          return DriverErrorMapper.driverError(cause) == null
-              ? Future.failedFuture(failure)
-              : Future.succeededFuture(new PathResult(name, false, false, 0, failure.text()));
+          if (DriverErrorMapper.driverError(cause) == null) {
+            return Future.failedFuture(failure);
+          }
+          results.add(new PathResult(names.get(results.size()), false, false, 0, failure.text()));
+          return Future.succeededFuture(results);
         });
   }
 

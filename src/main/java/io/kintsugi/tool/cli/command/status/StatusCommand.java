@@ -109,7 +109,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
                 : ""));
     printLine("Rebuild", describeLongest("one disk", estimates.path("rebuild")));
     if (estimates.hasNonNull("current_rebuild")) {
-      printLine("Rebuilding", EstimateFormat.describeRemainder(estimates.path("current_rebuild")));
+      printLine("To rebuild", EstimateFormat.describeRemainder(estimates.path("current_rebuild")));
     }
   }
 
