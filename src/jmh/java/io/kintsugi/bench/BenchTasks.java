@@ -43,15 +43,16 @@ final class BenchTasks {
     var next = new AtomicInteger();
     var durations = new ConcurrentLinkedQueue<Duration>();
     long deadlineNanos = System.nanoTime() + limit.toNanos();
-    Callable<Void> stream = () -> {
-      int number;
-      while (System.nanoTime() < deadlineNanos && (number = next.getAndIncrement()) < count) {
-        long startNanos = System.nanoTime();
-        action.accept(number);
-        durations.add(Duration.ofNanos(System.nanoTime() - startNanos));
-      }
-      return null;
-    };
+    Callable<Void> stream =
+        () -> {
+          int number;
+          while (System.nanoTime() < deadlineNanos && (number = next.getAndIncrement()) < count) {
+            long startNanos = System.nanoTime();
+            action.accept(number);
+            durations.add(Duration.ofNanos(System.nanoTime() - startNanos));
+          }
+          return null;
+        };
     try (var pool = Executors.newFixedThreadPool(streams)) {
       var tasks = Collections.nCopies(streams, stream);
       for (var task : pool.invokeAll(tasks, limit.plus(TIMEOUT).toSeconds(), TimeUnit.SECONDS)) {

@@ -63,10 +63,11 @@ public final class HddBenchmark implements Callable<Integer> {
     // A signal makes the main thread unwind, so that no clean-up races with a set-up.
     var main = Thread.currentThread();
     var finished = new CompletableFuture<Void>();
-    Runnable abort = () -> {
-      main.interrupt();
-      finished.join();
-    };
+    Runnable abort =
+        () -> {
+          main.interrupt();
+          finished.join();
+        };
     Runtime.getRuntime().addShutdownHook(new Thread(abort));
     int status;
     try {

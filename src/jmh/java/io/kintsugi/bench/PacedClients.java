@@ -28,10 +28,11 @@ final class PacedClients implements AutoCloseable {
 
   private void send(String method, BenchTasks.Step request) {
     long startNanos = System.nanoTime();
-    Callable<Duration> timed = () -> {
-      request.run();
-      return Duration.ofNanos(System.nanoTime() - startNanos);
-    };
+    Callable<Duration> timed =
+        () -> {
+          request.run();
+          return Duration.ofNanos(System.nanoTime() - startNanos);
+        };
     requests.add(new Request(method, startNanos, senders.submit(timed)));
   }
 

@@ -126,7 +126,6 @@ public final class InMemoryCatalog {
   /// Makes the store look larger to scans.
   public volatile long extraObjects;
 
-
   public final Map<String, OpenSession> sessions = new ConcurrentHashMap<>();
 
   public final Set<String> closedSessions = ConcurrentHashMap.newKeySet();
@@ -744,10 +743,7 @@ public final class InMemoryCatalog {
     for (var healed : request.segments()) {
       if (!claimsLost
           && isHeld(healed.taskId(), healed.attempt(), request.sessionId())
-          && healed.moves().stream()
-              .filter(move -> !apply(healed, move))
-              .toList()
-              .isEmpty()) {
+          && healed.moves().stream().filter(move -> !apply(healed, move)).toList().isEmpty()) {
         endClaim(healed.taskId(), healed.attempt());
       }
       if (isCompleted(healed.taskId(), healed.attempt())) {
@@ -760,7 +756,8 @@ public final class InMemoryCatalog {
   private boolean apply(HealedSegment healed, ShardMove move) {
     return move.oldAttemptId() == null
         ? findLive(healed.writeId()) != null
-            && add(requireClaim(healed.taskId(), healed.attempt(), healed.writeId()), move.location())
+            && add(
+                requireClaim(healed.taskId(), healed.attempt(), healed.writeId()), move.location())
         : swapInKind(healed.writeId(), move);
   }
 

@@ -279,8 +279,7 @@ public final class InMemoryOrigins {
         .map(new RecordFindings(findings, !disk.markerUnverified, readBytes));
   }
 
-  private Future<ShardOpened> read(
-      RuntimeEnvironment env, InMemoryDisk disk, ReadShard request) {
+  private Future<ShardOpened> read(RuntimeEnvironment env, InMemoryDisk disk, ReadShard request) {
     reads.add(request);
     if (disk.unreadable) {
       return Future.failedFuture(

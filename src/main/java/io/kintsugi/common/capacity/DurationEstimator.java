@@ -51,7 +51,10 @@ public final class DurationEstimator {
   /// @param localIds the origins that are not remote
   /// @param scanLimitBytesPerSecond the limit of all scans together, or 0 for none
   public DurationEstimator(
-      PoolWorkload workload, Set<String> originIds, Set<String> localIds, long scanLimitBytesPerSecond) {
+      PoolWorkload workload,
+      Set<String> originIds,
+      Set<String> localIds,
+      long scanLimitBytesPerSecond) {
     this.workload = workload;
     this.originIds = new TreeSet<>(originIds);
     this.localIds = new TreeSet<>(localIds.isEmpty() ? originIds : localIds);
@@ -66,7 +69,9 @@ public final class DurationEstimator {
   /// Estimates a scan of everything. Origins are read in parallel, so the last one decides.
   public @Nullable TimeEstimate scan(MeasuredActivity activity) {
     var longest = longest(originIds, id -> scan(activity, id));
-    return longest != null && activity == MeasuredActivity.DEEP_SCAN && secondsAtLimit() > longest.seconds()
+    return longest != null
+            && activity == MeasuredActivity.DEEP_SCAN
+            && secondsAtLimit() > longest.seconds()
         ? new TimeEstimate(secondsAtLimit(), longest.originId(), EstimateBasis.LIMITED_READS)
         : longest;
   }
@@ -110,7 +115,8 @@ public final class DurationEstimator {
       }
     }
     boolean limited = secondsAtLimit() > LIMITED_SHARE * longestScanSeconds;
-    return new TimeEstimate(seconds, originId, limited ? EstimateBasis.LIMITED_READS : EstimateBasis.READS);
+    return new TimeEstimate(
+        seconds, originId, limited ? EstimateBasis.LIMITED_READS : EstimateBasis.READS);
   }
 
   public ShardVolume toRebuild() {

@@ -32,7 +32,8 @@ public final class DurationEstimatorLoader {
           var policies =
               bus.request(RuntimeSettingsContract.GET_POLICIES, new GetPolicies(), TIMEOUT_MILLIS);
           return Future.all(origins, policies)
-              .map(_ -> Optional.of(create(workload, origins.result().origins(), policies.result())));
+              .map(_ ->
+                  Optional.of(create(workload, origins.result().origins(), policies.result())));
         })
         .otherwise(Optional.empty());
   }
@@ -43,7 +44,10 @@ public final class DurationEstimatorLoader {
     return new DurationEstimator(
         workload,
         online.stream().map(OriginState::id).collect(Collectors.toSet()),
-        origins.stream().filter(origin -> !origin.remote()).map(OriginState::id).collect(Collectors.toSet()),
+        origins.stream()
+            .filter(origin -> !origin.remote())
+            .map(OriginState::id)
+            .collect(Collectors.toSet()),
         policies.scan().bandwidthLimitMbps() * BYTES_PER_MEGABYTE);
   }
 }

@@ -541,7 +541,8 @@ public final class OriginContract {
         @Nullable PackLocation packLocation,
         boolean uncached,
         boolean lastResort) {
-      this(name, incarnation, offset, lengthBytes, ticket, packLocation, uncached, lastResort, null);
+      this(
+          name, incarnation, offset, lengthBytes, ticket, packLocation, uncached, lastResort, null);
     }
   }
 

@@ -2,9 +2,9 @@ package io.kintsugi.maintenance.gc;
 
 import static io.kintsugi.core.VirtualThreads.async;
 
-import io.kintsugi.common.throttle.ClientLoadMonitor;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.common.throttle.ClientLoadMonitor;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
@@ -325,7 +325,7 @@ final class GarbageCollector {
                   env.epoch(),
                   this::shouldContinue,
                   this::isUnderPressure,
-clientLoad::isBusy);
+                  clientLoad::isBusy);
           tasks.add(
               async(() ->
                   collectOrigin(id, origin.billsRequests(), context, options.releaseOrphans())));
@@ -351,7 +351,8 @@ clientLoad::isBusy);
       String id, boolean billsRequests, GcTaskContext context, boolean releaseOrphans) {
     states.put(id, "running");
     var task =
-        new OriginGcTask(filesPerSecond, id, context, pack -> compaction.onRecordReleased(id, pack));
+        new OriginGcTask(
+            filesPerSecond, id, context, pack -> compaction.onRecordReleased(id, pack));
     try {
       task.run(billsRequests ? billedInventoryDue : inventoryDue, releaseOrphans);
       if (billsRequests) {

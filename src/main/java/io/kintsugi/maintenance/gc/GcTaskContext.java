@@ -1,11 +1,11 @@
 package io.kintsugi.maintenance.gc;
 
-import java.time.Duration;
-import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.common.lease.LeaseTerm;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
 /// The fencing tokens and cancellation check for one origin in one GC pass.

@@ -1,6 +1,5 @@
 package io.kintsugi.maintenance.gc;
 
-import java.util.Comparator;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
 import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmDeleted;
@@ -26,6 +25,7 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.WriteId;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;

@@ -485,8 +485,7 @@ final class HealScheduler {
   private Future<Map<SegmentRepair, RepairOutcome>> runBatch(
       List<SegmentRepair> batch, BooleanSupplier readBack, long chunkBytes) {
     var throttle =
-        new HealThrottle(
-            env.bus(), () -> batch.stream().anyMatch(SegmentRepair::isUrgent));
+        new HealThrottle(env.bus(), () -> batch.stream().anyMatch(SegmentRepair::isUrgent));
     return new PackRepairBatch(env, throttle, keys, sessions, readBack, batch).run(chunkBytes);
   }
 

@@ -128,8 +128,9 @@ final class AutoScanScheduler {
     return !Schedules.isDue(ended, interval, env.clock().instant())
         ? null
         : runs.stream()
-            .filter(
-                run -> AutoScanPolicy.blocksPeriodicScans(run.spec()) && run.state() instanceof ScanStateMachine.Paused)
+            .filter(run ->
+                AutoScanPolicy.blocksPeriodicScans(run.spec())
+                    && run.state() instanceof ScanStateMachine.Paused)
             .findFirst()
             .map(run ->
                 "%s is paused and blocks periodic scans; resume or cancel it. No full scan has completed since %s"

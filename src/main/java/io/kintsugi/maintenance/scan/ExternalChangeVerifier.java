@@ -104,7 +104,13 @@ final class ExternalChangeVerifier {
         .request(
             OriginContract.VERIFY_SHARD.at(shard.originId()),
             new VerifyShard(
-                shard.name().path(), shard.incarnation(), VerifyDepth.DEEP, null, true, null, IoClass.SCAN));
+                shard.name().path(),
+                shard.incarnation(),
+                VerifyDepth.DEEP,
+                null,
+                true,
+                null,
+                IoClass.SCAN));
   }
 
   private void recordFinding(ChangedShard shard, ShardFinding finding) {

@@ -104,7 +104,8 @@ final class ScanRequestHandler {
             measuredMillis(spec)
                 .compose(measured -> {
                   long assumed =
-                      ScanEstimator.durationMillis(spec.depth(), size.objects(), size.bytes(), limit);
+                      ScanEstimator.durationMillis(
+                          spec.depth(), size.objects(), size.bytes(), limit);
                   return coordinator
                       .createScan(spec, request.priority(), size.objects(), size.bytes())
                       .map(run ->

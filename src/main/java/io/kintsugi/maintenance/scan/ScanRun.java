@@ -266,7 +266,8 @@ final class ScanRun {
       long elapsedMillis = activeMillis();
       var age = Duration.between(created, env.clock().instant());
       long leftMillis =
-          RollingSchedule.millisLeft(policies.scan(), spec.mode(), Duration.ofMillis(elapsedMillis), age);
+          RollingSchedule.millisLeft(
+              policies.scan(), spec.mode(), Duration.ofMillis(elapsedMillis), age);
       fraction = ScanEstimator.fractionWithin(fraction, elapsedMillis, leftMillis);
     }
     var status = visibleStatus();

@@ -86,8 +86,8 @@ final class ScanUnitLister {
         })
         .compose(origins ->
             listPacks()
-                .map(
-                    packs -> new StoreUnits(List.copyOf(partitions), packs, origins, incarnations)));
+                .map(packs ->
+                    new StoreUnits(List.copyOf(partitions), packs, origins, incarnations)));
   }
 
   /// A quick scan without an object limit checks all packs of an origin as one unit.

@@ -82,7 +82,8 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
     var prefetchBudget =
         new PrefetchBudget(
             MemoryBudgets.PROCESS.offHeapPrefetchBytes() / context.getInstanceCount());
-    var readers = new ObjectReaderFactory(env, origins, hedging, prefetchBudget, keys, IoClass.CLIENT);
+    var readers =
+        new ObjectReaderFactory(env, origins, hedging, prefetchBudget, keys, IoClass.CLIENT);
     var writers =
         new SegmentWriterContext(
             env,

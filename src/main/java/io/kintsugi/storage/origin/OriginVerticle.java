@@ -6,8 +6,6 @@ import static io.kintsugi.contract.origin.OriginContract.PLACE_SHARDS;
 import static io.kintsugi.contract.origin.OriginFileReadContract.FILE_ORIGIN_CHANGED;
 import static io.kintsugi.contract.origin.OriginFileReadContract.LIST_FILE_ORIGINS;
 
-import java.util.concurrent.ConcurrentHashMap;
-import io.kintsugi.storage.origin.io.DeviceScheduler;
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.placement.OriginRouter;
 import io.kintsugi.common.verticle.FeatureVerticle;
@@ -34,6 +32,7 @@ import io.kintsugi.storage.origin.config.DriverFactory;
 import io.kintsugi.storage.origin.config.NetworkShareDriverFactory;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.config.S3DriverFactory;
+import io.kintsugi.storage.origin.io.DeviceScheduler;
 import io.kintsugi.storage.origin.placement.PoolManager;
 import io.kintsugi.storage.origin.registry.CredentialReloader;
 import io.kintsugi.storage.origin.registry.HostRequestRouter;
@@ -56,6 +55,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -125,7 +125,9 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
                           keys,
                           driver,
                           cachedStripes,
-                          device -> schedulers.computeIfAbsent(device, _ -> new DeviceScheduler(env::nanos)),
+                          device ->
+                              schedulers.computeIfAbsent(
+                                  device, _ -> new DeviceScheduler(env::nanos)),
                           contextListener,
                           () ->
                               Objects.requireNonNull(originDirectory)

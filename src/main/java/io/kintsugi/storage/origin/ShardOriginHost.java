@@ -100,7 +100,14 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   @Override
   ShardOrigin createOrigin(OriginConfig config, StorageDriver driver) {
     return new ShardOrigin(
-        context, createEnvironment(), config, liveConfig(), driver, keys, schedulers, this::onStateChanged);
+        context,
+        createEnvironment(),
+        config,
+        liveConfig(),
+        driver,
+        keys,
+        schedulers,
+        this::onStateChanged);
   }
 
   @Override
@@ -229,7 +236,9 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
     bus.handle(CLOSE_PACKS.at(id), _ -> packs.close().map(new EmptyResponse()));
     bus.handle(LIST_PACKS.at(id), request -> listWithRetry(origin, () -> packs.list(request)));
     bus.handle(LIST_PACKED_SHARDS.at(id), request -> PackRecordLister.list(origin, request));
-    bus.handle(VERIFY_RECORDS.at(id), request -> scanRate.trackRecords(request, PackVerifier.verify(origin, request)));
+    bus.handle(
+        VERIFY_RECORDS.at(id),
+        request -> scanRate.trackRecords(request, PackVerifier.verify(origin, request)));
     var remover =
         new ShardRemover(origin, packs::isOpen, selfWrites::isBeingWritten, packs.handles()::close);
     bus.handle(
@@ -302,7 +311,8 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
         stream);
   }
 
-  private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyPartition request, ScanRateMeter scanRate) {
+  private static Future<EmptyResponse> verify(
+      ShardOrigin origin, VerifyPartition request, ScanRateMeter scanRate) {
     origin.requireOwned(request.incarnation());
     if (!StoragePaths.isPartition(request.partition())) {
       throw KintsugiException.invalid("Invalid partition " + request.partition());

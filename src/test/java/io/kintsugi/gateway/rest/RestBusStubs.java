@@ -495,7 +495,8 @@ public final class RestBusStubs {
         volume,
         ShardVolume.NONE,
         List.of(MeasuredActivity.REBUILD),
-        List.of(new Measurement(MeasuredActivity.REBUILD, CatalogWorkloadContract.POOL, 10 << 20, 10)));
+        List.of(
+            new Measurement(MeasuredActivity.REBUILD, CatalogWorkloadContract.POOL, 10 << 20, 10)));
   }
 
   private void stubHeals() {

@@ -147,7 +147,9 @@ class GcVerticleTest {
     Collections.reverse(store.catalog.garbage.getOrDefault("a", List.of()));
     deploy();
     var report = run();
-    assertThat(store.log).startsWith("retire").containsSubsequence("a remove " + name(0), "a remove " + name(521));
+    assertThat(store.log)
+        .startsWith("retire")
+        .containsSubsequence("a remove " + name(0), "a remove " + name(521));
     assertThat(store.log)
         .filteredOn(line -> line.startsWith("a confirmed"))
         .containsExactly(

@@ -58,7 +58,8 @@ class RepairRunTest {
       services.catalog.queueHeal(
           stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     }
-    simulation.run(env -> new HealScheduler(env, KeyRing.of(StoredSegment.KEY), () -> false).start());
+    simulation.run(
+        env -> new HealScheduler(env, KeyRing.of(StoredSegment.KEY), () -> false).start());
     simulation.advance(Duration.ofMillis(300));
   }
 

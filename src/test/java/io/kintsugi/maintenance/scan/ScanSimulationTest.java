@@ -247,7 +247,16 @@ class ScanSimulationTest {
     services.catalog.scanClock = simulation.env().clock();
     services.policy.scan =
         new ScanPolicy(
-            5, ScanMode.NORMAL, 86_400_000, deepProbability, 0, 4, false, List.of(), List.of(), Map.of());
+            5,
+            ScanMode.NORMAL,
+            86_400_000,
+            deepProbability,
+            0,
+            4,
+            false,
+            List.of(),
+            List.of(),
+            Map.of());
     simulation.run(env ->
         env.bus()
             .handle(

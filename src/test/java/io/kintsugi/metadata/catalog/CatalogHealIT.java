@@ -195,7 +195,8 @@ class CatalogHealIT {
   }
 
   private static ShardStatus claimEvidence(@Nullable Long absentAfterMillis) {
-    var request = new ClaimHeals("me", 1, LEASE_MILLIS, false, null, null, absentAfterMillis, null, null);
+    var request =
+        new ClaimHeals("me", 1, LEASE_MILLIS, false, null, null, absentAfterMillis, null, null);
     var task = catalog.call(CLAIM_HEALS, request).tasks().getFirst();
     complete(task, HealOutcome.INTERRUPTED, null);
     return task.knownDamage().getFirst().evidence();

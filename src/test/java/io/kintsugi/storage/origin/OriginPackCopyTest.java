@@ -3,9 +3,9 @@ package io.kintsugi.storage.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginGcContract;

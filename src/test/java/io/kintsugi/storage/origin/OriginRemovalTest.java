@@ -3,9 +3,9 @@ package io.kintsugi.storage.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
@@ -56,7 +56,8 @@ class OriginRemovalTest {
 
   private PathResult apply(RpcMethod<PathBatch, PathResults> call, String path, boolean quarantined)
       throws Exception {
-    var request = new PathBatch(fixture.incarnation(ID), List.of(path), quarantined, IoClass.CLEANUP);
+    var request =
+        new PathBatch(fixture.incarnation(ID), List.of(path), quarantined, IoClass.CLEANUP);
     return fixture.request(call.at(ID), request).results().getFirst();
   }
 
@@ -163,7 +164,8 @@ class OriginRemovalTest {
           .isTrue();
     }
     // The active pack does not fail the rest of the batch.
-    var request = new PathBatch(fixture.incarnation(ID), List.of(pack, name), true, IoClass.CLEANUP);
+    var request =
+        new PathBatch(fixture.incarnation(ID), List.of(pack, name), true, IoClass.CLEANUP);
     var names = fixture.request(OriginGcContract.QUARANTINE_PATHS.at(ID), request).results();
     assertThat(names).extracting(PathResult::done).containsExactly(false, true);
     assertThat(names.getFirst().failure()).isEqualTo("the pack is being written");

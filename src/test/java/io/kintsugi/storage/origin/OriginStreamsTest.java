@@ -160,7 +160,10 @@ class OriginStreamsTest {
       writes.add(fixture.startWrite("disk-1", SHARDS, 1));
       return Future.succeededFuture(true);
     });
-    await().until(() -> driver.writtenFileBytes.get() == 2 * SHARDS.file(0).length && driver.directoryFlushes.get() > before);
+    await()
+        .until(() ->
+            driver.writtenFileBytes.get() == 2 * SHARDS.file(0).length
+                && driver.directoryFlushes.get() > before);
     // Let both writers request their directory sync.
     fixture.onContext(() -> Future.succeededFuture(true));
     latch.countDown();

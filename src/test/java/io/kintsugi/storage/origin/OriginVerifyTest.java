@@ -377,8 +377,10 @@ class OriginVerifyTest {
   void damagedFilesDoNotHideTheRestOfTheirBatch() throws Exception {
     makeSeekBound();
     for (int i = 2; i <= 6; i++) {
-      var shards = ShardFiles.of(ShardFiles.writeId(i), ShardFiles.GEOMETRY, i == 5 ? 700_000 : 1000);
-      Files.write(fixture.path(shards, 0, "disk-1"), i == 3 ? flip(shards.file(0), 20) : shards.file(0));
+      var shards =
+          ShardFiles.of(ShardFiles.writeId(i), ShardFiles.GEOMETRY, i == 5 ? 700_000 : 1000);
+      Files.write(
+          fixture.path(shards, 0, "disk-1"), i == 3 ? flip(shards.file(0), 20) : shards.file(0));
     }
     driver.badSectorOffset = 300_000;
     assertThat(scanPartition(DEEP))
@@ -400,7 +402,9 @@ class OriginVerifyTest {
     // The footer starts 100 bytes before the end of the third window.
     var large =
         ShardFiles.of(
-            ShardFiles.writeId(3), ShardFiles.GEOMETRY, 2 * (12L * StripeLayout.PAYLOAD_BYTES - 100));
+            ShardFiles.writeId(3),
+            ShardFiles.GEOMETRY,
+            2 * (12L * StripeLayout.PAYLOAD_BYTES - 100));
     fixture.write("disk-1", large, 0);
     makeSeekBound();
     driver.reads.set(0);
@@ -426,7 +430,13 @@ class OriginVerifyTest {
 
   private VerifyShard scanRequest(ShardFiles shards) throws Exception {
     return new VerifyShard(
-        shards.name(0).path(), fixture.incarnation("disk-1"), DEEP, null, false, null, IoClass.SCAN);
+        shards.name(0).path(),
+        fixture.incarnation("disk-1"),
+        DEEP,
+        null,
+        false,
+        null,
+        IoClass.SCAN);
   }
 
   private void makeSeekBound() throws Exception {

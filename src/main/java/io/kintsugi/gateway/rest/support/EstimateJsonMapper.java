@@ -23,7 +23,8 @@ public final class EstimateJsonMapper {
   }
 
   public static JsonObject forOrigin(DurationEstimator estimator, String originId) {
-    return toJson(estimator.scan(MeasuredActivity.DEEP_SCAN, originId), estimator.rebuild(originId));
+    return toJson(
+        estimator.scan(MeasuredActivity.DEEP_SCAN, originId), estimator.rebuild(originId));
   }
 
   /// Returns null if there is nothing to rebuild.
@@ -45,12 +46,18 @@ public final class EstimateJsonMapper {
       return null;
     }
     long seconds = Duration.between(start, now).toSeconds();
-    var average = TaskSummary.Progress.estimate(drain.movedSegments(), drain.segmentsLeft(), "", seconds);
-    return estimator.map(found -> found.secondsLeft(MeasuredActivity.DRAIN)).orElse(average.etaSeconds());
+    var average =
+        TaskSummary.Progress.estimate(drain.movedSegments(), drain.segmentsLeft(), "", seconds);
+    return estimator
+        .map(found -> found.secondsLeft(MeasuredActivity.DRAIN))
+        .orElse(average.etaSeconds());
   }
 
-  private static JsonObject toJson(@Nullable TimeEstimate verification, @Nullable TimeEstimate rebuild) {
-    return new JsonObject().put("verification", toJson(verification)).put("rebuild", toJson(rebuild));
+  private static JsonObject toJson(
+      @Nullable TimeEstimate verification, @Nullable TimeEstimate rebuild) {
+    return new JsonObject()
+        .put("verification", toJson(verification))
+        .put("rebuild", toJson(rebuild));
   }
 
   private static @Nullable JsonObject toJson(@Nullable TimeEstimate estimate) {

@@ -60,7 +60,8 @@ final class PackRepairTransfer {
     var packLocations = items.stream().map(PackRepairItem::sourcePackLocation).toList();
     long totalBytes =
         packLocations.stream().mapToLong(packLocation -> packLocation.sizeBytes()).sum();
-    var request = new ReadRecords(items.getFirst().source.incarnation(), packLocations, throttle.ioClass());
+    var request =
+        new ReadRecords(items.getFirst().source.incarnation(), packLocations, throttle.ioClass());
     return throttle
         .acquireRead(origin, totalBytes)
         .compose(_ -> env.bus().request(OriginContract.READ_RECORDS.at(origin), request))
@@ -134,7 +135,9 @@ final class PackRepairTransfer {
       records.add(new ShardRecord(name, pending.bytes()));
       totalBytes += pending.bytes().sizeBytes();
     }
-    var request = new WriteRecords(pendingRecords.getFirst().target().incarnation(), records, throttle.ioClass());
+    var request =
+        new WriteRecords(
+            pendingRecords.getFirst().target().incarnation(), records, throttle.ioClass());
     return throttle
         .acquire(origin, totalBytes)
         .compose(_ -> env.bus().request(OriginContract.WRITE_RECORDS.at(origin), request))

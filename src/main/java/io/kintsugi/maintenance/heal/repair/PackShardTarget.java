@@ -45,7 +45,9 @@ final class PackShardTarget extends ShardTarget {
     }
     bytes.writeBytes(footer);
     var record = new ShardRecord(name, InlineBytes.of(bytes.toByteArray()));
-    return context.env().bus()
+    return context
+        .env()
+        .bus()
         .request(
             OriginContract.WRITE_RECORDS.at(location().originId()),
             new WriteRecords(location().incarnation(), List.of(record), context.ioClass()))

@@ -138,7 +138,8 @@ public final class SegmentRepair {
   }
 
   /// Like [#run], but may also end as [RepairRun#DROPPED_OUT].
-  Future<RepairOutcome> runAs(RepairRun.Member runMember, Future<Map<String, OriginState>> origins) {
+  Future<RepairOutcome> runAs(
+      RepairRun.Member runMember, Future<Map<String, OriginState>> origins) {
     member = runMember;
     queuedNanos = age().toNanos();
     return runMember
@@ -408,7 +409,11 @@ public final class SegmentRepair {
             .toList();
     return repaired.isEmpty() && !claim.isUpload()
         ? committer.commitBatched(
-            shards, moves, timings(), member, () -> commitIndividually(verified, moves, wasReadBack))
+            shards,
+            moves,
+            timings(),
+            member,
+            () -> commitIndividually(verified, moves, wasReadBack))
         : commitIndividually(verified, moves, wasReadBack);
   }
 

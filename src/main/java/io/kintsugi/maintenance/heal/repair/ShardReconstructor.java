@@ -137,8 +137,7 @@ final class ShardReconstructor {
       return;
     }
     int firstStripe = nextStripe;
-    nextStripe =
-        Math.min(header.blocks(), firstStripe + maxStripesPerStep);
+    nextStripe = Math.min(header.blocks(), firstStripe + maxStripesPerStep);
     var lengths =
         IntStream.range(firstStripe, nextStripe).mapToObj(header.layout()::blockBytes).toList();
     long bytes = lengths.stream().mapToLong(Integer::longValue).sum();

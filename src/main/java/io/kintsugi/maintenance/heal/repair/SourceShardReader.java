@@ -110,11 +110,12 @@ final class SourceShardReader {
   }
 
   Future<byte[]> read(int length) {
-    return read(List.of(length)).map(chunks -> {
-      var bytes = chunks.getFirst().getBytes();
-      BufferLease.release(chunks.getFirst());
-      return bytes;
-    });
+    return read(List.of(length))
+        .map(chunks -> {
+          var bytes = chunks.getFirst().getBytes();
+          BufferLease.release(chunks.getFirst());
+          return bytes;
+        });
   }
 
   /// Reads the next chunks. Only one read may be pending, and the caller must release the buffers.

@@ -101,11 +101,14 @@ final class PartitionScanTask implements ScanTask {
           return listRows().map(rows::addAll);
         })
         .compose(_ ->
-            spec.cause() == ScanSpec.Trigger.ORIGIN_REPLACED ? reportReplaced() : verifyAndReport());
+            spec.cause() == ScanSpec.Trigger.ORIGIN_REPLACED
+                ? reportReplaced()
+                : verifyAndReport());
   }
 
-  /// The catalog knows what a replaced disk held, so the disks are left to the rebuild, which checks
-  /// the other shards of those segments itself. The partition then does not count as verified.
+  /// The catalog knows what a replaced disk held, so the disks are left to the rebuild, which
+  /// checks the other shards of those segments itself. The partition then does not count as
+  /// verified.
   private Future<Outcome> reportReplaced() {
     var assessments = rows.stream().map(this::assessFromCatalog).toList();
     return assessments.stream().filter(SegmentAssessment::isDamaged).count() < MIN_LOST_SEGMENTS

@@ -118,9 +118,7 @@ public final class ExcessReplicaRepository {
           return Database.run(tx, ShardLocationUpdater.REFRESH_PACKED, writeId)
               .compose(_ ->
                   DrainRepository.recordProgress(
-                      tx,
-                      writeId,
-                      attemptIds.stream().map(SqlIds::uuid).toList()))
+                      tx, writeId, attemptIds.stream().map(SqlIds::uuid).toList()))
               .compose(_ ->
                   ChangeSequencer.appendOne(
                       tx,

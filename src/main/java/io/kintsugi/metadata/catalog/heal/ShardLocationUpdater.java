@@ -249,9 +249,8 @@ public final class ShardLocationUpdater {
             return Future.succeededFuture(response);
           }
           return Database.run(tx, REFRESH_PACKED, writeId)
-              .compose(_ ->
-                  DrainRepository.recordProgress(
-                      tx, writeId, replacedAttemptIds(request)))
+              .compose(
+                  _ -> DrainRepository.recordProgress(tx, writeId, replacedAttemptIds(request)))
               .compose(_ ->
                   ChangeSequencer.appendOne(
                       tx,

@@ -40,7 +40,10 @@ public final class CatalogOriginHandlers {
     dispatcher.handle(CatalogTrafficContract.SAVE_TAGS, CHECK_FENCE, traffic::saveTags);
     dispatcher.handle(CatalogTrafficContract.COMPARE_TAGS, CHECK_FENCE, traffic::compareTags);
     var rates = new MeasuredRateRepository(databases.general());
-    rates.startSampling(dispatcher.env(), counterPause.multipliedBy(COUNTS_PER_SAMPLE), () -> dispatcher.fence().state().isUnfenced());
+    rates.startSampling(
+        dispatcher.env(),
+        counterPause.multipliedBy(COUNTS_PER_SAMPLE),
+        () -> dispatcher.fence().state().isUnfenced());
     dispatcher.handle(
         CatalogWorkloadContract.ADD_MEASUREMENT, CHECK_FENCE, sample -> rates.add(sample, null));
     var workload = new PoolWorkloadQuery(dispatcher.env(), counters);

@@ -340,8 +340,7 @@ public final class DrainRepository {
   }
 
   /// Adds moved shards to the drain's counters, in the transaction that moved them.
-  public static Future<?> recordProgress(
-      SqlConnection tx, UUID writeId, List<UUID> oldAttemptIds) {
+  public static Future<?> recordProgress(SqlConnection tx, UUID writeId, List<UUID> oldAttemptIds) {
     return recordProgress(tx, Collections.nCopies(oldAttemptIds.size(), writeId), oldAttemptIds);
   }
 
@@ -350,7 +349,8 @@ public final class DrainRepository {
       SqlConnection tx, List<UUID> writeIds, List<UUID> oldAttemptIds) {
     return oldAttemptIds.isEmpty()
         ? Future.succeededFuture()
-        : Database.run(tx, ADD_PROGRESS, writeIds.toArray(UUID[]::new), oldAttemptIds.toArray(UUID[]::new));
+        : Database.run(
+            tx, ADD_PROGRESS, writeIds.toArray(UUID[]::new), oldAttemptIds.toArray(UUID[]::new));
   }
 
   /// Counts the shards of a segment that a restripe replaced as moved.

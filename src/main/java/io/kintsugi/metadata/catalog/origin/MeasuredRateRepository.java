@@ -38,9 +38,9 @@ final class MeasuredRateRepository {
         seconds = excluded.seconds + m.seconds * 0.5 ^ least(excluded.seconds / 600, 20)
       """;
 
-  /// Sums the tasks of the causes `$2` that were healed since the last sample of activity `$1`. Each
-  /// is charged the time since the previous one, except for pauses and times without work. The last
-  /// second is left for the next sample, because its transactions may not have committed.
+  /// Sums the tasks of the causes `$2` that were healed since the last sample of activity `$1`.
+  /// Each is charged the time since the previous one, except for pauses and times without work. The
+  /// last second is left for the next sample, because its transactions may not have committed.
   private static final String SAMPLE =
       """
       WITH previous AS (
@@ -94,7 +94,9 @@ final class MeasuredRateRepository {
           }
           var row = rows.iterator().next();
           double workBytes =
-              (double) new ShardVolume(row.getLong(0), row.getLong(1), row.getLong(2)).workBytes(activity);
+              (double)
+                  new ShardVolume(row.getLong(0), row.getLong(1), row.getLong(2))
+                      .workBytes(activity);
           return add(
               new Measurement(activity, CatalogWorkloadContract.POOL, workBytes, row.getDouble(3)),
               row.getOffsetDateTime(4));
@@ -104,7 +106,12 @@ final class MeasuredRateRepository {
   /// @param end null for now
   Future<EmptyResponse> add(Measurement sample, @Nullable OffsetDateTime end) {
     return db.query(
-            ADD, sample.activity().label(), sample.originId(), sample.workBytes(), sample.seconds(), end)
+            ADD,
+            sample.activity().label(),
+            sample.originId(),
+            sample.workBytes(),
+            sample.seconds(),
+            end)
         .map(new EmptyResponse());
   }
 }

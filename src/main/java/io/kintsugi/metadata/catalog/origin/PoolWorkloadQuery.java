@@ -77,7 +77,8 @@ final class PoolWorkloadQuery {
               .read(PoolWorkloadQuery::read)
               .andThen(_ -> {
                 long reuseNanos = (env.nanos() - startNanos) * REUSE_FACTOR;
-                expiryNanos = env.nanos() + Math.clamp(reuseNanos, MIN_REUSE_NANOS, MAX_REUSE_NANOS);
+                expiryNanos =
+                    env.nanos() + Math.clamp(reuseNanos, MIN_REUSE_NANOS, MAX_REUSE_NANOS);
               });
     }
     return latest;
@@ -107,7 +108,8 @@ final class PoolWorkloadQuery {
     var measurements = new ArrayList<Measurement>();
     for (var row : rates) {
       var activity = LabeledEnum.parse(MeasuredActivity.class, row.getString(0));
-      measurements.add(new Measurement(activity, row.getString(1), row.getDouble(2), row.getDouble(3)));
+      measurements.add(
+          new Measurement(activity, row.getString(1), row.getDouble(2), row.getDouble(3)));
       if (row.getBoolean(4) && row.getString(1).equals(CatalogWorkloadContract.POOL)) {
         progressing.add(activity);
       }

@@ -129,8 +129,8 @@ final class DescriptorCalls {
     advise(descriptor, position, lengthBytes, POSIX_FADV_WILLNEED);
   }
 
-  /// Reads a range into the page cache without copying it, by sending it to `/dev/null`. Returns the
-  /// number of bytes, or -1.
+  /// Reads a range into the page cache without copying it, by sending it to `/dev/null`. Returns
+  /// the number of bytes, or -1.
   static long load(int descriptor, long position, long lengthBytes) {
     advise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL);
     int sink;

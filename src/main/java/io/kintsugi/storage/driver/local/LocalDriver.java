@@ -8,9 +8,8 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
-import io.kintsugi.common.filesystem.MountTable;
-import java.util.concurrent.atomic.AtomicLong;
 import io.kintsugi.common.filesystem.MountCheck;
+import io.kintsugi.common.filesystem.MountTable;
 import io.kintsugi.common.filesystem.RealPaths;
 import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DirectoryWalker;
@@ -41,6 +40,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Predicate;

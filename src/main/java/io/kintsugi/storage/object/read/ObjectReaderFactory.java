@@ -14,7 +14,12 @@ import org.jspecify.annotations.Nullable;
 
 /// Looks up objects and opens readers that share one view of origin health and latency.
 public record ObjectReaderFactory(
-    RuntimeEnvironment env, OriginStateCache origins, HedgedReadController hedging, PrefetchBudget prefetchBudget, KeyRing keys, IoClass ioClass) {
+    RuntimeEnvironment env,
+    OriginStateCache origins,
+    HedgedReadController hedging,
+    PrefetchBudget prefetchBudget,
+    KeyRing keys,
+    IoClass ioClass) {
   /// Returns a factory whose reads yield to those of clients, and bypass the page cache.
   public ObjectReaderFactory forRepairs() {
     // Their waits must not make an origin look slow to clients.

@@ -63,9 +63,7 @@ final class SegmentPrefetcher {
   private boolean started;
 
   SegmentPrefetcher(
-      ObjectReaderFactory factory,
-      ShardContentSource source,
-      List<SegmentSlice> slices) {
+      ObjectReaderFactory factory, ShardContentSource source, List<SegmentSlice> slices) {
     this.factory = factory;
     this.source = source;
     this.slices = new ArrayDeque<>(slices);

@@ -253,7 +253,8 @@ final class SegmentReader {
     var name = shardName(location);
     var blocks = new ShardBlockStream.BlockRange(stripe, Math.max(last, stripe), lastResort);
     var stream =
-        new ShardBlockStream(factory.env(), factory.ioClass(), segment, range.layout(), location, name, blocks);
+        new ShardBlockStream(
+            factory.env(), factory.ioClass(), segment, range.layout(), location, name, blocks);
     replica.streams().add(stream);
     return stream;
   }

@@ -19,7 +19,14 @@ public record SegmentWriterContext(
   /// Returns a context whose shard files are read and written as background work.
   public SegmentWriterContext forRepairs() {
     return new SegmentWriterContext(
-        env, config, keys, packPlacements, packBatcher, slowShards, remoteShards, readers.forRepairs());
+        env,
+        config,
+        keys,
+        packPlacements,
+        packBatcher,
+        slowShards,
+        remoteShards,
+        readers.forRepairs());
   }
 
   IoClass ioClass() {

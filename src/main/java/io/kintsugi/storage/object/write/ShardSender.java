@@ -43,7 +43,8 @@ final class ShardSender implements WriteQuorumTracker.ShardWrite {
     this.sizeBytes = sizeBytes;
     this.onStateChanged = onStateChanged;
     sink = env.streams().offer();
-    var request = new WriteShard(name, target.incarnation(), sizeBytes, sink.offer(), ioClass, null);
+    var request =
+        new WriteShard(name, target.incarnation(), sizeBytes, sink.offer(), ioClass, null);
     env.bus()
         .requestWithBody(sink, OriginContract.WRITE_SHARD.at(target.originId()), request)
         .onSuccess(this::onResponse)

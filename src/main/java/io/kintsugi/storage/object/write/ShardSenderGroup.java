@@ -40,7 +40,12 @@ final class ShardSenderGroup {
       }
       var sender =
           new ShardSender(
-              env, target.location(), target.name(), target.sizeBytes(), context.ioClass(), quorumTracker::evaluate);
+              env,
+              target.location(),
+              target.name(),
+              target.sizeBytes(),
+              context.ioClass(),
+              quorumTracker::evaluate);
       senders.add(sender);
       quorumTracker.add(sender);
     }

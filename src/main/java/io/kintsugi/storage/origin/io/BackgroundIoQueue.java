@@ -95,7 +95,8 @@ public final class BackgroundIoQueue {
       // A lower class overtakes for its guaranteed share, or it would never find room.
       boolean preferred =
           next < 0
-              || (waiters.get(next).ioClass() != waiter.ioClass() && device.isDue(waiter.ioClass()));
+              || (waiters.get(next).ioClass() != waiter.ioClass()
+                  && device.isDue(waiter.ioClass()));
       if (hasRoom && preferred && device.admits(waiter.ioClass(), waiter.stream())) {
         next = index;
       }

@@ -155,7 +155,8 @@ public final class DeviceScheduler {
     running--;
     state.running--;
     long anticipation =
-        Math.min(MAX_ANTICIPATION_NANOS, ANTICIPATION_PER_DURATION * (now - operation.startNanos()));
+        Math.min(
+            MAX_ANTICIPATION_NANOS, ANTICIPATION_PER_DURATION * (now - operation.startNanos()));
     state.activeUntilNanos = now + Math.max(anticipation, state.activeUntilNanos - now);
     long serviceNanos = (long) (serviceClockNanos - operation.startServiceNanos());
     if (guaranteedShare(ioClass) < 1) {
@@ -180,7 +181,8 @@ public final class DeviceScheduler {
 
   private long advance() {
     long now = clock.getAsLong();
-    serviceClockNanos = running == 0 ? 0 : serviceClockNanos + (double) (now - updatedNanos) / running;
+    serviceClockNanos =
+        running == 0 ? 0 : serviceClockNanos + (double) (now - updatedNanos) / running;
     updatedNanos = now;
     return now;
   }

@@ -2,7 +2,6 @@ package io.kintsugi.storage.origin.pack;
 
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
@@ -31,6 +30,7 @@ import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
 import io.kintsugi.storage.origin.shard.BadSectorDetector;
 import io.kintsugi.storage.origin.shard.ShardHandle;
@@ -130,7 +130,11 @@ public final class PackRecordCopier {
   }
 
   private Future<?> read() {
-    return stream.run(0, origin.checked(() -> origin.driver().openUncached(request.pack())), origin::closeAsync)
+    return stream
+        .run(
+            0,
+            origin.checked(() -> origin.driver().openUncached(request.pack())),
+            origin::closeAsync)
         .compose(pack -> {
           var done =
               origin.driver().canAppend() || copies.isEmpty()
@@ -157,7 +161,8 @@ public final class PackRecordCopier {
             .mapToLong(copy -> copy.location.offset() + copy.location.sizeBytes())
             .max()
             .orElseThrow();
-    return stream.read(to - from, () -> readRecord(pack, new PackLocation(request.pack(), from, to - from)))
+    return stream
+        .read(to - from, () -> readRecord(pack, new PackLocation(request.pack(), from, to - from)))
         .map(range -> {
           for (var copy : copies) {
             long start = copy.location.offset() - from;
@@ -173,7 +178,8 @@ public final class PackRecordCopier {
 
   /// Reads records separately, so that a bad sector does not affect its neighbors.
   private Future<?> read(StorageDriver.ReadHandle pack, Copy copy) {
-    return stream.read(copy.location.sizeBytes(), () -> readRecord(pack, copy.location))
+    return stream
+        .read(copy.location.sizeBytes(), () -> readRecord(pack, copy.location))
         .onSuccess(bytes -> copy.bytes = bytes)
         .recover(cause ->
             BadSectorDetector.recordReadFailure(origin, copy.name, cause)

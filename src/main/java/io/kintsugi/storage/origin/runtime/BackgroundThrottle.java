@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Applies the operator's limits to the background I/O of one origin. Confined to its context.
 ///
-/// While clients are busy, all scans and heals share the heal policy's rate, if it is set. Reads for
-/// a scan also wait for the scan service, which holds the bandwidth limit of all origins together.
-/// The origin's own limit, which its [TrafficMeter] holds, applies at all times.
+/// While clients are busy, all scans and heals share the heal policy's rate, if it is set. Reads
+/// for a scan also wait for the scan service, which holds the bandwidth limit of all origins
+/// together. The origin's own limit, which its [TrafficMeter] holds, applies at all times.
 public final class BackgroundThrottle {
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
 

@@ -127,7 +127,11 @@ public record ShardHandle(
 
   /// Opens a packed shard through the handle cache.
   static Future<ShardHandle> openPacked(
-      ShardOrigin origin, IoStream io, PackHandleCache handles, PackLocation packLocation, Prefetch prefetch) {
+      ShardOrigin origin,
+      IoStream io,
+      PackHandleCache handles,
+      PackLocation packLocation,
+      Prefetch prefetch) {
     var handle = handles.acquire(packLocation.pack());
     if (handle != null) {
       return io.run(prefetch.lengthBytes(), () -> read(handle.file(), packLocation, prefetch))
@@ -145,7 +149,11 @@ public record ShardHandle(
   }
 
   private static Future<ShardHandle> openAndCachePack(
-      ShardOrigin origin, IoStream io, PackHandleCache handles, PackLocation packLocation, Prefetch prefetch) {
+      ShardOrigin origin,
+      IoStream io,
+      PackHandleCache handles,
+      PackLocation packLocation,
+      Prefetch prefetch) {
     int generation = handles.generation();
     return io.run(
             prefetch.lengthBytes(),

@@ -147,7 +147,8 @@ public final class ShardPrefetchQueue {
       } finally {
         double sample = (double) device.end(operation, 0) / request.lengthBytes();
         // One pause or very short window must not make a disk slow.
-        nanosPerByte += (Math.min(sample, 4 * FAST_NANOS_PER_BYTE) - nanosPerByte) / AVERAGED_WINDOWS;
+        nanosPerByte +=
+            (Math.min(sample, 4 * FAST_NANOS_PER_BYTE) - nanosPerByte) / AVERAGED_WINDOWS;
       }
     }
   }

@@ -116,7 +116,10 @@ public final class ShardReader extends RangeStreamer {
           ? ShardHandle.readFile(origin, request.name(), range)
           : ShardHandle.openFile(origin, request.name(), range, advice);
     }
-    long length = Math.min(request.lengthBytes(), Math.min(request.ticket().windowBytes(), MAX_UNCACHED_READ_BYTES));
+    long length =
+        Math.min(
+            request.lengthBytes(),
+            Math.min(request.ticket().windowBytes(), MAX_UNCACHED_READ_BYTES));
     return ShardHandle.openUncached(
         origin,
         io,
@@ -171,7 +174,8 @@ public final class ShardReader extends RangeStreamer {
     return read.map(buffers -> {
       // Only the first read measures the origin; later ones also wait for the receiver.
       if (first && !isEnded()) {
-        origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos - io.queuedNanos());
+        origin.recordSuccess(
+            IoOperationType.READ, origin.env().nanos() - startNanos - io.queuedNanos());
       }
       requireComplete(buffers, remainingBytes);
       return buffers;

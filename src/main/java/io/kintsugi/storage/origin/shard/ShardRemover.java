@@ -1,13 +1,12 @@
 package io.kintsugi.storage.origin.shard;
 
-import io.kintsugi.core.SequentialFutures;
-import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
 import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
 import io.kintsugi.contract.origin.OriginGcContract.PathResult;
 import io.kintsugi.contract.origin.OriginGcContract.PathResults;
 import io.kintsugi.contract.origin.OriginGcContract.QuarantinePage;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.PackName;
 import io.kintsugi.core.format.StoragePaths;
@@ -16,6 +15,7 @@ import io.kintsugi.storage.driver.ShardOriginFiles;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.BallastFile;
 import io.kintsugi.storage.origin.runtime.ShardOrigin;
@@ -293,19 +293,22 @@ public final class ShardRemover {
 
   /// A missing directory needs no sync.
   private Future<Void> syncDirectory(IoStream stream, String directory, Set<String> unsynced) {
-    return stream.run(0, origin.checked(() -> {
-          try {
-            origin.driver().flushDirectory(directory);
-            if (directory.equals(QUARANTINE)) {
-              origin.driver().flushDirectory("");
-            }
-          } catch (DriverException e) {
-            if (!e.isNotFound()) {
-              throw e;
-            }
-          }
-          return true;
-        }))
+    return stream
+        .run(
+            0,
+            origin.checked(() -> {
+              try {
+                origin.driver().flushDirectory(directory);
+                if (directory.equals(QUARANTINE)) {
+                  origin.driver().flushDirectory("");
+                }
+              } catch (DriverException e) {
+                if (!e.isNotFound()) {
+                  throw e;
+                }
+              }
+              return true;
+            }))
         .recover(cause -> {
           LOG.warn("Failed to sync directory origin={} directory={}", origin.id(), directory);
           origin.onDirectorySyncFailed(cause);

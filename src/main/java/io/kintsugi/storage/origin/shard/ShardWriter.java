@@ -86,7 +86,15 @@ public final class ShardWriter {
     flushGroups.enter(request);
     return createWithRetry(origin, request, stream)
         .compose(file ->
-            new ShardWriter(origin, flushGroups, request, name.get(), syncEpoch, stream, file, accept(origin, request))
+            new ShardWriter(
+                    origin,
+                    flushGroups,
+                    request,
+                    name.get(),
+                    syncEpoch,
+                    stream,
+                    file,
+                    accept(origin, request))
                 .run())
         .onFailure(_ -> flushGroups.leave(request));
   }
@@ -100,12 +108,15 @@ public final class ShardWriter {
             RetryPolicy.DELAYS,
             () -> {
               origin.requireOwned(request.incarnation());
-              return stream.run(0, origin.checked(
-                      () ->
+              return stream
+                  .run(
+                      0,
+                      origin.checked(() ->
                           ShardFileCreator.create(
                               origin,
                               request.name(),
-                              () -> origin.driver().createNew(request.name(), request.sizeBytes()))),
+                              () ->
+                                  origin.driver().createNew(request.name(), request.sizeBytes()))),
                       origin::closeAsync)
                   .recover(cause -> {
                     var failure = origin.recordCreateFailure(cause);
@@ -224,7 +235,10 @@ public final class ShardWriter {
             });
     flush
         .onSuccess(flushNanos ->
-            succeed(stream.ioClass() == IoClass.CLIENT ? origin.env().nanos() - startNanos : flushNanos))
+            succeed(
+                stream.ioClass() == IoClass.CLIENT
+                    ? origin.env().nanos() - startNanos
+                    : flushNanos))
         .onFailure(this::onIoFailure);
   }
 

@@ -56,7 +56,12 @@ public final class ListedShardVerifier {
               file.name(), "its stored checksum has changed, and the monthly budget is used up"));
     }
     return ShardVerifier.verify(
-            origin, ShardVerifier.parseName(file.name()), null, VerifyDepth.DEEP, readPermits, stream)
+            origin,
+            ShardVerifier.parseName(file.name()),
+            null,
+            VerifyDepth.DEEP,
+            readPermits,
+            stream)
         .onSuccess(finding -> {
           if (finding.status() == ShardStatus.HEALTHY) {
             listings.recordTag(file.name(), file.tag());

@@ -133,7 +133,10 @@ public final class PackVerifier {
   private Future<Void> verifyContents(String pack) {
     origin.traffic().charge(MonthlyTraffic.REQUESTS_PER_SHARD, 0);
     return stream
-        .run(0, origin.checked(() -> openPack(pack)), lateResult -> origin.closeAsync(lateResult.file()))
+        .run(
+            0,
+            origin.checked(() -> openPack(pack)),
+            lateResult -> origin.closeAsync(lateResult.file()))
         .compose(open -> {
           var checker =
               new SequentialPackChecker(
@@ -173,7 +176,8 @@ public final class PackVerifier {
               record.name().path(), "skipped after repeated read failures"));
       return Future.succeededFuture();
     }
-    return ShardVerifier.verify(origin, record.name(), record.location(), depth, readPermits, stream)
+    return ShardVerifier.verify(
+            origin, record.name(), record.location(), depth, readPermits, stream)
         .map(finding -> {
           readBytes += finding.readBytes();
           consecutiveUnreadable =

@@ -136,7 +136,8 @@ public final class PartitionVerifier {
                     index -> {
                       var file = listed.files().get(index);
                       return (request.depth() == VerifyDepth.QUICK
-                              ? ListedShardVerifier.verify(origin, listings, file, readPermits, stream)
+                              ? ListedShardVerifier.verify(
+                                  origin, listings, file, readPermits, stream)
                               : verifyContent(ShardVerifier.parseName(file.name())))
                           .compose(this::emit);
                     })
@@ -148,24 +149,26 @@ public final class PartitionVerifier {
   }
 
   private Future<List<ShardName>> listShards() {
-    return stream.run(0, origin.checked(() -> {
-      var found = listFileNames();
-      var names =
-          found.stream()
-              .map(StoragePaths::parseFileName)
-              .flatMap(Optional::stream)
-              .filter(name -> name.partition().equals(request.partition()))
-              .sorted(Comparator.comparing(ShardName::fileName))
-              .toList();
-      if (names.size() < found.size()) {
-        LOG.debug(
-            "Ignoring unrecognized files origin={} partition={} count={}",
-            origin.id(),
-            request.partition(),
-            found.size() - names.size());
-      }
-      return names;
-    }));
+    return stream.run(
+        0,
+        origin.checked(() -> {
+          var found = listFileNames();
+          var names =
+              found.stream()
+                  .map(StoragePaths::parseFileName)
+                  .flatMap(Optional::stream)
+                  .filter(name -> name.partition().equals(request.partition()))
+                  .sorted(Comparator.comparing(ShardName::fileName))
+                  .toList();
+          if (names.size() < found.size()) {
+            LOG.debug(
+                "Ignoring unrecognized files origin={} partition={} count={}",
+                origin.id(),
+                request.partition(),
+                found.size() - names.size());
+          }
+          return names;
+        }));
   }
 
   private List<String> listFileNames() throws DriverException {
@@ -175,8 +178,8 @@ public final class PartitionVerifier {
 
   private Future<Void> verifyContents(List<ShardName> names) {
     return sortByPosition(names)
-        .compose(sorted ->
-            SequentialFutures.repeat(() -> awaitTurn().compose(_ -> verifyNext(sorted))));
+        .compose(
+            sorted -> SequentialFutures.repeat(() -> awaitTurn().compose(_ -> verifyNext(sorted))));
   }
 
   /// Leaves errors to the checks of the files, which can tell a bad sector from a failed disk.
@@ -230,7 +233,8 @@ public final class PartitionVerifier {
     try {
       origin.requireScannable(request.scanTaskId(), request.depth());
     } catch (KintsugiException e) {
-      return Future.succeededFuture(List.of(ShardFindingMapper.unreachable(first.path(), e.text())));
+      return Future.succeededFuture(
+          List.of(ShardFindingMapper.unreachable(first.path(), e.text())));
     }
     var batch = nextBatch(names);
     return batch.isEmpty()
@@ -328,7 +332,8 @@ public final class PartitionVerifier {
   private Future<Void> sequentially(int count, IntFunction<Future<Void>> task) {
     return VerifyLoop.run(
         count,
-        index -> awaitTurn().compose(_ -> cancelled ? Future.succeededFuture() : task.apply(index)));
+        index ->
+            awaitTurn().compose(_ -> cancelled ? Future.succeededFuture() : task.apply(index)));
   }
 
   private Future<?> awaitTurn() {

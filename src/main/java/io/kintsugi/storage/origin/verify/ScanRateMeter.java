@@ -27,7 +27,8 @@ public final class ScanRateMeter {
   private final RuntimeEnvironment env;
   private final String originId;
   private final Function<Measurement, Future<?>> reporter;
-  private final Map<MeasuredActivity, Measurement> unreported = new EnumMap<>(MeasuredActivity.class);
+  private final Map<MeasuredActivity, Measurement> unreported =
+      new EnumMap<>(MeasuredActivity.class);
   private int running;
   private long updatedNanos;
 
@@ -35,10 +36,14 @@ public final class ScanRateMeter {
   private double sharedSeconds;
 
   public ScanRateMeter(RuntimeEnvironment env, String originId) {
-    this(env, originId, sample -> env.bus().request(CatalogWorkloadContract.ADD_MEASUREMENT, sample));
+    this(
+        env,
+        originId,
+        sample -> env.bus().request(CatalogWorkloadContract.ADD_MEASUREMENT, sample));
   }
 
-  ScanRateMeter(RuntimeEnvironment env, String originId, Function<Measurement, Future<?>> reporter) {
+  ScanRateMeter(
+      RuntimeEnvironment env, String originId, Function<Measurement, Future<?>> reporter) {
     this.env = env;
     this.originId = originId;
     this.reporter = reporter;
@@ -67,7 +72,9 @@ public final class ScanRateMeter {
       // An origin that is stalled or out of budget skips its shards.
       if (verified.succeeded() && (depth == VerifyDepth.QUICK || verified.result().bytes() > 0)) {
         var activity = MeasuredActivity.of(depth);
-        add(new Measurement(activity, originId, (double) verified.result().workBytes(activity), seconds));
+        add(
+            new Measurement(
+                activity, originId, (double) verified.result().workBytes(activity), seconds));
       }
     });
   }
@@ -87,7 +94,8 @@ public final class ScanRateMeter {
         sample.activity(),
         sample,
         (a, b) ->
-            new Measurement(a.activity(), originId, a.workBytes() + b.workBytes(), a.seconds() + b.seconds()));
+            new Measurement(
+                a.activity(), originId, a.workBytes() + b.workBytes(), a.seconds() + b.seconds()));
   }
 
   private void report() {

@@ -99,7 +99,8 @@ final class SequentialPackChecker {
     long offset = neededOffset;
     readPermits
         .apply(length)
-        .compose(_ -> stream.read(length, () -> pack.read(ByteBuffer.wrap(target, 0, length), offset)))
+        .compose(
+            _ -> stream.read(length, () -> pack.read(ByteBuffer.wrap(target, 0, length), offset)))
         .onSuccess(read -> {
           origin.healthTracker().recordDataRead();
           bufferOffset = offset;

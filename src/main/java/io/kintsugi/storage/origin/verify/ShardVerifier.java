@@ -104,9 +104,9 @@ public final class ShardVerifier {
     return origin.ioExecutor().device().isSeekBound();
   }
 
-  /// Opens, checks and closes files in one operation, and returns the findings of at least the first.
-  /// It ends with any file that needs a second attempt. The root is not checked, so the caller must
-  /// verify the marker afterwards.
+  /// Opens, checks and closes files in one operation, and returns the findings of at least the
+  /// first. It ends with any file that needs a second attempt. The root is not checked, so the
+  /// caller must verify the marker afterwards.
   static Future<List<ShardFinding>> verifyBatch(
       ShardOrigin origin,
       List<SizedFile> files,
@@ -122,7 +122,14 @@ public final class ShardVerifier {
             try (var file = origin.driver().openUncached(next.name().path())) {
               var finding =
                   new ShardVerifier(
-                          origin, next.name(), null, file, next.sizeBytes(), depth, readPermits, stream)
+                          origin,
+                          next.name(),
+                          null,
+                          file,
+                          next.sizeBytes(),
+                          depth,
+                          readPermits,
+                          stream)
                       .checkAtOnce();
               if (finding == null) {
                 return false;
@@ -132,7 +139,8 @@ public final class ShardVerifier {
           }
           return true;
         };
-    long bytes = files.stream().mapToLong(file -> bytesToRead(origin, depth, file.sizeBytes())).sum();
+    long bytes =
+        files.stream().mapToLong(file -> bytesToRead(origin, depth, file.sizeBytes())).sum();
     return readPermits
         .apply(bytes)
         // The time of several files does not show whether the device had to seek.

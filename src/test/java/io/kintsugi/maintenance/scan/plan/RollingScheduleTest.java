@@ -70,10 +70,20 @@ class RollingScheduleTest {
   void windowsReplaceTheTimeLimitOfTheDeepScan() {
     var policy =
         new ScanPolicy(
-            7, ScanMode.NORMAL, 86_400_000, 0.1, 0, 4, false, List.of(), List.of("18:00-08:00"), Map.of());
+            7,
+            ScanMode.NORMAL,
+            86_400_000,
+            0.1,
+            0,
+            4,
+            false,
+            List.of(),
+            List.of("18:00-08:00"),
+            Map.of());
     var active = Duration.ofHours(10);
     assertThat(RollingSchedule.isAllowedBy(policy)).isTrue();
     assertThat(RollingSchedule.isTimeUp(policy, ScanMode.DEEP, active, active)).isFalse();
-    assertThat(RollingSchedule.isTimeUp(policy, ScanMode.DEEP, active, Duration.ofDays(1))).isTrue();
+    assertThat(RollingSchedule.isTimeUp(policy, ScanMode.DEEP, active, Duration.ofDays(1)))
+        .isTrue();
   }
 }

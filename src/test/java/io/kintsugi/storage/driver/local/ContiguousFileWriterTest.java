@@ -41,7 +41,8 @@ class ContiguousFileWriterTest {
     try (var driver = new LocalDriver(directory)) {
       var reserved = new AtomicLong(driver.space().freeBytes() / 8);
       try (var file =
-          new ContiguousFileWriter(driver.createNew("shard"), driver, "shard", 1L << 30, reserved)) {
+          new ContiguousFileWriter(
+              driver.createNew("shard"), driver, "shard", 1L << 30, reserved)) {
         file.write(ByteBuffer.allocate(MIB));
         assertThat(allocatedMib()).isEqualTo(1);
       }
@@ -49,7 +50,10 @@ class ContiguousFileWriterTest {
   }
 
   private long allocatedMib() throws Exception {
-    var stat = new ProcessBuilder("stat", "-c", "%b", directory.resolve("shard").toString()).start();
-    return Long.parseLong(new String(stat.getInputStream().readAllBytes(), UTF_8).strip()) * 512 / MIB;
+    var stat =
+        new ProcessBuilder("stat", "-c", "%b", directory.resolve("shard").toString()).start();
+    return Long.parseLong(new String(stat.getInputStream().readAllBytes(), UTF_8).strip())
+        * 512
+        / MIB;
   }
 }

@@ -58,7 +58,9 @@ public final class CapacityResource {
         .map(_ ->
             RestResponse.data(
                 toJson(new PoolCapacity(space.result()), buckets.result())
-                    .put("estimates", estimator.result().map(EstimateJsonMapper::forPool).orElse(null))));
+                    .put(
+                        "estimates",
+                        estimator.result().map(EstimateJsonMapper::forPool).orElse(null))));
   }
 
   private Future<RestResponse> compareLayouts(RestRequest request) {

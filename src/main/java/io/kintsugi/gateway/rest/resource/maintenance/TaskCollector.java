@@ -74,8 +74,14 @@ final class TaskCollector {
     return concat(
         Stream.of(
             orUnknown(scans(), TaskKind.SCAN),
-            orUnknown(policies.compose(current -> heals(current, estimator)), TaskKind.HEAL, TaskKind.RESTRIPE),
-            orUnknown(policies.compose(current -> moves(current, estimator)), TaskKind.DRAIN, TaskKind.REBALANCE),
+            orUnknown(
+                policies.compose(current -> heals(current, estimator)),
+                TaskKind.HEAL,
+                TaskKind.RESTRIPE),
+            orUnknown(
+                policies.compose(current -> moves(current, estimator)),
+                TaskKind.DRAIN,
+                TaskKind.REBALANCE),
             orUnknown(
                 request(JournalContract.GET_JOURNAL, new GetJournal()).map(this::rebuild),
                 TaskKind.CATALOG_REBUILD),
@@ -118,7 +124,8 @@ final class TaskCollector {
                 remainingMillis == null ? null : Long.valueOf(remainingMillis / 1_000)));
   }
 
-  private Future<List<TaskSummary>> heals(Policies policies, Future<Optional<DurationEstimator>> estimator) {
+  private Future<List<TaskSummary>> heals(
+      Policies policies, Future<Optional<DurationEstimator>> estimator) {
     var requests =
         Stream.of(HealStatus.RUNNING, HealStatus.QUEUED)
             .map(status ->
@@ -127,7 +134,8 @@ final class TaskCollector {
                         page.requests().stream().map(heal -> summarize(heal, policies)).toList()));
     var automatic =
         request(CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog())
-            .compose(backlog -> estimator.map(found -> summarizeQueues(backlog.causes(), policies, found)));
+            .compose(backlog ->
+                estimator.map(found -> summarizeQueues(backlog.causes(), policies, found)));
     return concat(Stream.concat(requests, Stream.of(automatic)));
   }
 
@@ -148,7 +156,8 @@ final class TaskCollector {
             whole && (measured.isPresent() || unqueued > 0)
                 ? measured.orElse(null)
                 : Progress.estimate(queue.completedLastMinute(), left, "", 60).etaSeconds();
-        tasks.add(summarize(queue, policies).withProgress(new Progress(null, left, "segments", eta)));
+        tasks.add(
+            summarize(queue, policies).withProgress(new Progress(null, left, "segments", eta)));
       }
     }
     return tasks;
@@ -193,12 +202,14 @@ final class TaskCollector {
     return policies.system().status() == RunState.STOPPED ? STOPPED : null;
   }
 
-  private Future<List<TaskSummary>> moves(Policies policies, Future<Optional<DurationEstimator>> estimator) {
+  private Future<List<TaskSummary>> moves(
+      Policies policies, Future<Optional<DurationEstimator>> estimator) {
     return request(OriginRegistryContract.GET_POOL, new GetPool())
         .compose(pool -> estimator.map(found -> summarizeMoves(pool, stopReason(policies), found)));
   }
 
-  private List<TaskSummary> summarizeMoves(PoolView pool, @Nullable String stopReason, Optional<DurationEstimator> estimator) {
+  private List<TaskSummary> summarizeMoves(
+      PoolView pool, @Nullable String stopReason, Optional<DurationEstimator> estimator) {
     var tasks = new ArrayList<TaskSummary>();
     pool.origins().stream()
         .map(origin -> origin.drain())
@@ -215,14 +226,16 @@ final class TaskCollector {
     return tasks;
   }
 
-  private TaskSummary summarize(DrainView drain, @Nullable String stopReason, Optional<DurationEstimator> estimator) {
+  private TaskSummary summarize(
+      DrainView drain, @Nullable String stopReason, Optional<DurationEstimator> estimator) {
     var obstacle = drain.blockedReason() == null ? stopReason : drain.blockedReason();
     var task = move(TaskKind.DRAIN, drain.originId(), drain.state(), obstacle);
     var eta =
         task.state() == TaskState.RUNNING
             ? EstimateJsonMapper.drainSecondsLeft(drain, estimator, env.clock().instant())
             : null;
-    return task.withProgress(new Progress(drain.movedSegments(), drain.segmentsLeft(), "segments", eta));
+    return task.withProgress(
+        new Progress(drain.movedSegments(), drain.segmentsLeft(), "segments", eta));
   }
 
   private static boolean isUnfinished(DrainState state) {

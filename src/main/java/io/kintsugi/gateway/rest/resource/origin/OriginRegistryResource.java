@@ -102,12 +102,16 @@ public final class OriginRegistryResource {
         .map(estimator ->
             PoolJsonMapper.toJson(view)
                 .put("drain", drain == null ? null : describeDrain(drain, estimator))
-                .put("estimates", estimator.map(found -> EstimateJsonMapper.forOrigin(found, id)).orElse(null)));
+                .put(
+                    "estimates",
+                    estimator.map(found -> EstimateJsonMapper.forOrigin(found, id)).orElse(null)));
   }
 
   private JsonObject describeDrain(DrainView drain, Optional<DurationEstimator> estimator) {
     return PoolJsonMapper.toJson(drain)
-        .put("eta_seconds", EstimateJsonMapper.drainSecondsLeft(drain, estimator, env.clock().instant()));
+        .put(
+            "eta_seconds",
+            EstimateJsonMapper.drainSecondsLeft(drain, estimator, env.clock().instant()));
   }
 
   private Future<RestResponse> stats(RestRequest httpRequest) {
@@ -237,7 +241,9 @@ public final class OriginRegistryResource {
     return findOrigin(id)
         .compose(view -> {
           var usage = view.usage();
-          var none = new DrainView(id, DrainState.NONE, null, usage.segments(), usage.liveBytes(), 0, 0, null);
+          var none =
+              new DrainView(
+                  id, DrainState.NONE, null, usage.segments(), usage.liveBytes(), 0, 0, null);
           var drain = Objects.requireNonNullElse(view.drain(), none);
           return DurationEstimatorLoader.load(env.bus())
               .map(estimator -> RestResponse.data(describeDrain(drain, estimator)));

@@ -118,7 +118,8 @@ public final class ScanCommand extends Subcommand {
                         data.path("status").asText(),
                         data.path("estimated_objects").asLong(),
                         data.path("estimate_measured").asBoolean()
-                            ? "about " + EstimateFormat.duration(data.path("estimated_duration_seconds"))
+                            ? "about "
+                                + EstimateFormat.duration(data.path("estimated_duration_seconds"))
                             : "duration " + EstimateFormat.NOT_MEASURED));
   }
 

@@ -48,7 +48,8 @@ class TaskResourceTest extends RestFixture {
         .contains("\"remaining\":1000,\"unit\":\"segments\",\"eta_seconds\":1000");
     var queue = client.get("/admin/heal/queue");
     openApi.assertConforms("GET", "/admin/heal/queue", 200, queue.json());
-    assertThat(queue.data().getJsonObject("current_rebuild").getLong("eta_seconds")).isEqualTo(1_000);
+    assertThat(queue.data().getJsonObject("current_rebuild").getLong("eta_seconds"))
+        .isEqualTo(1_000);
   }
 
   @Test
