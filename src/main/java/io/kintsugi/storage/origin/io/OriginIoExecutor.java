@@ -17,12 +17,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.slf4j.Logger;
@@ -116,7 +116,7 @@ public final class OriginIoExecutor {
   /// Lets a running task make several calls at the same time, on further threads. Blocks until all
   /// have ended, and then throws the first failure.
   public void callConcurrently(List<IoAction> actions) throws DriverException {
-    var failure = new AtomicReference<DriverException>();
+    var failures = new ConcurrentLinkedQueue<DriverException>();
     var calls = new ArrayList<CompletableFuture<Void>>();
     for (var action : actions) {
       Runnable call =
@@ -124,13 +124,13 @@ public final class OriginIoExecutor {
             try {
               action.call();
             } catch (DriverException e) {
-              failure.compareAndSet(null, e);
+              failures.add(e);
             }
           };
       calls.add(CompletableFuture.runAsync(call, helpers));
     }
     CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new)).join();
-    var first = failure.get();
+    var first = failures.peek();
     if (first != null) {
       throw first;
     }

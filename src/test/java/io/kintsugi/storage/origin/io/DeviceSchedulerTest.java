@@ -68,7 +68,7 @@ class DeviceSchedulerTest {
     for (int i = 0; i < clients; i++) {
       device.begin(CLIENT);
     }
-    assertThat(rateOf(ioClass, (clients + 1) * 10 * MILLISECOND)).isCloseTo(percent, within(0.5));
+    assertThat(rateOf(ioClass, (clients + 1) * 10L * MILLISECOND)).isCloseTo(percent, within(0.5));
   }
 
   @Test
