@@ -182,6 +182,8 @@ public record PgConnectionConfig(
             .setUser(user)
             .setPassword(password)
             .setCachePreparedStatements(true)
+            // By default, one of 2,048 characters is prepared anew for every execution.
+            .setPreparedStatementCacheSqlLimit(16_384)
             .setPipeliningLimit(PIPELINING_LIMIT)
             .setReconnectAttempts(RECONNECT_ATTEMPTS)
             .setReconnectInterval(RECONNECT_DELAY_MILLIS)

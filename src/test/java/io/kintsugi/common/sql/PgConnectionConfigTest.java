@@ -12,6 +12,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Tests parsing and formatting of PostgreSQL URIs.
 class PgConnectionConfigTest {
   @Test
+  void longStatementsStayPrepared() {
+    var options = PgConnectionConfig.parse("postgres://ann:secret@db/store").connectOptions();
+    assertThat(options.getPreparedStatementCacheSqlFilter()).accepts("x".repeat(8_000));
+  }
+
+  @Test
   void severalHostsSelectThePrimary() {
     var address = PgConnectionConfig.parse("postgres://ann:secret@a,[::1]:6432/store");
     assertThat(address.jdbcUrl())

@@ -104,7 +104,7 @@ final class OriginUsageQuery {
   }
 
   interface PlacementConsumer {
-    /// Segments that have the same placement.
+    /// Receives the segments that have the same placement.
     ///
     /// @param bytes the size of one shard, summed over the segments
     void accept(SegmentPlacement placement, long segments, long bytes);
