@@ -149,7 +149,6 @@ class ArchitectureTest {
           "SftpHostKeyCheck.ATTRIBUTE",
           "ShardHeader.MAGIC",
           "ShardHeader.ZEROS",
-          "ShardVerifier.EMPTY",
           "SixPlusTwoKernel.ROW",
           "SmbFileAssembler.ACCESS",
           "SmbFileAttributes.ALL_PARTS",
