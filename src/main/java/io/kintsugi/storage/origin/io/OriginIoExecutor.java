@@ -205,11 +205,21 @@ public final class OriginIoExecutor {
 
   /// Runs a task, whose time counts as that of clients. Background work uses an [IoStream].
   public <T> Future<T> run(Duration timeout, IoTask<T> task, Consumer<T> onLateResult) {
+    return run(IoClass.CLIENT, timeout, task, onLateResult);
+  }
+
+  /// Runs a task without waiting for the scheduler, and charges its time to a class.
+  public <T> Future<T> run(IoClass ioClass, IoTask<T> task) {
+    return run(ioClass, defaultTimeout, task, _ -> {});
+  }
+
+  private <T> Future<T> run(
+      IoClass ioClass, Duration timeout, IoTask<T> task, Consumer<T> onLateResult) {
     return submit(
         timeout,
         () -> {
           var scheduler = device;
-          var operation = scheduler.begin(IoClass.CLIENT);
+          var operation = scheduler.begin(ioClass);
           try {
             return task.call();
           } finally {

@@ -18,6 +18,8 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /// Makes new shard files and their names durable, with one flush for all that are waiting (group
@@ -41,6 +43,7 @@ public final class ShardFlusher {
   private static final class Group {
     final List<WriteHandle> files = new ArrayList<>();
     final Set<String> directories = new LinkedHashSet<>();
+    final SortedSet<IoClass> ioClasses = new TreeSet<>();
     final Promise<Void> flushed = Promise.promise();
     volatile @Nullable DriverException directoryFailure;
   }
@@ -74,19 +77,20 @@ public final class ShardFlusher {
     var files = newFiles.stream().map(NewFile::file).toList();
     if (origin.kind() != OriginKind.LOCAL) {
       return Future.join(files.stream().map(file -> stream.execute(0, file::flush)).toList())
-          .compose(_ -> join(List.of(), newFiles));
+          .compose(_ -> join(List.of(), newFiles, stream.ioClass()));
     }
     if (stream.ioClass() == IoClass.CLIENT) {
-      return join(files, newFiles);
+      return join(files, newFiles, stream.ioClass());
     }
     return SequentialFutures.forEach(
             SequentialFutures.partition(files, FILES_PER_STEP),
             step -> stream.execute(0, () -> writeOut(step)))
-        .compose(_ -> join(files, newFiles));
+        .compose(_ -> join(files, newFiles, stream.ioClass()));
   }
 
-  private Future<Void> join(List<WriteHandle> unflushed, List<NewFile> newFiles) {
+  private Future<Void> join(List<WriteHandle> unflushed, List<NewFile> newFiles, IoClass ioClass) {
     var group = next;
+    group.ioClasses.add(ioClass);
     group.files.addAll(unflushed);
     newFiles.forEach(file -> group.directories.add(StoragePaths.partitionPath(file.partition())));
     if (!flushing) {
@@ -107,11 +111,15 @@ public final class ShardFlusher {
       group.directories.add(StoragePaths.OBJECTS);
     }
     var stillSameDisk = origin.checked(() -> true);
-    origin
-        .runChecked(() -> {
+    var task =
+        origin.checked(() -> {
           sync(group);
           return stillSameDisk.call();
-        })
+        });
+    // Not queued as background work, because the next group may have clients.
+    origin
+        .ioExecutor()
+        .run(group.ioClasses.first(), task)
         .onComplete(result -> {
           var directoryFailure = group.directoryFailure;
           if (result.succeeded()) {
