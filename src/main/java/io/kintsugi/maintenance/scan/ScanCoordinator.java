@@ -226,7 +226,12 @@ final class ScanCoordinator {
                 .onSuccess(_ -> policies = policies == null ? currentPolicies : policies))
         .compose(openScans -> {
           adopt(openScans);
-          return history.findLastPeriodicScans();
+          return history.findLastEnded(ScanSpec.Trigger.ORIGIN_REPLACED);
+        })
+        .compose(replacements -> {
+          replacements.forEach(
+              row -> autoScheduler.onReplacementScanEnded(row.status() == ScanState.COMPLETED));
+          return history.findLastEnded(ScanSpec.Trigger.INTERVAL);
         })
         .compose(periodic -> {
           periodic.forEach(

@@ -96,10 +96,10 @@ final class ScanHistory {
     return row.status() == ScanState.COMPLETED && (spec.isFullScan() || spec.isRolling());
   }
 
-  /// Returns the last two periodic scans that have ended, oldest first.
-  Future<List<ScanRow>> findLastPeriodicScans() {
+  /// Returns the last two scans with this cause that have ended, oldest first.
+  Future<List<ScanRow>> findLastEnded(ScanSpec.Trigger cause) {
     Predicate<ScanRow> filter =
-        row -> row.ended() != null && ScanRun.decodeSpec(row).cause() == ScanSpec.Trigger.INTERVAL;
+        row -> row.ended() != null && ScanRun.decodeSpec(row).cause() == cause;
     return collect(new ArrayList<>(), null, 2, MAX_PAGES, filter)
         .map(page -> page.rows().reversed());
   }

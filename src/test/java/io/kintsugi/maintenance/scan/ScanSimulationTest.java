@@ -331,6 +331,21 @@ class ScanSimulationTest {
     assertThat(checkedAt(VerifyDepth.DEEP)).containsExactly("000", "001");
   }
 
+  @ParameterizedTest
+  @CsvSource({"FAILED, 2", "COMPLETED, 1"})
+  void unfinishedScanOfReplacedDiskIsRepeatedAfterRestart(ScanState state, int expectedScans)
+      throws Exception {
+    var spec = AutoScanPolicy.afterOriginReplaced().spec();
+    var ended = simulation.env().clock().instant().minus(Duration.ofDays(2));
+    services.catalog.scans.put(
+        "scan-1",
+        new ScanRow(
+            "scan-1", JsonCodec.encodeToString(spec), Priority.HIGH, state, null, ended, ended, 1));
+    startPeriodicScans(2_000_000, 0.1);
+    skip(Duration.ZERO);
+    assertThat(scans()).filteredOn(ScanStatus::wholeStore).hasSize(expectedScans);
+  }
+
   @Test
   void rollingScanStopsWhenItsTimeIsUpAndContinuesNextDay() throws Exception {
     startPeriodicScans(2_000_000, 0.1);
