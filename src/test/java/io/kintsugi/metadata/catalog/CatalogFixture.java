@@ -223,7 +223,7 @@ public final class CatalogFixture implements AutoCloseable {
   }
 
   /// Returns a durability report computed after this call, waiting for a cached one to expire.
-  DurabilityReport freshDurability() {
+  public DurabilityReport freshDurability() {
     var now = Instant.now();
     return Awaitility.await()
         .pollDelay(Duration.ZERO)

@@ -84,6 +84,11 @@ public final class VerificationRefresh {
   /// @param writeIds an array of UUIDs
   public static Future<?> copyToSegments(SqlConnection tx, Object writeIds) {
     AdvisoryLocks.lockExclusive(tx, "segment-verification");
+    return copyToLockedSegments(tx, writeIds);
+  }
+
+  /// The same for a repair, which may move a shard to a pack or an origin that no scan has read.
+  public static Future<?> copyToLockedSegments(SqlConnection tx, Object writeIds) {
     return Database.run(tx, COPY_TO_SEGMENTS, writeIds);
   }
 

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.heal;
 
+import io.kintsugi.metadata.catalog.counter.VerificationRefresh;
 import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
@@ -118,7 +119,8 @@ public final class HealBatchTransaction {
             writeIds,
             request.sessionId());
 
-    return Future.all(sessions, segments, claims, PackDeletionFence.requireUnmarked(tx, locations))
+    var ages = VerificationRefresh.copyToLockedSegments(tx, writeIds);
+    return Future.all(sessions, segments, claims, ages, PackDeletionFence.requireUnmarked(tx, locations))
         .compose(_ -> {
           WriteSessionRepository.requireCanCommit(
               request.sessionId(), sessions.result(), locations);

@@ -6,6 +6,7 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.INT;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
 
+import io.kintsugi.metadata.catalog.counter.VerificationRefresh;
 import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
@@ -155,8 +156,9 @@ public final class ShardLocationUpdater {
               var claim =
                   Database.run(tx, LOCK_CLAIM, request.taskId(), request.attempt(), writeId);
 
+              var ages = VerificationRefresh.copyToLockedSegments(tx, new UUID[] {writeId});
               return Future.all(
-                      sessions, segment, claim, PackDeletionFence.requireUnmarked(tx, locations))
+                      sessions, segment, claim, ages, PackDeletionFence.requireUnmarked(tx, locations))
                   .compose(_ -> {
                     WriteSessionRepository.requireCanCommit(
                         request.sessionId(), sessions.result(), locations);

@@ -9,6 +9,12 @@ import static io.kintsugi.contract.catalog.CatalogHealContract.GET_HEAL_QUEUE;
 import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import java.time.temporal.ChronoUnit;
+import java.time.Instant;
+import io.kintsugi.contract.catalog.CatalogPackContract;
+import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
@@ -178,6 +184,34 @@ class HealBatchTransactionIT {
     assertThat(catalog.call(COMPLETE_HEALS, new CompleteHeals(session, List.of(heal))).taskIds())
         .containsExactly(task.taskId());
     assertThat(segment("k").locations()).hasSize(4).contains(copy.location());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void moveToNewPackKeepsTheTimeOfTheLastDeepScan(boolean batched) {
+    putDamaged("k", true);
+    var scanned = Instant.now().plusSeconds(60).truncatedTo(ChronoUnit.MILLIS);
+    for (var location : segment("k").locations()) {
+      catalog.call(
+          CatalogPackContract.RECORD_PACKS_VERIFIED,
+          new CatalogPackContract.RecordPacksVerified(
+              location.originId(), List.of("packs/00000000000000aa-1"), "deep", scanned));
+    }
+    var heal = healed(claim(1, 0).getFirst());
+
+    if (batched) {
+      catalog.call(COMPLETE_HEALS, new CompleteHeals(session, List.of(heal)));
+    } else {
+      catalog.call(
+          CatalogHealContract.MOVE_SHARDS,
+          new CatalogHealContract.MoveShards(
+              session, heal.taskId(), heal.attempt(), heal.writeId(), heal.moves()));
+    }
+
+    assertThat(catalog.freshDurability().buckets())
+        .filteredOn(report -> report.bucket().equals(bucket))
+        .singleElement()
+        .satisfies(report -> assertThat(report.oldestVerified()).isEqualTo(scanned));
   }
 
   @Test
