@@ -17,6 +17,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotCreated;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.UnknownWrites;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -46,6 +47,8 @@ public final class FakeCatalogChangeLog {
 
   /// Simulates a database crash, after the first page of each snapshot.
   public volatile boolean losesSnapshotRows;
+
+  public volatile int windowChanges = 16_384;
 
   private final Map<Long, Change> changes = new ConcurrentSkipListMap<>();
   private final List<SnapshotRow> snapshot = new CopyOnWriteArrayList<>();
@@ -83,7 +86,7 @@ public final class FakeCatalogChangeLog {
     bus.handle(CatalogJournalContract.CREATE_SNAPSHOT, _ -> succeeded(createSnapshot()));
     bus.handle(CatalogJournalContract.READ_SNAPSHOT, request -> readSnapshot(request));
     bus.handle(
-        CatalogJournalContract.TRUNCATE_CHANGES, request -> succeeded(prune(request.upToSeq())));
+        CatalogJournalContract.TRUNCATE_CHANGES, request -> succeeded(prune(request)));
     bus.handle(
         CatalogJournalContract.FINISH_REBUILD,
         request -> {
@@ -276,9 +279,10 @@ public final class FakeCatalogChangeLog {
         : Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "Connection lost"));
   }
 
-  private EmptyResponse prune(long upTo) {
+  private EmptyResponse prune(TruncateChanges request) {
     requireUnfenced();
-    prunedSeq = Math.max(prunedSeq, Math.min(upTo, seq));
+    long limit = request.keepsWindow() ? seq - windowChanges : seq;
+    prunedSeq = Math.max(prunedSeq, Math.min(request.upToSeq(), limit));
     return new EmptyResponse();
   }
 }

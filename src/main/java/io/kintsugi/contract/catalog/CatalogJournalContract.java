@@ -72,7 +72,7 @@ public final class CatalogJournalContract {
           .local();
 
   /// Deletes all changes up to a sequence number. The caller must ensure that enough origins store
-  /// a complete snapshot covering those changes.
+  /// those changes, or a complete snapshot that covers them.
   public static final RpcMethod<TruncateChanges, EmptyResponse> TRUNCATE_CHANGES =
       new RpcMethod<>(
           "catalog.call.truncate-changes.v1",
@@ -200,7 +200,14 @@ public final class CatalogJournalContract {
 
   public record SnapshotRow(String table, String rowJson) {}
 
-  public record TruncateChanges(long upToSeq) {}
+  /// Names the last change to delete.
+  ///
+  /// @param keepsWindow spares the recent changes, for readers who follow the log
+  public record TruncateChanges(long upToSeq, boolean keepsWindow) {
+    public TruncateChanges(long upToSeq) {
+      this(upToSeq, false);
+    }
+  }
 
   /// Starts or resumes a rebuild.
   ///

@@ -3,6 +3,7 @@ package io.kintsugi.contract.origin;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.RpcMethod;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -51,10 +52,13 @@ public final class OriginJournalContract {
   }
 
   /// A journal file, named relative to the journal directory.
-  public record JournalFile(String name, long sizeBytes) {}
+  ///
+  /// @param modified null if unknown
+  public record JournalFile(String name, long sizeBytes, @Nullable Instant modified) {}
 
-  /// Reads at most 4 MiB.
-  public record ReadJournal(String name, long offset, int lengthBytes) {}
+  /// Reads at most the size of the largest record. Without an `ioClass`, it is not delayed. A
+  /// background read that a local disk cannot serve fails with CORRUPT.
+  public record ReadJournal(String name, long offset, int lengthBytes, @Nullable IoClass ioClass) {}
 
   /// The data read. A short result indicates the end of the file.
   public record JournalBytes(InlineBytes bytes) {}

@@ -42,6 +42,7 @@ public record JournalRecord(
   private static final int BODY_LENGTH_OFFSET = 44;
   private static final int KEY_ID_OFFSET = 48;
   private static final int PLAIN_LENGTH_OFFSET = 52;
+  private static final int HEAD_BYTES = 256;
 
   public enum Kind {
     CHANGES(1),
@@ -124,17 +125,20 @@ public record JournalRecord(
     }
   }
 
-  /// Returns null unless the bytes are one zlib stream of exactly `plainBytes` bytes.
-  private static @Nullable String decompress(ByteBuffer compressed, int plainBytes) {
+  /// Returns null unless the bytes are one zlib stream of exactly `plainBytes` bytes, as far as its
+  /// first `maxBytes` show.
+  private static @Nullable String decompress(ByteBuffer compressed, int plainBytes, int maxBytes) {
     if (plainBytes < 0 || plainBytes > MAX_BODY_BYTES) {
       return null;
     }
     try (var inflater = new Inflater()) {
       inflater.setInput(compressed);
       // The extra byte lets the inflater reach the end of the stream.
-      var text = new byte[plainBytes + 1];
-      return inflater.inflate(text) == plainBytes && inflater.finished()
-          ? new String(text, 0, plainBytes, StandardCharsets.UTF_8)
+      var text = new byte[Math.min(plainBytes, maxBytes) + 1];
+      int length = inflater.inflate(text);
+      return (plainBytes > maxBytes && length > maxBytes)
+              || (length == plainBytes && inflater.finished())
+          ? new String(text, 0, length, StandardCharsets.UTF_8)
           : null;
     } catch (DataFormatException _) {
       return null;
@@ -143,15 +147,21 @@ public record JournalRecord(
 
   /// Decodes the record at `offset`. Only the bytes before `end` are available.
   public static Decoded decode(byte[] source, int offset, int end, KeyRing keys) {
-    return decodeRecord(source, offset, end, keys);
+    return decodeRecord(source, offset, end, keys, MAX_BODY_BYTES);
+  }
+
+  /// Like [#decode], but the body may end soon after its first line. All of it is authenticated.
+  public static Decoded decodeHead(byte[] source, int offset, int end, KeyRing keys) {
+    return decodeRecord(source, offset, end, keys, HEAD_BYTES);
   }
 
   /// Like [#decode], but verifies only the checksum. For reading disks whose key is lost.
   public static Decoded decodeUnauthenticated(byte[] source, int offset, int end) {
-    return decodeRecord(source, offset, end, null);
+    return decodeRecord(source, offset, end, null, MAX_BODY_BYTES);
   }
 
-  private static Decoded decodeRecord(byte[] source, int offset, int end, @Nullable KeyRing keys) {
+  private static Decoded decodeRecord(
+      byte[] source, int offset, int end, @Nullable KeyRing keys, int maxBytes) {
     int available = end - offset;
     if (available < HEADER_BYTES) {
       return new Decoded.Torn(HEADER_BYTES - available);
@@ -176,7 +186,7 @@ public record JournalRecord(
         != checksum(source, offset, checksumOffset)) {
       return new Decoded.Corrupt("checksum mismatch");
     }
-    return authenticate(source, offset, bytes, header, keys);
+    return authenticate(source, offset, bytes, header, keys, maxBytes);
   }
 
   /// Returns the format of a file that begins with a record of a development build. One damaged
@@ -229,12 +239,12 @@ public record JournalRecord(
   }
 
   private static Decoded authenticate(
-      byte[] source, int offset, int bytes, ByteBuffer header, @Nullable KeyRing keys) {
+      byte[] source, int offset, int bytes, ByteBuffer header, @Nullable KeyRing keys, int maxBytes) {
     if (header.get(FORMAT_OFFSET) != FormatMismatch.CURRENT) {
       return new Decoded.Unknown("format " + header.get(FORMAT_OFFSET));
     }
     if (keys == null) {
-      return parse(source, offset, bytes, header);
+      return parse(source, offset, bytes, header, maxBytes);
     }
     var key = keys.find(header.getInt(KEY_ID_OFFSET));
     if (key == null) {
@@ -245,17 +255,19 @@ public record JournalRecord(
     if (!MessageDigest.isEqual(key.mac(Purpose.JOURNAL, source, offset, macOffset), mac)) {
       return new Decoded.Corrupt("MAC mismatch");
     }
-    return parse(source, offset, bytes, header);
+    return parse(source, offset, bytes, header, maxBytes);
   }
 
-  private static Decoded parse(byte[] source, int offset, int bytes, ByteBuffer header) {
+  private static Decoded parse(
+      byte[] source, int offset, int bytes, ByteBuffer header, int maxBytes) {
     int length = header.getInt(BODY_LENGTH_OFFSET);
     var body =
         header.get(COMPRESSED_OFFSET) == 0
             ? new String(source, offset + HEADER_BYTES, length, StandardCharsets.UTF_8)
             : decompress(
                 ByteBuffer.wrap(source, offset + HEADER_BYTES, length),
-                header.getInt(PLAIN_LENGTH_OFFSET));
+                header.getInt(PLAIN_LENGTH_OFFSET),
+                maxBytes);
     if (body == null) {
       return new Decoded.Corrupt("invalid compressed body");
     }

@@ -39,10 +39,10 @@ import io.kintsugi.metadata.journal.FenceStateMachine.Event;
 import io.kintsugi.metadata.journal.FenceStateMachine.State;
 import io.kintsugi.metadata.journal.recovery.CatalogConsistencyResult;
 import io.kintsugi.metadata.journal.recovery.CatalogRebuilder;
-import io.kintsugi.metadata.journal.recovery.JournalCoverage;
 import io.kintsugi.metadata.journal.recovery.JournalDivergenceDetector;
 import io.kintsugi.metadata.journal.recovery.JournalInventory;
 import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader;
+import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader.ReadMode;
 import io.kintsugi.metadata.journal.write.ConcurrentWriterDetector;
 import io.kintsugi.metadata.journal.write.JournalAppender;
 import io.kintsugi.metadata.journal.write.JournalMaintenance;
@@ -139,7 +139,7 @@ final class JournalCoordinator {
     long snapshotBytes = settings.tuning().snapshotBytes();
     maintenance =
         new JournalMaintenance(
-            env, keys, replicator, localWitness, snapshotBytes, maintenanceInterval);
+            env, keys, replicator, localWitness, snapshotBytes, maintenanceInterval, this::compareWhole);
     writerDetector = new ConcurrentWriterDetector(env, replicator.instanceId());
     maintenanceJob = new PeriodicJob(env, TaskKind.JOURNAL_MAINTENANCE, this::maintain);
     writerCheckJob =
@@ -247,12 +247,15 @@ final class JournalCoordinator {
   private Future<?> compareAll(Function<Comparison, Event> toEvent) {
     // Record the file sizes first, so that writes the inventory misses are detected later.
     var writerBaseline = writerDetector.check();
-    var inventory = JournalInventoryLoader.load(env, keys);
-    // Read the state last, so that it includes every inventoried change even if other nodes commit.
-    var catalog = inventory.compose(_ -> JournalRequests.catalogState(env));
-    return Future.all(inventory, catalog, writerBaseline)
-        .compose(_ -> compare(catalog.result(), inventory.result()))
-        .compose(comparison -> fire(toEvent.apply(comparison)));
+    return inspectOrigins((catalog, inventory) ->
+        writerBaseline
+            .compose(_ -> compare(catalog, inventory))
+            .compose(comparison -> fire(toEvent.apply(comparison))));
+  }
+
+  /// Files that the start has skipped can reveal as much as an origin that was down.
+  private Future<?> compareWhole(JournalState catalog, JournalInventory inventory) {
+    return compare(catalog, inventory).compose(all -> fire(new Event.LateOriginsCompared(all)));
   }
 
   private Future<Comparison> compare(JournalState catalog, JournalInventory inventory) {
@@ -301,16 +304,10 @@ final class JournalCoordinator {
   private Future<?> startReplication(Comparison comparison) {
     var catalog = comparison.catalog();
     var inventory = comparison.inventory();
-    var journals = inventory.journalsOf(catalog.clusterId());
-    long snapshotSeq =
-        JournalCoverage.durableSnapshotSeq(journals, inventory.targetCopies(catalog));
-    maintenance.resume(journals);
+    maintenance.resume(catalog, inventory);
     return JournalRequests.checkOrigins(env, inventory.origins())
         .compose(_ -> {
           var caughtUp = catchUp(comparison);
-          if (catalog.firstRetainedSeq() - 1 > snapshotSeq) {
-            replicator.markUnderReplicated();
-          }
           caughtUp.onFailure(cause ->
               LOG.warn("Journal catch-up failed error={}", KintsugiException.from(cause).text()));
           return waitAtMost(
@@ -390,6 +387,10 @@ final class JournalCoordinator {
               .submit(this::recheckAwaitedOrigins)
               .onFailure(cause -> LOG.debug("Catalog consistency check failed", cause));
     }
+    // An origin that returns is compared with the change log.
+    if (state.isConsistent() && uncheckedOrigins.isEmpty()) {
+      maintenance.trimChangeLog();
+    }
     if (originsChanged) {
       // A new origin's first listing is what later ones are compared with.
       writerCheckJob.runNow();
@@ -433,12 +434,24 @@ final class JournalCoordinator {
         });
   }
 
-  /// Reads the catalog state after the inventory, so that it includes every inventoried change.
   private Future<?> inspectOrigins(BiFunction<JournalState, JournalInventory, Future<?>> check) {
-    var inventory = JournalInventoryLoader.load(env, keys);
-    return inventory
+    return inspectOrigins(ReadMode.END, check);
+  }
+
+  /// Reads the catalog state after the inventory, so that it includes every inventoried change. The
+  /// journal's end does not show whether a catalog that is behind it has also forked.
+  private Future<?> inspectOrigins(
+      ReadMode mode, BiFunction<JournalState, JournalInventory, Future<?>> check) {
+    var loaded = new JournalInventoryLoader(env, keys).load(mode);
+    return loaded
         .compose(_ -> JournalRequests.catalogState(env))
-        .compose(catalog -> check.apply(catalog, inventory.result()));
+        .compose(catalog -> {
+          var inventory = loaded.result();
+          boolean behind = catalog.seq() > 0 && inventory.lastSeq(catalog.clusterId()) > catalog.seq();
+          return mode == ReadMode.END && inventory.isPartial() && behind && !catalog.rebuilding()
+              ? inspectOrigins(ReadMode.CHANGES, check).mapEmpty()
+              : check.apply(catalog, inventory).mapEmpty();
+        });
   }
 
   private Future<?> compareLateOrigins(JournalState catalog, JournalInventory all) {
@@ -516,7 +529,7 @@ final class JournalCoordinator {
     if (state.isConsistent()) {
       return describeStore(false);
     }
-    return JournalInventoryLoader.load(env, keys)
+    return JournalInventoryLoader.loadEnd(env, keys)
         .compose(inventory -> JournalRequests.checkOrigins(env, inventory.origins()))
         .compose(_ -> recheckAwaitedOrigins())
         .compose(
@@ -549,7 +562,7 @@ final class JournalCoordinator {
 
   /// The origins of a busy node are unreadable for moments, which is no reason to refuse.
   private Future<JournalInventory> awaitReadableOrigins(FoundStore request, long deadlineNanos) {
-    return JournalInventoryLoader.load(env, keys)
+    return JournalInventoryLoader.loadEnd(env, keys)
         .compose(inventory ->
             !request.force()
                     && inventory.origins().stream().anyMatch(this::isUnreadOnOtherNode)
@@ -671,7 +684,9 @@ final class JournalCoordinator {
         replicator.durableSeq(),
         replicator.targetCopies(),
         replicator.appenders().stream().map(JournalAppender::originId).toList(),
-        replicator.warning(),
+        replicator.warning() == null && state.isConsistent() && !maintenance.isVerified()
+            ? "the older journal files have not been verified yet"
+            : replicator.warning(),
         rebuilder == null ? null : rebuilder.view());
   }
 

@@ -14,6 +14,7 @@ import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.InlineBytes;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -24,6 +25,7 @@ import org.slf4j.LoggerFactory;
 /// The requests to the catalog and the origins that several parts of the journal send.
 public final class JournalRequests {
   private static final Logger LOG = LoggerFactory.getLogger(JournalRequests.class);
+  private static final int MAX_FILES_PER_REMOVAL = 50;
 
   private JournalRequests() {}
 
@@ -63,8 +65,7 @@ public final class JournalRequests {
 
   /// A short result indicates the end of the file.
   public static Future<InlineBytes> readFile(
-      RuntimeEnvironment env, String originId, String file, long offset, int lengthBytes) {
-    var request = new ReadJournal(file, offset, lengthBytes);
+      RuntimeEnvironment env, String originId, ReadJournal request) {
     return env.bus()
         .request(OriginJournalContract.READ_JOURNAL.at(originId), request)
         .map(read -> read.bytes());
@@ -76,7 +77,9 @@ public final class JournalRequests {
       String incarnation,
       List<String> files,
       String reason) {
-    var request = new RemoveJournal(incarnation, files, reason);
-    return env.bus().request(OriginJournalContract.REMOVE_JOURNAL.at(originId), request);
+    var call = OriginJournalContract.REMOVE_JOURNAL.at(originId);
+    return SequentialFutures.forEach(
+        SequentialFutures.partition(files, MAX_FILES_PER_REMOVAL),
+        names -> env.bus().request(call, new RemoveJournal(incarnation, names, reason)));
   }
 }

@@ -1,15 +1,16 @@
 package io.kintsugi.tool.extract;
 
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.changelog.JournalBodyFormat;
 import io.kintsugi.core.changelog.StoredChange;
 import io.kintsugi.core.changelog.StoredSnapshotRow;
 import io.kintsugi.core.format.JournalFileName;
-import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.metadata.journal.PoolMembership;
 import io.kintsugi.metadata.journal.recovery.JournalCoverage;
 import io.kintsugi.metadata.journal.recovery.JournalFileIndexer;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordSpan;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
+import io.kintsugi.metadata.journal.recovery.RecordSpanCursor;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,6 +22,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Reads the newest snapshot and the later changes into a [StoreIndex]. Unlike a rebuild, it never
@@ -33,7 +35,7 @@ final class JournalLoader {
   private final StoreIndex index;
   private final JournalApplier applier;
   private final ExtractListener listener;
-  private final Map<Long, List<RecordLocation>> recordsByInstance = new TreeMap<>();
+  private final Map<Long, List<RecordSpan>> recordsByInstance = new TreeMap<>();
   private final List<Snapshot> snapshots = new ArrayList<>();
   private final Map<String, Path> rootsByName = new HashMap<>();
   private final Set<String> doubts = new LinkedHashSet<>();
@@ -60,7 +62,7 @@ final class JournalLoader {
     }
     discardAbandonedHistories();
     var snapshot = snapshots.stream().max(Comparator.comparingLong(Snapshot::seq)).orElse(null);
-    var parts = snapshot == null ? List.<RecordLocation>of() : snapshot.records();
+    var parts = snapshot == null ? List.<RecordSpan>of() : List.of(snapshot.records());
     seq = snapshot == null ? 0 : snapshot.seq();
     var path =
         JournalCoverage.replayPath(
@@ -68,15 +70,18 @@ final class JournalLoader {
     double total = parts.size() + path.size();
     int done = 0;
     for (var part : parts) {
-      read(part, StoredSnapshotRow.class).forEach(this::applyRow);
+      read(part, StoredSnapshotRow.class, this::applyRow);
       listener.onProgress(PHASE, ++done / total, "");
     }
     for (var record : path) {
-      for (var change : read(record, StoredChange.class)) {
-        if (change.seq() > seq && change.seq() <= record.lastSeq()) {
-          applyChange(change);
-        }
-      }
+      read(
+          record,
+          StoredChange.class,
+          change -> {
+            if (change.seq() > seq && change.seq() <= record.lastSeq()) {
+              applyChange(change);
+            }
+          });
       listener.onProgress(PHASE, ++done / total, "");
     }
     checkEnd();
@@ -117,8 +122,8 @@ final class JournalLoader {
         spans.put(
             instance,
             new JournalCoverage.Span(
-                records.stream().mapToLong(RecordLocation::firstSeq).min().orElseThrow(),
-                records.stream().mapToLong(RecordLocation::lastSeq).max().orElseThrow())));
+                records.stream().mapToLong(RecordSpan::firstSeq).min().orElseThrow(),
+                records.stream().mapToLong(RecordSpan::lastSeq).max().orElseThrow())));
     spans.forEach((instance, span) ->
         spans.forEach((other, otherSpan) -> {
           long common = Math.min(span.last(), otherSpan.last());
@@ -140,15 +145,7 @@ final class JournalLoader {
   private void truncate(long instance, long lastSeq) {
     var records = Objects.requireNonNull(recordsByInstance.get(instance));
     records.removeIf(record -> record.firstSeq() > lastSeq);
-    records.replaceAll(record ->
-        new RecordLocation(
-            record.originId(),
-            record.file(),
-            record.offset(),
-            record.bytes(),
-            record.bodyChars(),
-            record.firstSeq(),
-            Math.min(record.lastSeq(), lastSeq)));
+    records.replaceAll(span -> span.slice(span.firstSeq(), Math.min(span.lastSeq(), lastSeq)));
     snapshots.removeIf(snapshot ->
         snapshot.seq() > lastSeq
             && JournalFileName.parse(snapshot.file()).orElseThrow().instanceId() == instance);
@@ -158,30 +155,29 @@ final class JournalLoader {
     return recordsByInstance.getOrDefault(instance, List.of()).stream()
         .filter(record -> record.firstSeq() <= wanted && wanted <= record.lastSeq())
         .limit(1)
-        .flatMap(record -> read(record, StoredChange.class).stream())
+        .<StoredChange>mapMulti(
+            (span, sink) -> read(span.slice(wanted, wanted), StoredChange.class, sink))
         .filter(change -> change.seq() == wanted)
         .findFirst()
         .orElse(null);
   }
 
-  private <T extends Record> List<T> read(RecordLocation location, Class<T> type) {
+  private <T extends Record> void read(RecordSpan location, Class<T> type, Consumer<T> action) {
     var file =
         Objects.requireNonNull(rootsByName.get(location.originId()))
             .resolve(JournalFileName.DIRECTORY)
             .resolve(location.file());
-    var problem = "it has changed";
+    var cursor = new RecordSpanCursor(origins::decodeRecord, location);
     try (var source = origins.openFile(file)) {
-      var bytes = source.read(location.offset(), location.bytes());
-      if (origins.decodeRecord(bytes, 0, bytes.length)
-              instanceof JournalRecord.Decoded.Ok(var record, _)
-          && record.firstSeq() == location.firstSeq()) {
-        return JournalBodyFormat.decodeEntries(record.body(), type);
+      while (cursor.hasNext()) {
+        var chunk = source.read(cursor.readOffset(), cursor.readBytes());
+        for (var record : cursor.next(chunk, JournalFileIndexer.CHUNK_BYTES)) {
+          JournalBodyFormat.decodeEntries(record.body(), type).forEach(action);
+        }
       }
-    } catch (IOException | IllegalArgumentException e) {
-      problem = ExtractException.describe(e);
+    } catch (IOException | IllegalArgumentException | KintsugiException e) {
+      addGap("a record in " + file + " cannot be read: " + ExtractException.describe(e));
     }
-    addGap("a record in " + file + " cannot be read: " + problem);
-    return List.of();
   }
 
   // Without the key, an entry can contain anything, so any exception means that it is invalid.

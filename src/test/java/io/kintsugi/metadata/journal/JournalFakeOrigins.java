@@ -10,6 +10,7 @@ import io.kintsugi.contract.origin.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.origin.CatalogRegistryContract.RecordedOrigins;
 import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -43,6 +44,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -98,6 +100,15 @@ final class JournalFakeOrigins {
   /// Whether reads of journal files time out at the moment.
   volatile BooleanSupplier readsTimeOut = () -> false;
 
+  /// Background reads respond once this has completed.
+  volatile Future<Void> backgroundTurn = Future.succeededFuture();
+
+  final AtomicLong foregroundReadBytes = new AtomicLong();
+
+  /// The time of the last append, by origin id and file name.
+  final Map<String, Instant> modified = new ConcurrentHashMap<>();
+
+  private final AtomicLong clock = new AtomicLong();
   private volatile boolean initialized;
   private final Map<String, Map<String, byte[]>> directories = new ConcurrentSkipListMap<>();
 
@@ -181,7 +192,7 @@ final class JournalFakeOrigins {
         request ->
             readsTimeOut.getAsBoolean()
                 ? Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "no response"))
-                : respond(id, read(id, request)));
+                : respond(id, read(id, request)).compose(bytes -> awaitTurn(request, bytes)));
     bus.handle(OriginJournalContract.APPEND_JOURNAL.at(id), request -> append(id, request));
     bus.handle(OriginJournalContract.REMOVE_JOURNAL.at(id), request -> remove(id, request));
     bus.handle(
@@ -206,6 +217,14 @@ final class JournalFakeOrigins {
           return respond(id, new Partitions(List.of()));
         });
     bus.handle(OriginContract.LIST_PACKS.at(id), _ -> respond(id, new Packs(List.of())));
+  }
+
+  private Future<JournalBytes> awaitTurn(ReadJournal request, JournalBytes response) {
+    if (request.ioClass() != IoClass.CLIENT) {
+      return backgroundTurn.map(response);
+    }
+    foregroundReadBytes.addAndGet(response.bytes().sizeBytes());
+    return Future.succeededFuture(response);
   }
 
   private List<OriginState> states() {
@@ -291,7 +310,7 @@ final class JournalFakeOrigins {
         id,
         incarnation(id),
         files.entrySet().stream()
-            .map(file -> new JournalFile(file.getKey(), listedBytes(id, file.getValue())))
+            .map(file -> new JournalFile(file.getKey(), listedBytes(id, file.getValue()), modified.get(id + file.getKey())))
             .toList(),
         memberships.get(id));
   }
@@ -327,6 +346,7 @@ final class JournalFakeOrigins {
     System.arraycopy(appended, 0, after, before.length, fits);
     if (!down.contains(id)) {
       files.put(request.name(), after);
+      modified.put(id + request.name(), Instant.ofEpochSecond(clock.incrementAndGet()));
     }
     return full.contains(id)
         ? Future.failedFuture(

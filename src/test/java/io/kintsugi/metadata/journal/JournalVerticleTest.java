@@ -33,11 +33,14 @@ import io.kintsugi.metadata.journal.write.ConcurrentWriterDetector;
 import io.kintsugi.testing.FakeCatalogChangeLog;
 import io.kintsugi.testing.InMemoryCatalog;
 import io.kintsugi.testing.TestVerticles;
+import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -1131,6 +1134,169 @@ class JournalVerticleTest {
         .hasSize(DISKS)
         .allMatch(file ->
             new String(file.toByteArray(), StandardCharsets.UTF_8).contains("wrapped-password"));
+  }
+
+  /// Adds one process instance, and so one file on each replica, for every two changes.
+  private void age(int restarts) {
+    for (int i = 0; i < restarts; i++) {
+      restart();
+      catalog.commitChanges(2);
+      sync();
+    }
+  }
+
+  private long bytesReadByRestart() {
+    stop();
+    disks.foregroundReadBytes.set(0);
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.READY);
+    return disks.foregroundReadBytes.get();
+  }
+
+  @Test
+  void startReadsNoMoreAfterManyRestarts() {
+    maintenanceMillis = 3_600_000;
+    startPool(100);
+    age(10);
+    long young = bytesReadByRestart();
+    age(20);
+    var appends = Map.copyOf(disks.appends);
+    assertThat(bytesReadByRestart()).isLessThan(young * 11 / 10);
+    assertThat(disks.appends).isEqualTo(appends);
+  }
+
+  @Test
+  void startReadsOnlyTheEndOfALargeFile() {
+    maintenanceMillis = 3_600_000;
+    startPool(100_000);
+    sync();
+    assertThat(bytesReadByRestart()).isLessThan(3 * disks.sizeBytes("disk-1") / 2);
+    assertThat(view().durableSeq()).isEqualTo(100_000);
+  }
+
+  @Test
+  void misleadingFileTimesDoNotHideTheEndOfTheJournal() {
+    maintenanceMillis = 3_600_000;
+    startPool(2);
+    age(10);
+    catalog.commitChanges(1);
+    long lastSeq = sync();
+    stop();
+    catalog.rollBackTo(lastSeq - 1);
+    disks.modified.replaceAll((_, time) -> Instant.ofEpochSecond(10_000 - time.getEpochSecond()));
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.BEHIND);
+  }
+
+  @Test
+  void forkLongBeforeTheEndIsNotTakenForAnOutdatedCatalog() {
+    startPool(2);
+    age(10);
+    stop();
+    catalog.rollBackTo(2);
+    catalog.fork();
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.FORKED);
+  }
+
+  @Test
+  void trimmingAndSnapshotsWaitForTheVerification() {
+    startPool(2);
+    age(10);
+    stop();
+    Promise<Void> turn = Promise.promise();
+    disks.backgroundTurn = turn.future();
+    catalog.windowChanges = 3;
+    snapshotBytes = 1;
+    start();
+    await()
+        .during(Duration.ofMillis(1500))
+        .until(() -> catalog.firstKept() == 1 && catalog.snapshotCount.get() == 0);
+    assertThat(view().warning()).contains("not been verified");
+    turn.complete();
+    await().until(() -> catalog.firstKept() == 20 && catalog.snapshotCount.get() == 1);
+    assertThat(view().warning()).isNull();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void damageThatAStartSkipsIsRepaired(boolean inSnapshot) {
+    catalog.windowChanges = 3;
+    snapshotBytes = inSnapshot ? 1 : Long.MAX_VALUE;
+    startPool(5);
+    await().until(() -> catalog.firstKept() == 3);
+    var early = disks.copy();
+    snapshotBytes = Long.MAX_VALUE;
+    age(10);
+    stop();
+    int snapshots = catalog.snapshotCount.get();
+    assertThat(snapshots).isEqualTo(inSnapshot ? 1 : 0);
+    early.values().forEach(files -> files.values().forEach(bytes -> bytes[80] ^= 1));
+    start();
+    await().until(() -> catalog.snapshotCount.get() > snapshots);
+    repair();
+    loseCatalog();
+    start();
+    assertRebuilds(25);
+  }
+
+  @Test
+  void trimmedChangesGetNewCopiesWhenTheirOriginsAreLost() {
+    catalog.windowChanges = 3;
+    startPool(20);
+    await().until(() -> catalog.firstKept() == 18);
+    disks.down.addAll(List.of("disk-1", "disk-2"));
+    repair();
+    loseCatalog();
+    disks.files("disk-3").clear();
+    start();
+    assertRebuilds(20);
+  }
+
+  @Test
+  void remoteOriginReceivesTrimmedChangesFromJournalFilesInOneBatch() {
+    disks.nonAppendable.add(REMOTE);
+    disks.down.add(REMOTE);
+    catalog.windowChanges = 3;
+    startPool(2);
+    age(4);
+    await().until(() -> catalog.firstKept() == 8);
+    disks.down.clear();
+    syncWitnessed();
+    assertThat(catalog.snapshotCount).hasValue(0);
+    assertThat(disks.appends).containsEntry(REMOTE, 1);
+    assertRebuildsFromRemoteOriginAlone(10);
+  }
+
+  @Test
+  void abandonedHistoryIsFoundAfterItsChangesWereTrimmed() {
+    startPool(7);
+    stop();
+    var abandoned = new TreeMap<>(disks.files("disk-1"));
+    allDisks().forEach(disk -> disks.files(disk).clear());
+    catalog.fork();
+    catalog.commitChanges(1);
+    catalog.windowChanges = 3;
+    start();
+    age(10);
+    await().until(() -> catalog.firstKept() == 26);
+    stop();
+    disks.files("disk-8").putAll(abandoned);
+    start();
+    await().until(() -> view().state() == FenceCode.FORKED);
+    assertThat(view().reason()).contains("not those of disk-8,");
+    assertThat(rebuild(discard(false, "disk-8")).error()).isNull();
+  }
+
+  @Test
+  void manySmallFilesMakeASnapshotDue() {
+    disks.nonAppendable.addAll(allDisks());
+    startPool(1);
+    for (int i = 0; i < 340; i++) {
+      catalog.commitChanges(1);
+      sync();
+    }
+    await().until(() -> catalog.snapshotCount.get() == 1);
   }
 
   private TaskSummary maintenanceJob() {

@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
@@ -98,7 +99,7 @@ class OriginJournalTest {
     assertThat(files.files().getFirst().sizeBytes()).isGreaterThanOrEqualTo(7);
     assertThat(files.clusterId()).isEqualTo(OriginFixture.CLUSTER);
     assertThat(files.markerOriginId()).isEqualTo(DISK);
-    var read = fixture.request(READ_JOURNAL.at(DISK), new ReadJournal(FIRST, 4, 3)).bytes();
+    var read = fixture.request(READ_JOURNAL.at(DISK), new ReadJournal(FIRST, 4, 3, IoClass.SCAN)).bytes();
     assertThat(UTF_8.decode(read.view()).toString()).isEqualTo("two");
   }
 
@@ -182,7 +183,8 @@ class OriginJournalTest {
     assertThat(driver.fileFlushes.get()).isEqualTo(flushes + 1);
     assertThat(readText(snapshot)).isEqualTo("piece piece end");
     assertThat(fixture.request(LIST_JOURNAL.at(DISK), new ListJournal()).files())
-        .contains(new JournalFile(FIRST, 3), new JournalFile(snapshot, 15));
+        .extracting(file -> file.name() + " " + file.sizeBytes())
+        .contains(FIRST + " 3", snapshot + " 15");
   }
 
   private JournalAppended appendRecord(String name, long offset, String text, boolean last)
@@ -300,7 +302,7 @@ class OriginJournalTest {
     var files = fixture.request(LIST_JOURNAL.at(DISK), new ListJournal());
     assertThat(files.files()).extracting(JournalFile::name).containsExactly(FIRST);
     assertThat(files.clusterId()).isEqualTo(OriginFixture.CLUSTER);
-    var read = fixture.request(READ_JOURNAL.at(DISK), new ReadJournal(FIRST, 0, 4)).bytes();
+    var read = fixture.request(READ_JOURNAL.at(DISK), new ReadJournal(FIRST, 0, 4, null)).bytes();
     assertThat(UTF_8.decode(read.view()).toString()).isEqualTo("mine");
   }
 

@@ -4,6 +4,8 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.IGNORE_FENCE;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.metadata.catalog.changelog.ChangeLogTrimmer;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
@@ -50,10 +52,12 @@ public final class CatalogRecoveryHandlers {
                               dispatcher.fence().requireUnfenced();
                               return page;
                             })));
+    var trimmer = new ChangeLogTrimmer(databases.counts());
     dispatcher.handle(
         CatalogJournalContract.TRUNCATE_CHANGES,
         CHECK_FENCE,
-        request -> events.collect().compose(_ -> snapshots.truncateChanges(request)));
+        request ->
+            events.collect().compose(_ -> trimmer.truncate(request)).map(new EmptyResponse()));
     // Uses the pool for long queries, because finishing a rebuild reads every shard location.
     var rebuild =
         new CatalogRebuildRepository(

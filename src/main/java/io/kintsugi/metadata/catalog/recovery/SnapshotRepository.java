@@ -6,7 +6,6 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotCreated;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
-import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -47,11 +46,6 @@ public final class SnapshotRepository {
 
   private static final int MAX_PAGE_SIZE = 10_000;
 
-  private static final int DELETE_BATCH_SIZE = 10_000;
-
-  /// Deletes from the start of the log, so that the remainder has no gap.
-  private static final String DELETE_OLDEST_CHANGES =
-      "DELETE FROM change WHERE seq <= least($1, (SELECT min(seq) FROM change) + $2)";
 
   /// Lists the columns of the snapshot row `$2`: all of them, and those that table `$1` lacks.
   private static final String COLUMNS =
@@ -96,17 +90,6 @@ public final class SnapshotRepository {
       throw SnapshotCursor.abandoned("another one has replaced it, or the catalog has restarted");
     }
     return cursor.read(request);
-  }
-
-  public Future<EmptyResponse> truncateChanges(TruncateChanges request) {
-    return deleteChangesUpTo(request.upToSeq()).map(_ -> new EmptyResponse());
-  }
-
-  private Future<Void> deleteChangesUpTo(long upToSeq) {
-    return db.inTransaction(
-            tx -> Database.run(tx, DELETE_OLDEST_CHANGES, upToSeq, (long) DELETE_BATCH_SIZE))
-        .compose(
-            rows -> rows.rowCount() == 0 ? Future.succeededFuture() : deleteChangesUpTo(upToSeq));
   }
 
   public Future<EmptyResponse> load(LoadSnapshot request) {

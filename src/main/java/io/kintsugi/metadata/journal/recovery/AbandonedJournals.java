@@ -10,7 +10,7 @@ import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.metadata.journal.JournalRequests;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.OriginJournal;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordSpan;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
 import io.vertx.core.Future;
 import java.util.List;
@@ -55,7 +55,7 @@ final class AbandonedJournals {
     var candidates =
         needsAncestors
             ? inventory.restrictTo(Set.copyOf(originIds)).records(clusterId)
-            : List.<RecordLocation>of();
+            : List.<RecordSpan>of();
     var kept =
         inventory.records(clusterId).stream()
             .filter(record -> !originIds.contains(record.originId()))
@@ -67,7 +67,7 @@ final class AbandonedJournals {
               ancestors.stream()
                   .collect(
                       Collectors.toMap(
-                          record -> instanceOf(record.file()), RecordLocation::lastSeq, Math::max));
+                          record -> instanceOf(record.file()), RecordSpan::lastSeq, Math::max));
           return new JournalInventory(
               inventory.journals().stream()
                   .map(journal -> isAbandoned(journal) ? ancestorsIn(journal) : journal)
@@ -87,7 +87,7 @@ final class AbandonedJournals {
             .toList();
     var files =
         Stream.concat(
-                records.stream().map(RecordLocation::file), snapshots.stream().map(Snapshot::file))
+                records.stream().map(RecordSpan::file), snapshots.stream().map(Snapshot::file))
             .distinct()
             .map(file -> JournalFileName.parse(file).orElseThrow())
             .toList();
@@ -99,6 +99,7 @@ final class AbandonedJournals {
         snapshots,
         files,
         null,
+        journal.partial(),
         journal.error());
   }
 

@@ -2,7 +2,7 @@ package io.kintsugi.metadata.journal.recovery;
 
 import io.kintsugi.core.Pure;
 import io.kintsugi.metadata.journal.recovery.JournalCoverage.Span;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordSpan;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// The input of a catalog rebuild: an optional snapshot, followed by the change records to replay.
 @Pure
 record CatalogRebuildPlan(
-    @Nullable Snapshot snapshot, List<RecordLocation> replayPath, List<Span> gaps, long lastSeq) {
+    @Nullable Snapshot snapshot, List<RecordSpan> replayPath, List<Span> gaps, long lastSeq) {
   CatalogRebuildPlan {
     replayPath = List.copyOf(replayPath);
     gaps = List.copyOf(gaps);
@@ -31,7 +31,7 @@ record CatalogRebuildPlan(
   }
 
   private static CatalogRebuildPlan replayAfter(
-      @Nullable Snapshot snapshot, long baseSeq, List<RecordLocation> records) {
+      @Nullable Snapshot snapshot, long baseSeq, List<RecordSpan> records) {
     var replayPath = JournalCoverage.replayPath(baseSeq + 1, records);
     long last = replayPath.isEmpty() ? baseSeq : replayPath.getLast().lastSeq();
     return new CatalogRebuildPlan(
@@ -40,10 +40,6 @@ record CatalogRebuildPlan(
 
   boolean isEmpty() {
     return replayPath.isEmpty() && snapshot == null;
-  }
-
-  List<RecordLocation> snapshotRecords() {
-    return snapshot == null ? List.of() : snapshot.records();
   }
 
   /// Returns 0 if the plan has no snapshot.

@@ -16,6 +16,7 @@ import io.kintsugi.contract.metadata.JournalContract.RebuildProgress;
 import io.kintsugi.contract.metadata.JournalContract.RebuildView;
 import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
 import io.kintsugi.contract.origin.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.AttachOrigins;
@@ -23,17 +24,17 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.SequentialFutures.AsyncAction;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.metadata.journal.JournalRequests;
 import io.kintsugi.metadata.journal.LocalWitness;
 import io.kintsugi.metadata.journal.PoolMembership;
 import io.kintsugi.metadata.journal.PoolMembershipStore;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader.ReadMode;
 import io.vertx.core.CompositeFuture;
 import io.vertx.core.Future;
 import java.time.Instant;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -41,6 +42,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -60,7 +62,7 @@ public final class CatalogRebuilder {
 
   private static final int REPLAY_BATCH_SIZE = 2_000;
 
-  /// Snapshot records that are read and loaded at the same time.
+  /// Snapshot records that are loaded at the same time.
   private static final int LOAD_CONCURRENCY = 4;
 
   private static final long PEER_DISK_WAIT_MILLIS = 5_000;
@@ -97,7 +99,7 @@ public final class CatalogRebuilder {
     this.keys = keys;
     this.localWitness = localWitness;
     this.request = request;
-    reader = new JournalRecordReader(env, keys);
+    reader = new JournalRecordReader(env, keys, IoClass.CLIENT);
     membershipStore = new PoolMembershipStore(env, keys);
     abandoned = new AbandonedJournals(env, keys, request.discardJournals());
     started = env.clock().instant();
@@ -152,25 +154,39 @@ public final class CatalogRebuilder {
     progress = nextProgress;
   }
 
-  private void enterLoading(CatalogRebuildPlan plan) {
+  private Future<?> readSnapshot(
+      CatalogRebuildPlan plan, AsyncAction<List<List<SnapshotRow>>> action) {
+    var snapshot = plan.snapshot();
+    if (snapshot == null) {
+      return Future.succeededFuture();
+    }
     loadedRecords = 0;
-    int total = plan.snapshotRecords().size();
+    long total = snapshot.records().lastSeq() + 1;
     enterPhase(RebuildPhase.LOADING, () -> new RebuildProgress(loadedRecords, total));
+    return reader
+        .readRows(
+            snapshot.records(),
+            records ->
+                SequentialFutures.forEach(
+                        SequentialFutures.partition(records, LOAD_CONCURRENCY), action)
+                    .onSuccess(_ -> loadedRecords += records.size()))
+        .onSuccess(_ -> seq = snapshot.seq());
   }
 
-  private void enterReplaying(CatalogRebuildPlan plan) {
+  private Future<?> readChanges(CatalogRebuildPlan plan, AsyncAction<List<Change>> action) {
     long startSeq = seq;
     enterPhase(
         RebuildPhase.REPLAYING,
         () -> new RebuildProgress(seq - startSeq, Math.max(seq, plan.lastSeq()) - startSeq));
+    return reader.readChanges(seq, plan.replayPath(), action);
   }
 
   /// Reads the journals, and repeats that for as long as they lead to further origins.
   private Future<Void> loadInventory() {
-    var loader = new JournalInventoryLoader(env, keys, true);
+    var loader = new JournalInventoryLoader(env, keys);
     enterPhase(RebuildPhase.READING, loader::progress);
     return loader
-        .load()
+        .load(ReadMode.REBUILD)
         .compose(all -> abandoned.exclude(all, clusterId, request.fromEmpty() || fromSeq == 0))
         .compose(loaded -> {
           inventory = loaded;
@@ -336,40 +352,34 @@ public final class CatalogRebuilder {
 
   /// Reads and counts every record without changing the catalog.
   private Future<Void> dryRun(CatalogRebuildPlan plan) {
-    enterLoading(plan);
-    return SequentialFutures.forEach(
-            plan.snapshotRecords(),
-            record ->
-                reader
-                    .readRows(record)
-                    .onSuccess(rows -> rows.forEach(dryRunCounter::addRow))
-                    .onSuccess(_ -> loadedRecords++))
-        .andThen(_ -> enterReplaying(plan))
+    return readSnapshot(
+            plan, records -> count(records, rows -> rows.forEach(dryRunCounter::addRow)))
         .compose(_ ->
-            SequentialFutures.forEach(
-                plan.replayPath(),
-                record ->
-                    reader
-                        .readChanges(List.of(record))
-                        .onSuccess(changes -> {
-                          unapplied(changes).forEach(dryRunCounter::addChange);
-                          seq = Math.max(seq, record.lastSeq());
-                        })))
-        .onSuccess(_ -> counts = dryRunCounter.counts());
+            readChanges(
+                plan,
+                changes ->
+                    count(changes, dryRunCounter::addChange)
+                        .onSuccess(_ -> seq = changes.getLast().seq())))
+        .onSuccess(_ -> counts = dryRunCounter.counts())
+        .mapEmpty();
+  }
+
+  private <T> Future<?> count(List<T> entries, Consumer<T> counter) {
+    return env.compute(() -> {
+      entries.forEach(counter);
+      return true;
+    });
   }
 
   /// Applies the plan and returns the restored membership. That may name further origins, because
   /// membership files lag behind the journal.
   private Future<PoolMembership> restore(CatalogRebuildPlan plan, boolean fromEmpty) {
-    var begin = new BeginRebuild(fromEmpty || !plan.snapshotRecords().isEmpty(), env.epoch());
+    var begin = new BeginRebuild(fromEmpty || plan.snapshot() != null, env.epoch());
     return env.bus()
         .request(CatalogJournalContract.BEGIN_REBUILD, begin)
         .andThen(_ -> CrashPoint.REBUILD_STARTED.hit())
         .compose(_ -> loadSnapshot(plan))
-        .compose(_ -> {
-          enterReplaying(plan);
-          return replayAll(plan.replayPath());
-        })
+        .compose(_ -> readChanges(plan, this::replay))
         .compose(_ ->
             env.bus()
                 .request(CatalogJournalContract.RESTORE_TABLES, new RestoreTables(env.epoch())))
@@ -423,65 +433,25 @@ public final class CatalogRebuilder {
         .compose(_ -> membershipStore.publish(sealed, 0, origins, _ -> {}));
   }
 
-  private Future<Void> loadSnapshot(CatalogRebuildPlan plan) {
-    var records = plan.snapshotRecords();
-    if (records.isEmpty()) {
-      return Future.succeededFuture();
-    }
-    enterLoading(plan);
-    return SequentialFutures.forEach(
-            SequentialFutures.partition(records, LOAD_CONCURRENCY), this::loadRecords)
-        .compose(_ -> loadRows(List.of(), plan.snapshotSeq()))
-        .onSuccess(_ -> seq = plan.snapshotSeq())
-        .mapEmpty();
+  private Future<?> loadSnapshot(CatalogRebuildPlan plan) {
+    return plan.snapshot() == null
+        ? Future.succeededFuture()
+        : readSnapshot(plan, this::loadRecords)
+            .compose(_ -> loadRows(List.of(), plan.snapshotSeq()));
   }
 
   /// Loads records concurrently if they belong to one table, and otherwise in order, because tables
   /// may refer to each other.
-  private Future<?> loadRecords(List<RecordLocation> records) {
-    return Future.all(records.stream().map(reader::readRows).toList())
-        .compose(read -> {
-          List<List<SnapshotRow>> pages = read.list();
-          long tables =
-              pages.stream().flatMap(List::stream).map(SnapshotRow::table).distinct().count();
-          return tables == 1
-              ? Future.join(pages.stream().map(rows -> loadRows(rows, null)).toList())
-                  .<Void>mapEmpty()
-              : SequentialFutures.forEach(pages, rows -> loadRows(rows, null));
-        })
-        .onSuccess(_ -> loadedRecords += records.size());
+  private Future<?> loadRecords(List<List<SnapshotRow>> records) {
+    return records.stream().flatMap(List::stream).map(SnapshotRow::table).distinct().count() == 1
+        ? Future.join(records.stream().map(rows -> loadRows(rows, null)).toList())
+        : SequentialFutures.forEach(records, rows -> loadRows(rows, null));
   }
 
   private Future<?> loadRows(List<SnapshotRow> rows, @Nullable Long finalSeq) {
     return env.bus()
         .request(
             CatalogJournalContract.LOAD_SNAPSHOT, new LoadSnapshot(rows, finalSeq, env.epoch()));
-  }
-
-  /// Reads each group of records while the catalog replays the one before.
-  private Future<Void> replayAll(List<RecordLocation> records) {
-    var groups = JournalRecordReader.groupAdjacent(records);
-    var reads = new ArrayDeque<Future<List<Change>>>();
-    var unread = groups.iterator();
-    return SequentialFutures.forEach(
-        groups,
-        _ -> {
-          while (reads.size() < 2 && unread.hasNext()) {
-            reads.add(reader.readChanges(unread.next()));
-          }
-          return reads.remove().compose(changes -> replay(unapplied(changes)));
-        });
-  }
-
-  /// Skips applied changes, and those that overlapping records repeat.
-  private List<Change> unapplied(List<Change> changes) {
-    var next = new ArrayList<Change>();
-    for (var change : changes) {
-      if (change.seq() > (next.isEmpty() ? seq : next.getLast().seq())) {
-        next.add(change);
-      }
-    }
-    return next;
   }
 
   private Future<Void> replay(List<Change> changes) {

@@ -4,7 +4,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.OriginJournal;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordSpan;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
 import io.kintsugi.metadata.journal.write.JournalPlacementPolicy;
 import java.util.ArrayList;
@@ -85,6 +85,14 @@ public final class JournalCoverage {
         .orElse(0L);
   }
 
+  /// Returns whether copies are missing that the change log, which starts after `floor`, cannot
+  /// restore: those of the newest snapshot, or of the changes between it and the log.
+  public static boolean needsSnapshot(List<OriginJournal> journals, int copies, long floor) {
+    long snapshotSeq = newestSnapshot(journals).map(Snapshot::seq).orElse(0L);
+    return durableSnapshotSeq(journals, copies) < snapshotSeq
+        || durableSeq(snapshotSeq, journals, copies) < floor;
+  }
+
   /// Returns the files superseded by the snapshot at `retainedSeq`, and unfinished snapshots. A
   /// change file without any valid record is kept for inspection.
   ///
@@ -128,10 +136,10 @@ public final class JournalCoverage {
     return holders;
   }
 
-  private static List<Span> mergeSpans(List<RecordLocation> records) {
+  private static List<Span> mergeSpans(List<RecordSpan> records) {
     var spans = new ArrayList<Span>();
     for (var record :
-        records.stream().sorted(Comparator.comparingLong(RecordLocation::firstSeq)).toList()) {
+        records.stream().sorted(Comparator.comparingLong(RecordSpan::firstSeq)).toList()) {
       if (!spans.isEmpty() && record.firstSeq() <= spans.getLast().last() + 1) {
         var last = spans.removeLast();
         spans.add(new Span(last.first(), Math.max(last.last(), record.lastSeq())));
@@ -143,18 +151,18 @@ public final class JournalCoverage {
   }
 
   /// Greedily selects records that cover the changes starting at `from`, skipping over gaps.
-  public static List<RecordLocation> replayPath(long from, List<RecordLocation> records) {
+  public static List<RecordSpan> replayPath(long from, List<RecordSpan> records) {
     var sorted =
         records.stream()
             .sorted(
-                Comparator.comparingLong(RecordLocation::firstSeq)
-                    .thenComparing(Comparator.comparingLong(RecordLocation::lastSeq).reversed()))
+                Comparator.comparingLong(RecordSpan::firstSeq)
+                    .thenComparing(Comparator.comparingLong(RecordSpan::lastSeq).reversed()))
             .toList();
-    var path = new ArrayList<RecordLocation>();
+    var path = new ArrayList<RecordSpan>();
     long next = from;
     int index = 0;
     while (index < sorted.size()) {
-      RecordLocation best = null;
+      RecordSpan best = null;
       while (index < sorted.size() && sorted.get(index).firstSeq() <= next) {
         var record = sorted.get(index++);
         if (record.lastSeq() >= next && (best == null || record.lastSeq() > best.lastSeq())) {
@@ -172,7 +180,7 @@ public final class JournalCoverage {
   }
 
   /// Returns the ranges starting at `from` that the path does not cover.
-  static List<Span> gaps(long from, List<RecordLocation> path) {
+  public static List<Span> gaps(long from, List<RecordSpan> path) {
     var gaps = new ArrayList<Span>();
     long next = from;
     for (var record : path) {

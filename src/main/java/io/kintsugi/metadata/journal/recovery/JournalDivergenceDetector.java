@@ -4,6 +4,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
@@ -12,7 +13,7 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.metadata.journal.recovery.CatalogConsistencyResult.HistoryComparison;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.OriginJournal;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordSpan;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -35,14 +36,22 @@ public final class JournalDivergenceDetector {
 
   public JournalDivergenceDetector(RuntimeEnvironment env, KeyRing keys) {
     this.env = env;
-    reader = new JournalRecordReader(env, keys);
+    reader = new JournalRecordReader(env, keys, IoClass.CLIENT);
   }
 
   /// The records written by one process instance.
-  private record InstanceHistory(String name, List<RecordLocation> records) {
+  private record InstanceHistory(String name, List<RecordSpan> records, long firstSeq, long lastSeq) {
+    InstanceHistory(String name, List<RecordSpan> records) {
+      this(
+          name,
+          records,
+          records.stream().mapToLong(RecordSpan::firstSeq).min().orElse(0),
+          records.stream().mapToLong(RecordSpan::lastSeq).max().orElse(0));
+    }
+
     /// Sorted by last sequence number.
-    static List<InstanceHistory> groupByInstance(List<RecordLocation> records) {
-      var histories = new TreeMap<String, List<RecordLocation>>();
+    static List<InstanceHistory> groupByInstance(List<RecordSpan> records) {
+      var histories = new TreeMap<String, List<RecordSpan>>();
       for (var record : records) {
         var name = record.file().substring(0, record.file().indexOf('-'));
         histories.computeIfAbsent(name, _ -> new ArrayList<>()).add(record);
@@ -53,19 +62,17 @@ public final class JournalDivergenceDetector {
           .toList();
     }
 
-    long lastSeq() {
-      return records.stream().mapToLong(RecordLocation::lastSeq).max().orElse(0);
-    }
-
-    Optional<RecordLocation> recordContaining(long seq) {
-      return records.stream().filter(p -> p.firstSeq() <= seq && seq <= p.lastSeq()).findFirst();
+    Optional<RecordSpan> recordContaining(long seq) {
+      return seq < firstSeq || seq > lastSeq
+          ? Optional.empty()
+          : records.stream().filter(span -> span.contains(seq)).findFirst();
     }
 
     /// Returns the origins that have this change or a later one, separated by commas.
     String holdersOf(long seq) {
       return records.stream()
           .filter(record -> record.lastSeq() >= seq)
-          .map(RecordLocation::originId)
+          .map(RecordSpan::originId)
           .distinct()
           .sorted()
           .collect(Collectors.joining(","));
@@ -73,7 +80,7 @@ public final class JournalDivergenceDetector {
 
     @Override
     public String toString() {
-      var origins = records.stream().map(RecordLocation::originId).distinct().sorted();
+      var origins = records.stream().map(RecordSpan::originId).distinct().sorted();
       return "journal/%s-* (%s)".formatted(name, origins.collect(Collectors.joining(", ")));
     }
   }
@@ -83,10 +90,11 @@ public final class JournalDivergenceDetector {
   public Future<HistoryComparison> compare(JournalState catalog, JournalInventory inventory) {
     var matching = new ArrayList<String>();
     var diverging = new ArrayList<String>();
+    var all = InstanceHistory.groupByInstance(inventory.records(catalog.clusterId()));
     var comparisons =
         inventory.journalsOf(catalog.clusterId()).stream()
             .map(journal ->
-                matchesCatalog(catalog, journal)
+                matchesCatalog(catalog, journal, all)
                     .onSuccess(result ->
                         result.ifPresent(matches ->
                             (matches ? matching : diverging).add(journal.origin().id()))))
@@ -95,54 +103,84 @@ public final class JournalDivergenceDetector {
   }
 
   /// Returns empty if there is no common change.
-  private Future<Optional<Boolean>> matchesCatalog(JournalState catalog, OriginJournal journal) {
+  private Future<Optional<Boolean>> matchesCatalog(
+      JournalState catalog, OriginJournal journal, List<InstanceHistory> all) {
     var results = new ArrayList<Boolean>();
     return SequentialFutures.forEach(
             InstanceHistory.groupByInstance(journal.records()),
             history ->
-                matchesCatalog(catalog, history)
+                matchesCatalog(catalog, history, all)
                     .onSuccess(result -> result.ifPresent(results::add)))
         .map(_ -> results.stream().reduce(Boolean::logicalAnd));
   }
 
-  private Future<Optional<Boolean>> matchesCatalog(JournalState catalog, InstanceHistory history) {
+  private Future<Optional<Boolean>> matchesCatalog(
+      JournalState catalog, InstanceHistory history, List<InstanceHistory> all) {
     long seq = Math.min(catalog.seq(), history.lastSeq());
     var record = history.recordContaining(seq);
-    if (record.isEmpty() || seq < catalog.firstRetainedSeq()) {
+    if (record.isEmpty()) {
       return Future.succeededFuture(Optional.empty());
     }
-    var catalogChange =
-        env.bus().request(CatalogJournalContract.READ_CHANGES, new ReadChanges(seq - 1, 1, 1));
-    var journalChange =
-        readChange(record.get(), seq)
-            .otherwise(cause -> {
-              // The origin counts as reachable, so its history would pass for compared.
-              if (RetryPolicy.isRetryable(KintsugiException.from(cause))) {
-                throw KintsugiException.from(cause);
-              }
-              LOG.warn(
-                  "Failed to read journal record for comparison error={}",
-                  KintsugiException.from(cause).text());
-              return Optional.empty();
-            });
-    return Future.all(catalogChange, journalChange)
+    if (seq < catalog.firstRetainedSeq()) {
+      return all.reversed().stream()
+          .takeWhile(other -> !other.name().equals(history.name()))
+          .map(other -> other.recordContaining(seq))
+          .filter(Optional::isPresent)
+          .findFirst()
+          .map(later -> matchesSuccessor(record.get(), later.orElseThrow(), seq))
+          .orElseGet(() -> Future.succeededFuture(Optional.empty()));
+    }
+    var logged =
+        env.bus()
+            .request(CatalogJournalContract.READ_CHANGES, new ReadChanges(seq - 1, 1, 1))
+            .map(page -> page.changes());
+    var journaled = tryReadChange(record.get(), seq);
+    // The log may have been trimmed since its state was read.
+    return Future.all(logged, journaled)
         .map(_ ->
-            journalChange
-                .result()
-                .map(change -> catalogChange.result().changes().contains(change)));
+            logged.result().stream().anyMatch(change -> change.seq() > seq)
+                ? Optional.empty()
+                : journaled.result().map(logged.result()::contains));
   }
 
-  private Future<Optional<Change>> readChange(RecordLocation record, long seq) {
+  /// Judges a change that has left the change log by a history that went further. Of two different
+  /// changes, the store has abandoned the earlier one. Agreement says nothing about the catalog.
+  private Future<Optional<Boolean>> matchesSuccessor(RecordSpan span, RecordSpan later, long seq) {
+    var own = tryReadChange(span, seq);
+    var other = tryReadChange(later, seq);
+    return Future.all(own, other)
+        .map(_ ->
+            own.result()
+                .flatMap(old -> other.result().filter(c -> !c.equals(old) && !c.at().isBefore(old.at())))
+                .map(_ -> false));
+  }
+
+  private Future<Optional<Change>> tryReadChange(RecordSpan span, long seq) {
+    return readChange(span, seq)
+        .otherwise(cause -> {
+          var failure = KintsugiException.from(cause);
+          // The origin counts as reachable, so its history would pass for compared.
+          if (RetryPolicy.isRetryable(failure)) {
+            throw failure;
+          }
+          LOG.warn("Failed to read journal record for comparison error={}", failure.text());
+          return Optional.empty();
+        });
+  }
+
+  private Future<Optional<Change>> readChange(RecordSpan span, long seq) {
+    var changes = new ArrayList<Change>();
+    var path = List.of(span.slice(seq, seq));
     return reader
-        .readChanges(List.of(record))
-        .map(list -> list.stream().filter(change -> change.seq() == seq).findFirst());
+        .readChanges(seq - 1, path, page -> Future.succeededFuture(changes.addAll(page)))
+        .map(_ -> changes.stream().filter(change -> change.seq() == seq).findFirst());
   }
 
   /// Returns the records of those histories among `candidates` that precede or agree with `kept`.
-  Future<List<RecordLocation>> findAncestors(
-      List<RecordLocation> candidates, List<RecordLocation> kept) {
+  Future<List<RecordSpan>> findAncestors(
+      List<RecordSpan> candidates, List<RecordSpan> kept) {
     var keptHistory = new InstanceHistory("kept", kept);
-    var ancestors = new ArrayList<RecordLocation>();
+    var ancestors = new ArrayList<RecordSpan>();
     return SequentialFutures.forEach(
             InstanceHistory.groupByInstance(candidates),
             history ->
@@ -173,7 +211,7 @@ public final class JournalDivergenceDetector {
 
   /// Fails with CONFLICT if two histories diverge, since only an operator can choose between them.
   /// Each is compared with the next one that contains its last change; agreement is transitive.
-  Future<Void> requireSingleHistory(List<RecordLocation> records) {
+  public Future<Void> requireSingleHistory(List<RecordSpan> records) {
     var histories = InstanceHistory.groupByInstance(records);
     return SequentialFutures.forEach(
         histories,

@@ -5,22 +5,23 @@ import io.kintsugi.core.changelog.JournalBodyFormat;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.JournalRecord.Decoded;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordSpan;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Indexes the valid records of one journal file, which the caller reads in chunks. After an
+/// Finds the spans of valid records in one journal file, which the caller reads in chunks. After an
 /// invalid record, it resynchronizes at the next record header.
 ///
 /// The origin chooses the size of the file, so indexing ends once it has met too much that is not a
 /// new valid record.
 @Pure
 public final class JournalFileIndexer {
-  public static final int CHUNK_BYTES = 4 * 1024 * 1024;
+  public static final int CHUNK_BYTES = 2 * 1024 * 1024;
+
+  /// A writer starts a span only for a page of changes that it copies again.
+  private static final int MAX_SPANS = 10_000;
 
   /// Each invalid record may cost a checksum over the largest possible body.
   private static final int MAX_REJECTIONS = 64;
@@ -31,8 +32,9 @@ public final class JournalFileIndexer {
   private final String originId;
   private final String clusterId;
   private final JournalFileName name;
-  private final List<RecordLocation> records = new ArrayList<>();
-  private final Set<JournalCoverage.Span> spans = new HashSet<>();
+  private final String file;
+  private final List<RecordSpan> spans = new ArrayList<>(1);
+  private boolean partial;
   private long offset;
   private long wastedBytes;
   private int rejections;
@@ -50,6 +52,17 @@ public final class JournalFileIndexer {
     this.originId = originId;
     this.clusterId = clusterId;
     this.name = name;
+    file = name.fileName();
+  }
+
+  /// Starts at the first record after this position. A snapshot then needs only its trailer.
+  void skipTo(long position) {
+    offset = position;
+    partial = position > 0;
+  }
+
+  boolean isPartial() {
+    return partial;
   }
 
   /// The bytes consumed from a chunk and the size needed to hold the next record.
@@ -64,7 +77,7 @@ public final class JournalFileIndexer {
   public int index(byte[] chunk, boolean endOfFile) {
     var result = parse(chunk, endOfFile);
     offset += result.consumed();
-    if (wastedBytes > MAX_WASTED_BYTES || rejections >= MAX_REJECTIONS) {
+    if (wastedBytes > MAX_WASTED_BYTES || rejections >= MAX_REJECTIONS || spans.size() > MAX_SPANS) {
       reject(0, "too much of the file is invalid");
       return 0;
     }
@@ -81,7 +94,7 @@ public final class JournalFileIndexer {
       }
       switch (decoder.decode(bytes, position, bytes.length)) {
         case Decoded.Ok(var record, var length) -> {
-          var problem = validate(record);
+          var problem = validate(record, offset + position);
           if (problem == null) {
             accept(record, offset + position, length);
           } else {
@@ -113,25 +126,29 @@ public final class JournalFileIndexer {
   }
 
   /// Keeps only the first reason, since later errors may be caused by it.
-  private void reject(int position, String reason) {
+  void reject(int position, String reason) {
     rejections++;
     if (rejection == null) {
-      rejection = originId + " " + name.fileName() + " at " + (offset + position) + ": " + reason;
+      rejection = originId + " " + file + " at " + (offset + position) + ": " + reason;
     }
   }
 
   /// Returns why an authentic record does not belong at this position, or null.
-  private @Nullable String validate(JournalRecord record) {
+  private @Nullable String validate(JournalRecord record, long position) {
     if (record.instanceId() != name.instanceId()) {
       return "record was written by another process instance";
     }
     boolean inSnapshot = record.kind() != JournalRecord.Kind.CHANGES;
     boolean otherSnapshot =
-        inSnapshot && !records.isEmpty() && records.getFirst().firstSeq() != record.firstSeq();
+        inSnapshot && !spans.isEmpty() && spans.getFirst().firstSeq() != record.firstSeq();
     if (inSnapshot != name.snapshot() || otherSnapshot) {
       return "record belongs to another file";
     }
-    if (snapshotComplete || (inSnapshot && record.lastSeq() != records.size())) {
+    boolean isNextPart =
+        spans.isEmpty()
+            ? partial || record.lastSeq() == 0
+            : isAdjacent(position) && record.lastSeq() == spans.getLast().lastSeq() + 1;
+    if (snapshotComplete || (inSnapshot && !isNextPart)) {
       return "snapshot record is out of sequence";
     }
     try {
@@ -144,40 +161,49 @@ public final class JournalFileIndexer {
     }
   }
 
-  void accept(JournalRecord record, long position, int length) {
-    if (!spans.add(new JournalCoverage.Span(record.firstSeq(), record.lastSeq()))) {
-      return;
+  private boolean isAdjacent(long position) {
+    return !spans.isEmpty() && spans.getLast().endOffset() == position;
+  }
+
+  private void accept(JournalRecord record, long position, int length) {
+    long first = record.firstSeq();
+    long last = record.lastSeq();
+    long end = position + length;
+    boolean isNew;
+    if (isAdjacent(position)
+        && (name.snapshot()
+            || spans.getLast().contains(first)
+            || spans.getLast().contains(first - 1))) {
+      var span = spans.removeLast();
+      isNew = last > span.lastSeq();
+      long lastOffset = isNew ? position : span.lastOffset();
+      long lastSeq = Math.max(last, span.lastSeq());
+      spans.add(
+          new RecordSpan(originId, file, span.offset(), lastOffset, end, span.firstSeq(), lastSeq));
+    } else {
+      isNew = spans.stream().noneMatch(span -> span.contains(first) && span.contains(last));
+      if (isNew) {
+        spans.add(new RecordSpan(originId, file, position, position, end, first, last));
+      }
     }
     // A record that crosses the end of a chunk is read twice.
-    wastedBytes -= 2L * length;
+    wastedBytes -= isNew ? 2L * length : 0;
     snapshotComplete = record.kind() == JournalRecord.Kind.SNAPSHOT_END;
-    records.add(
-        new RecordLocation(
-            originId,
-            name.fileName(),
-            position,
-            length,
-            record.body().length(),
-            record.firstSeq(),
-            record.lastSeq()));
   }
 
-  JournalFileName name() {
-    return name;
-  }
-
-  public List<RecordLocation> changes() {
-    return name.snapshot() ? List.of() : records;
+  public List<RecordSpan> changes() {
+    return name.snapshot() ? List.of() : spans;
   }
 
   /// Returns null unless the file is a complete snapshot.
   public @Nullable Snapshot snapshot() {
     return name.snapshot() && snapshotComplete
-        ? new Snapshot(originId, name.fileName(), records.getFirst().firstSeq(), records)
+        ? new Snapshot(originId, file, spans.getFirst().firstSeq(), spans.getFirst())
         : null;
   }
 
+  /// Returns null if the start was skipped, because indexing then began inside a record.
   public @Nullable String rejection() {
-    return rejection;
+    return partial ? null : rejection;
   }
 }

@@ -29,15 +29,17 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
   ///
   /// @param clusterId the cluster id in the origin's marker, or null if it could not be verified
   /// @param membership the content of its membership file, or null
+  /// @param partial whether files that have to be verified were skipped, or read only at their end
   /// @param error why the journal could not be read, or null
   public record OriginJournal(
       OriginState origin,
       @Nullable String clusterId,
       @Nullable String markerIncarnation,
-      List<RecordLocation> records,
+      List<RecordSpan> records,
       List<Snapshot> snapshots,
       List<JournalFileName> files,
       @Nullable PoolMembership membership,
+      boolean partial,
       @Nullable String error) {
     public OriginJournal {
       records = List.copyOf(records);
@@ -46,7 +48,8 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
     }
 
     static OriginJournal empty(OriginState origin, @Nullable String error) {
-      return new OriginJournal(origin, null, null, List.of(), List.of(), List.of(), null, error);
+      return new OriginJournal(
+          origin, null, null, List.of(), List.of(), List.of(), null, false, error);
     }
 
     OriginJournal withoutInstance(long instanceId) {
@@ -58,6 +61,7 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
           snapshots.stream().filter(snapshot -> instanceOf(snapshot.file()) != instanceId).toList(),
           files.stream().filter(file -> file.instanceId() != instanceId).toList(),
           membership,
+          partial,
           error);
     }
 
@@ -70,8 +74,8 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
       return Math.max(lastSeq(), membership != null && origin.owned() ? membership.seq() : 0);
     }
 
-    long lastSeq() {
-      var ends = records.stream().mapToLong(RecordLocation::lastSeq);
+    public long lastSeq() {
+      var ends = records.stream().mapToLong(RecordSpan::lastSeq);
       return LongStream.concat(ends, snapshots.stream().mapToLong(Snapshot::seq)).max().orElse(0);
     }
   }
@@ -81,34 +85,60 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
     return JournalFileName.parse(file).orElseThrow().instanceId();
   }
 
-  /// The position and sequence range of a verified record.
+  /// Verified records that follow each other in a file and leave out no change. An intact file is
+  /// usually one span. In a snapshot, the sequence numbers are those of the trailer.
   ///
-  /// @param bytes its length in the file
-  /// @param bodyChars the length of its body after decompression
-  public record RecordLocation(
+  /// @param lastOffset the position of a record from which `lastSeq` is reached
+  public record RecordSpan(
       String originId,
       String file,
       long offset,
-      int bytes,
-      int bodyChars,
+      long lastOffset,
+      long endOffset,
       long firstSeq,
-      long lastSeq) {}
+      long lastSeq) {
+    boolean contains(long seq) {
+      return firstSeq <= seq && seq <= lastSeq;
+    }
+
+    /// Narrows a span of changes. Its outer records may still hold other changes.
+    public RecordSpan slice(long first, long last) {
+      long start = first == lastSeq ? lastOffset : offset;
+      long lastStart = last == lastSeq ? lastOffset : start;
+      return new RecordSpan(originId, file, start, lastStart, endOffset, first, last);
+    }
+
+    /// Estimates the stored size of the changes after `seq`.
+    public long bytesAfter(long seq) {
+      long changes = lastSeq - firstSeq + 1;
+      return (endOffset - offset) * Math.clamp(lastSeq - seq, 0, changes) / changes;
+    }
+  }
 
   /// A complete snapshot.
-  public record Snapshot(String originId, String file, long seq, List<RecordLocation> records) {
-    public Snapshot {
-      records = List.copyOf(records);
-    }
+  public record Snapshot(String originId, String file, long seq, RecordSpan records) {}
+
+  public boolean isPartial() {
+    return journals.stream().anyMatch(OriginJournal::partial);
   }
 
   public int targetCopies(JournalState catalog) {
     return JournalPlacementPolicy.targetCopies(catalog.maxParity(), origins());
   }
 
-  /// Returns the change up to which the catalog's change log has all its copies.
+  /// Returns the change up to which the catalog's change log has all its copies. A partial
+  /// inventory judges only its last span, and leaves the rest to the verification.
   public long durableSeq(JournalState catalog) {
+    long firstJudged =
+        records(catalog.clusterId()).stream()
+            .max(
+                Comparator.comparingLong(RecordSpan::lastSeq)
+                    .thenComparingLong(RecordSpan::firstSeq))
+            .map(last -> isPartial() ? last.firstSeq() : 0)
+            .orElse(0L);
+    long floor = Math.max(firstJudged, catalog.firstRetainedSeq()) - 1;
     return JournalCoverage.durableSeq(
-        catalog.firstRetainedSeq() - 1, journalsOf(catalog.clusterId()), targetCopies(catalog));
+        floor, journalsOf(catalog.clusterId()), targetCopies(catalog));
   }
 
   /// Returns the origins that showed no journal of this cluster if they could hold all copies of
@@ -189,7 +219,7 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
         .collect(Collectors.toSet());
   }
 
-  List<RecordLocation> records(String clusterId) {
+  public List<RecordSpan> records(String clusterId) {
     return journalsOf(clusterId).stream().flatMap(journal -> journal.records().stream()).toList();
   }
 

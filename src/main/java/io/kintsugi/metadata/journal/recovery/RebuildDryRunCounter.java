@@ -5,15 +5,19 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.vertx.core.json.JsonObject;
+import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.UUID;
 
 /// Estimates what a rebuild would restore, for display only. Objects are tracked by a hash of their
 /// key, and deleting any version counts as deleting the object.
 final class RebuildDryRunCounter {
+  private static final int MAX_TRACKED_OBJECTS = 200_000;
+
   private final Set<String> buckets = new HashSet<>();
   private final Map<Long, String> bucketNames = new HashMap<>();
   private final Set<Long> objects = new HashSet<>();
@@ -25,6 +29,18 @@ final class RebuildDryRunCounter {
 
   private long changes;
 
+  /// Only hashes with this many leading zeros are tracked, as a sample of the objects.
+  private int sampleBits;
+
+  private void addObject(long hash) {
+    if (Long.numberOfLeadingZeros(hash) >= sampleBits
+        && objects.add(hash)
+        && objects.size() > MAX_TRACKED_OBJECTS) {
+      sampleBits++;
+      objects.removeIf(other -> Long.numberOfLeadingZeros(other) < sampleBits);
+    }
+  }
+
   void addRow(SnapshotRow row) {
     var json = new JsonObject(row.rowJson());
     switch (row.table()) {
@@ -35,7 +51,7 @@ final class RebuildDryRunCounter {
       case "object" -> {
         if (!json.getBoolean("marker", false)) {
           var bucket = bucketNames.getOrDefault(json.getLong("bucket_id"), "");
-          objects.add(objectHash(bucket, json.getString("key")));
+          addObject(objectHash(bucket, json.getString("key")));
         }
       }
       case "upload" -> {
@@ -56,13 +72,13 @@ final class RebuildDryRunCounter {
     switch (ChangeKind.of(change.kind())) {
       case BUCKET_CREATED -> buckets.add(json.getString("name"));
       case BUCKET_DELETED -> buckets.remove(json.getString("name"));
-      case OBJECT_COMMITTED -> objects.add(objectHash(json));
+      case OBJECT_COMMITTED -> addObject(objectHash(json));
       case OBJECT_DELETED, DELETE_MARKER_ADDED -> objects.remove(objectHash(json));
       case UPLOAD_CREATED -> uploads.add(json.getString("uploadId"));
       case UPLOAD_ABORTED -> uploads.remove(json.getString("uploadId"));
       case UPLOAD_COMPLETED -> {
         uploads.remove(json.getString("uploadId"));
-        objects.add(objectHash(json));
+        addObject(objectHash(json));
       }
       case ORIGIN_SAVED -> origins.add(json.getString("originId"));
       case ROW_CHANGED ->
@@ -110,7 +126,8 @@ final class RebuildDryRunCounter {
   }
 
   private static long objectHash(String bucket, String key) {
-    return ((long) Objects.hash(bucket, key) << 32) | (key.hashCode() & 0xffff_ffffL);
+    var name = (bucket + "/" + key).getBytes(StandardCharsets.UTF_8);
+    return UUID.nameUUIDFromBytes(name).getMostSignificantBits();
   }
 
   Map<String, Long> counts() {
@@ -119,7 +136,7 @@ final class RebuildDryRunCounter {
             Map.of(
                 "changes", changes,
                 "buckets", (long) buckets.size(),
-                "objects", (long) objects.size(),
+                "objects", (long) objects.size() << sampleBits,
                 "open_uploads", (long) uploads.size(),
                 "origins", (long) origins.size()));
     rowKeys.forEach((name, keys) -> counts.put(name, (long) keys.size()));

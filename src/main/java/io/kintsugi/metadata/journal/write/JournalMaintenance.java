@@ -8,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.RecordNodes;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -19,16 +20,18 @@ import io.kintsugi.metadata.journal.LocalWitness;
 import io.kintsugi.metadata.journal.PoolMembership;
 import io.kintsugi.metadata.journal.PoolMembershipStore;
 import io.kintsugi.metadata.journal.recovery.JournalCoverage;
+import io.kintsugi.metadata.journal.recovery.JournalInventory;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.OriginJournal;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
 import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader;
+import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader.ReadMode;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -37,6 +40,8 @@ import org.slf4j.LoggerFactory;
 /// Restores the journal's copy count when an origin is lost or drained, keeps the membership files
 /// current, and bounds the journal's size by writing snapshots and pruning the files they
 /// supersede.
+///
+/// A start reads only the journal's end. The rest is verified here, before anything is deleted.
 ///
 /// Its tasks run one at a time, concurrently with the replication of new changes.
 public final class JournalMaintenance {
@@ -48,18 +53,46 @@ public final class JournalMaintenance {
   /// How long a sync waits for the membership files. Slower origins receive theirs afterwards.
   public static final Duration WITNESS_WAIT = Duration.ofSeconds(2);
 
+  private static final Duration SCRUB_INTERVAL = Duration.ofDays(30);
+
+  /// A busy store trims its change log after this many changes, without waiting for maintenance.
+  private static final int TRIM_INTERVAL_CHANGES = 4_000;
+
+  /// Other tasks run between the steps in which a backlog is trimmed.
+  private static final int TRIM_STEP_CHANGES = 100_000;
+
+  /// Restarts and origins that cannot append leave small files, which also make a snapshot due: one
+  /// for each of these parts of the last snapshot, within the limits.
+  private static final int SNAPSHOT_BYTES_PER_FILE = 64 * 1024;
+
+  private static final int MIN_SNAPSHOT_FILES = 1_000;
+  private static final int MAX_SNAPSHOT_FILES = 20_000;
+
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final JournalReplicator replicator;
   private final PoolMembershipStore membershipStore;
   private final RemoteJournalCopier remoteCopier;
   private final LocalWitness localWitness;
+  private final JournalInventoryLoader loader;
+  private final BiFunction<JournalState, JournalInventory, Future<?>> comparison;
   private final KeyedSerialExecutor tasks = new KeyedSerialExecutor();
   private final KeyedSerialExecutor membershipLoads = new KeyedSerialExecutor();
   private final long snapshotBytes;
   private final Duration witnessInterval;
   private long lastSnapshotBytes;
   private int purgedGeneration;
+
+  /// Whether the whole journal has been read and compared since replication started.
+  private boolean verified;
+
+  /// The background read whose result has not been evaluated yet.
+  private @Nullable Future<?> scrub;
+
+  private Instant nextScrub = Instant.MIN;
+  private Future<Void> trim = Future.succeededFuture();
+  private long trimmedSeq;
+  private boolean trimDue;
 
   /// The sequence number that every membership file has to reach.
   private long witnessSeq;
@@ -80,13 +113,15 @@ public final class JournalMaintenance {
   /// @param snapshotBytes the change volume that triggers a snapshot; the size of the previous
   ///   snapshot applies if it is larger
   /// @param interval the time between regular runs
+  /// @param comparison fences the catalog if the whole journal contradicts it
   public JournalMaintenance(
       RuntimeEnvironment env,
       KeyRing keys,
       JournalReplicator replicator,
       LocalWitness localWitness,
       long snapshotBytes,
-      Duration interval) {
+      Duration interval,
+      BiFunction<JournalState, JournalInventory, Future<?>> comparison) {
     witnessInterval = interval.multipliedBy(INTERVALS_PER_WITNESS_UPDATE);
     this.env = env;
     this.keys = keys;
@@ -94,7 +129,9 @@ public final class JournalMaintenance {
     this.localWitness = localWitness;
     this.snapshotBytes = snapshotBytes;
     membershipStore = new PoolMembershipStore(env, keys);
-    remoteCopier = new RemoteJournalCopier(env, keys, replicator, witnessInterval);
+    this.comparison = comparison;
+    loader = new JournalInventoryLoader(env, keys);
+    remoteCopier = new RemoteJournalCopier(env, keys, replicator, loader, witnessInterval);
   }
 
   private record OriginIncarnation(String id, @Nullable String incarnation) {
@@ -105,17 +142,94 @@ public final class JournalMaintenance {
 
   /// Continues from what earlier processes have written, so that restarts neither postpone nor
   /// hasten the next snapshot.
-  public void resume(List<OriginJournal> journals) {
+  public void resume(JournalState catalog, JournalInventory inventory) {
+    var journals = inventory.journalsOf(catalog.clusterId());
     trackReplicas(journals);
     var newest = JournalCoverage.newestSnapshot(journals);
     long snapshotSeq = newest.map(Snapshot::seq).orElse(0L);
-    lastSnapshotBytes = newest.map(snapshot -> snapshot.records().getLast().offset()).orElse(0L);
-    var bytesByFirstSeq =
-        journals.stream()
-            .flatMap(journal -> journal.records().stream())
-            .filter(record -> record.firstSeq() > snapshotSeq)
-            .collect(Collectors.toMap(RecordLocation::firstSeq, RecordLocation::bytes, Math::max));
-    replicator.setWrittenBytes(bytesByFirstSeq.values().stream().mapToLong(bytes -> bytes).sum());
+    lastSnapshotBytes = newest.map(snapshot -> snapshot.records().endOffset()).orElse(0L);
+    var spans = inventory.records(catalog.clusterId());
+    long bytes = 0;
+    long countedSeq = snapshotSeq;
+    for (var span : JournalCoverage.replayPath(snapshotSeq + 1, spans)) {
+      bytes += span.bytesAfter(countedSeq);
+      countedSeq = span.lastSeq();
+    }
+    replicator.setWritten(bytes, spans.stream().filter(s -> s.firstSeq() > snapshotSeq).count());
+    verified = !inventory.isPartial();
+    scrub = null;
+    nextScrub = verified ? env.monotonicNow().plus(SCRUB_INTERVAL) : Instant.MIN;
+    trimmedSeq = catalog.firstRetainedSeq() - 1;
+    int copies = inventory.targetCopies(catalog);
+    if (verified && JournalCoverage.needsSnapshot(journals, copies, trimmedSeq)) {
+      replicator.markUnderReplicated();
+    }
+  }
+
+  public boolean isVerified() {
+    return verified;
+  }
+
+  /// Reads the journal without holding up the other tasks. An origin that is away may have taken
+  /// copies with it, which makes the first result urgent.
+  private Future<?> scrubIfDue(List<OriginState> origins) {
+    if (scrub == null && !env.monotonicNow().isBefore(nextScrub)) {
+      boolean urgent = !verified && !origins.stream().allMatch(JournalPlacementPolicy::isUsable);
+      var read = loader.load(urgent ? ReadMode.REPAIR : ReadMode.SCRUB);
+      scrub = read;
+      // If the evaluation fails, the next run repeats and reports it.
+      read.onComplete(_ -> tasks.submit(this::evaluateScrub));
+    }
+    return evaluateScrub();
+  }
+
+  private Future<Void> evaluateScrub() {
+    return scrub != null && scrub.isComplete() ? verify() : Future.succeededFuture();
+  }
+
+  /// Reads the files that no scrub has reached, and notes whether copies are missing.
+  private Future<Void> verify() {
+    long upToSeq = replicator.durableSeq();
+    var loaded = loader.load(ReadMode.REPAIR);
+    var state = loaded.compose(_ -> JournalRequests.catalogState(env));
+    return state
+        .compose(catalog ->
+            verified ? Future.succeededFuture() : comparison.apply(catalog, loaded.result()))
+        .compose(_ -> {
+          if (!replicator.isOpen()) {
+            return PeriodicJob.outcome("The catalog is fenced", FailureReason.CATALOG);
+          }
+          var inventory = loaded.result();
+          inventory.rejections().forEach(text -> LOG.warn("Journal data rejected detail={}", text));
+          resume(state.result(), inventory);
+          if (inventory.durableSeq(state.result()) < upToSeq) {
+            replicator.markUnderReplicated();
+          }
+          LOG.info("Journal verified needsRepair={}", replicator.isUnderReplicated());
+          return Future.succeededFuture();
+        });
+  }
+
+  /// Deletes from the change log what the journal holds with all its copies, except for a recent
+  /// window. The next run of maintenance reports a failure.
+  public void trimChangeLog() {
+    boolean busy = trim.succeeded() && replicator.durableSeq() - trimmedSeq > TRIM_INTERVAL_CHANGES;
+    if (trim.isComplete() && (trimDue || busy)) {
+      trimDue = false;
+      trim = tasks.submit(this::trimStep);
+    }
+  }
+
+  private Future<Void> trimStep() {
+    // The change at the replicator's position reveals a rollback.
+    long upToSeq = Math.min(replicator.durableSeq() - 1, trimmedSeq + TRIM_STEP_CHANGES);
+    if (upToSeq <= trimmedSeq || !verified || replicator.isUnderReplicated()) {
+      return Future.succeededFuture();
+    }
+    return env.bus()
+        .request(CatalogJournalContract.TRUNCATE_CHANGES, new TruncateChanges(upToSeq, true))
+        .onSuccess(_ -> trimmedSeq = upToSeq)
+        .mapEmpty();
   }
 
   /// Tracks every origin with journal files, so that its loss is noticed even if it is no longer
@@ -136,10 +250,12 @@ public final class JournalMaintenance {
       // A slow upload must not delay the other work, so the next run reports its outcome.
       originError = remoteCopier.error();
       remoteCopier.copyIfDue();
+      trimDue = true;
       return advanceWitnessSeq()
           .compose(_ -> publishMembership())
           .compose(_ -> listOrigins())
-          .compose(this::runIfNeeded)
+          .compose(origins -> scrubIfDue(origins).compose(_ -> runIfNeeded(origins)))
+          .compose(_ -> trim.failed() ? trim : Future.succeededFuture())
           .compose(_ -> PeriodicJob.outcome(originError));
     });
   }
@@ -194,13 +310,13 @@ public final class JournalMaintenance {
             })
             .compose(_ -> {
               purgedGeneration = generation;
-              return JournalInventoryLoader.load(env, keys);
+              return loader.load(ReadMode.REPAIR);
             })
             .compose(inventory ->
                 SequentialFutures.forEach(
                     inventory.journalsOf(replicator.clusterId()),
                     journal -> remove(journal, filesBefore(generation, journal), "key is retired")))
-            .compose(_ -> JournalInventoryLoader.load(env, keys))
+            .compose(_ -> loader.load(ReadMode.REPAIR))
             .compose(inventory -> {
               trackReplicas(usable(inventory.journalsOf(replicator.clusterId())));
               var unfinished =
@@ -295,7 +411,13 @@ public final class JournalMaintenance {
         || JournalPlacementPolicy.isConcentrated(holders, origins)) {
       replicator.markUnderReplicated();
     }
-    boolean snapshotDue = replicator.writtenBytes() >= Math.max(snapshotBytes, lastSnapshotBytes);
+    long maxFiles =
+        Math.clamp(
+            lastSnapshotBytes / SNAPSHOT_BYTES_PER_FILE, MIN_SNAPSHOT_FILES, MAX_SNAPSHOT_FILES);
+    boolean snapshotDue =
+        verified
+            && (replicator.writtenBytes() >= Math.max(snapshotBytes, lastSnapshotBytes)
+                || replicator.writtenFiles() >= maxFiles);
     // Maintenance cannot help while too few failure domains are writable.
     return (snapshotDue || replicator.isUnderReplicated())
             && JournalPlacementPolicy.usableDomains(origins) >= replicator.targetCopies()
@@ -304,23 +426,26 @@ public final class JournalMaintenance {
   }
 
   private Future<Void> maintain(int copies, boolean snapshotDue) {
+    if (!verified) {
+      return verify().compose(_ -> maintain(copies, snapshotDue));
+    }
     replicator.clearUnderReplicated();
     // The inventory may miss later changes, which are written to usable origins anyway.
     long upToSeq = replicator.durableSeq();
     return JournalRequests.catalogState(env)
         .compose(catalog ->
-            loadJournals(catalog, false)
+            loadJournals(catalog, ReadMode.REPAIR)
                 .compose(journals -> {
                   long floor = catalog.firstRetainedSeq() - 1;
                   boolean snapshotMissing =
-                      floor > JournalCoverage.durableSnapshotSeq(usable(journals), copies);
+                      JournalCoverage.needsSnapshot(usable(journals), copies, floor);
                   return recopy(usable(journals), copies, floor, upToSeq)
                       .compose(_ ->
                           snapshotDue || snapshotMissing
                               ? writeSnapshot(catalog, journals, copies)
                               : Future.succeededFuture());
                 })
-                .compose(_ -> loadJournals(catalog, false)))
+                .compose(_ -> loadJournals(catalog, ReadMode.REPAIR)))
         .compose(journals -> {
           trackReplicas(usable(journals));
           return requireCopies(usable(journals), copies, upToSeq);
@@ -350,10 +475,8 @@ public final class JournalMaintenance {
     return PeriodicJob.outcome(durableSeq < upToSeq ? shortage : null);
   }
 
-  private Future<List<OriginJournal>> loadJournals(JournalState catalog, boolean verifySnapshots) {
-    return new JournalInventoryLoader(env, keys, verifySnapshots)
-        .load()
-        .map(inventory -> inventory.journalsOf(catalog.clusterId()));
+  private Future<List<OriginJournal>> loadJournals(JournalState catalog, ReadMode mode) {
+    return loader.load(mode).map(inventory -> inventory.journalsOf(catalog.clusterId()));
   }
 
   private static List<OriginJournal> usable(List<OriginJournal> journals) {
@@ -368,8 +491,10 @@ public final class JournalMaintenance {
       JournalState catalog, List<OriginJournal> journals, int copies) {
     long previousSeq = JournalCoverage.durableSnapshotSeq(usable(journals), copies);
     var name = replicator.newFile(true);
-    // Prune unfinished snapshots first; they may have failed for lack of space.
-    return prune(journals, 0)
+    // Prune unfinished snapshots first; they may have failed for lack of space. They are known by
+    // their trailers, so that a damaged one stays until it has been replaced.
+    return JournalInventoryLoader.loadEnd(env, keys)
+        .compose(end -> prune(end.journalsOf(catalog.clusterId()), 0))
         .compose(_ -> listOrigins())
         .compose(origins -> {
           var chosen =
@@ -377,18 +502,18 @@ public final class JournalMaintenance {
           return new SnapshotWriter(env, keys.current(), catalog.clusterId(), name, chosen).run();
         })
         .compose(sizeBytes ->
-            loadJournals(catalog, true)
-                .compose(verified -> {
-                  if (verified.stream().filter(journal -> journal.hasCompleteSnapshot(name)).count()
+            loadJournals(catalog, ReadMode.READ_BACK)
+                .compose(readBack -> {
+                  if (readBack.stream().filter(journal -> journal.hasCompleteSnapshot(name)).count()
                       < copies) {
-                    return discardSnapshot(verified, name);
+                    return discardSnapshot(readBack, name);
                   }
                   lastSnapshotBytes = sizeBytes;
-                  replicator.setWrittenBytes(0);
+                  replicator.setWritten(0, 0);
                   return truncate(
                       catalog,
                       JournalCoverage.durableSnapshotSeq(
-                          usable(verified), replicator.targetCopies(), previousSeq));
+                          usable(readBack), replicator.targetCopies(), previousSeq));
                 }));
   }
 
@@ -406,7 +531,7 @@ public final class JournalMaintenance {
   private Future<Void> truncate(JournalState catalog, long retainedSeq) {
     return env.bus()
         .request(CatalogJournalContract.TRUNCATE_CHANGES, new TruncateChanges(retainedSeq))
-        .compose(_ -> loadJournals(catalog, false))
+        .compose(_ -> loadJournals(catalog, ReadMode.REPAIR))
         .compose(journals -> prune(journals, retainedSeq));
   }
 

@@ -84,6 +84,7 @@ public final class JournalReplicator {
   private long recopiedSeq;
   private long recopyTargetSeq;
   private long writtenBytes;
+  private long writtenFiles;
   private long fileCounter;
 
   /// The key generation of new files. It changes only between rounds, before a record is encoded.
@@ -178,7 +179,13 @@ public final class JournalReplicator {
     return writtenBytes;
   }
 
-  void setWrittenBytes(long bytes) {
+  /// Returns the number of change files since the last snapshot, in all copies.
+  long writtenFiles() {
+    return writtenFiles;
+  }
+
+  void setWritten(long bytes, long files) {
+    writtenFiles = files;
     writtenBytes = bytes;
   }
 
@@ -223,6 +230,11 @@ public final class JournalReplicator {
 
   private boolean isRecopying() {
     return recopiedSeq < recopyTargetSeq;
+  }
+
+  private JournalFileName newChangeFile() {
+    writtenFiles++;
+    return newFile(false);
   }
 
   JournalFileName newFile(boolean snapshot) {
@@ -317,6 +329,8 @@ public final class JournalReplicator {
     return readChanges(recopiedSeq)
         .compose(changes -> writeChanges(changes.changes(), recopySkippedOrigins))
         .onSuccess(last -> {
+          // A start looks for the last change at the end of the files.
+          recopyTargetSeq = isRecopying() ? durableSeq : 0;
           recopiedSeq = last;
           if (!isRecopying()) {
             recopy.tryComplete();
@@ -492,7 +506,7 @@ public final class JournalReplicator {
     int missing = targetCopies - appenders.size();
     JournalPlacementPolicy.choose(
             write.origins(), currentOrigins, write.failed(), penalizedUntil.keySet(), missing)
-        .forEach(origin -> appenders.add(new JournalAppender(env, origin, () -> newFile(false))));
+        .forEach(origin -> appenders.add(new JournalAppender(env, origin, this::newChangeFile)));
     assert holds(busy, "records are written only during a round");
     assert holds(
         appenders.stream().map(JournalAppender::originId).distinct().count() == appenders.size(),

@@ -2,9 +2,11 @@ package io.kintsugi.metadata.journal.write;
 
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ChangePage;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
+import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -14,9 +16,12 @@ import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.metadata.journal.JournalRequests;
 import io.kintsugi.metadata.journal.recovery.JournalCoverage;
+import io.kintsugi.metadata.journal.recovery.JournalDivergenceDetector;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.OriginJournal;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
 import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader;
+import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader.ReadMode;
+import io.kintsugi.metadata.journal.recovery.JournalRecordReader;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -25,6 +30,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,9 +38,9 @@ import org.slf4j.LoggerFactory;
 /// Keeps a delayed copy of the journal on the remote origins while its regular copies are all
 /// local. No change waits for it. It lets a rebuild go on when every local origin is lost.
 ///
-/// Changes are uploaded in batches. A start of the node reads every journal file, so small batches
-/// must not pile up: each one repeats the previous one and then removes its file, until a record is
-/// full. Snapshots are copied byte for byte from an origin that has them.
+/// Changes are uploaded in batches. Small ones must not pile up: each repeats the previous one and
+/// then removes its file, until a record is full. Changes that have left the change log are read
+/// from other origins. Snapshots are copied byte for byte from an origin that has them.
 ///
 /// A crash leaves at most a redundant file or an unfinished snapshot, which the next copy replaces.
 final class RemoteJournalCopier {
@@ -72,6 +78,7 @@ final class RemoteJournalCopier {
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final JournalReplicator replicator;
+  private final JournalInventoryLoader loader;
   private final Duration interval;
   private final KeyedSerialExecutor runs = new KeyedSerialExecutor();
   private final Map<String, RemoteCopy> copies = new HashMap<>();
@@ -82,10 +89,15 @@ final class RemoteJournalCopier {
 
   /// @param interval the least time between two batches
   RemoteJournalCopier(
-      RuntimeEnvironment env, KeyRing keys, JournalReplicator replicator, Duration interval) {
+      RuntimeEnvironment env,
+      KeyRing keys,
+      JournalReplicator replicator,
+      JournalInventoryLoader loader,
+      Duration interval) {
     this.env = env;
     this.keys = keys;
     this.replicator = replicator;
+    this.loader = loader;
     this.interval = interval;
   }
 
@@ -103,7 +115,9 @@ final class RemoteJournalCopier {
       if (journal.origin().remote() && incarnation != null) {
         var copy = new RemoteCopy(journal.origin().id(), incarnation);
         copy.snapshotSeq = JournalCoverage.durableSnapshotSeq(List.of(journal), 1);
-        copy.sealAt(JournalCoverage.durableSeq(copy.snapshotSeq, List.of(journal), 1));
+        // The verification finds the gaps in a journal of which only the end was read.
+        long floor = journal.partial() ? journal.lastSeq() : copy.snapshotSeq;
+        copy.sealAt(JournalCoverage.durableSeq(floor, List.of(journal), 1));
         copies.put(copy.originId, copy);
       }
     }
@@ -168,7 +182,8 @@ final class RemoteJournalCopier {
   private Future<?> loadUnknown(List<OriginState> targets) {
     return targets.stream().allMatch(origin -> find(origin) != null)
         ? Future.succeededFuture()
-        : JournalInventoryLoader.load(env, keys)
+        : loader
+            .load(ReadMode.REPAIR)
             .onSuccess(inventory -> onInventory(inventory.journalsOf(replicator.clusterId())));
   }
 
@@ -187,32 +202,66 @@ final class RemoteJournalCopier {
       return Future.succeededFuture();
     }
     postpone();
-    return JournalRequests.catalogState(env)
-        .compose(catalog -> {
-          long floor = catalog.firstRetainedSeq() - 1;
-          if (copy.sealedSeq < floor) {
-            copy.sealAt(copy.seq);
-          }
-          return copy.seq >= floor
-              ? copyChanges(copy).compose(_ -> copySnapshot(copy))
-              : copySnapshot(copy).compose(_ -> copyChanges(copy));
-        });
+    long targetSeq = replicator.durableSeq();
+    return copyChanges(copy, targetSeq, source -> !source.remote())
+        .compose(_ -> copySnapshot(copy))
+        .compose(_ -> copyChanges(copy, targetSeq, _ -> true))
+        .compose(_ ->
+            PeriodicJob.outcome(
+                isBehind(copy, targetSeq) ? "no origin has change " + (copy.seq + 1) : null));
   }
 
-  private Future<Void> copyChanges(RemoteCopy copy) {
-    long targetSeq = replicator.durableSeq();
+  private boolean isBehind(RemoteCopy copy, long targetSeq) {
+    return copy.seq < targetSeq && replicator.isOpen();
+  }
+
+  /// Stops at a change that neither the change log nor the `sources` have.
+  private Future<Void> copyChanges(
+      RemoteCopy copy, long targetSeq, Predicate<OriginState> sources) {
     return SequentialFutures.repeat(() ->
-        copy.seq >= targetSeq || !replicator.isOpen()
-            ? Future.succeededFuture(false)
-            : replicator.readChanges(copy.sealedSeq).compose(page -> upload(copy, page)));
+        isBehind(copy, targetSeq)
+            ? replicator
+                .readChanges(copy.sealedSeq)
+                .compose(page ->
+                    page.changes().isEmpty() || page.changes().getFirst().seq() > copy.sealedSeq + 1
+                        ? copyFromFiles(copy, sources)
+                        : upload(copy, page))
+            : Future.succeededFuture(false));
+  }
+
+  /// Returns whether the copy has advanced.
+  private Future<Boolean> copyFromFiles(RemoteCopy copy, Predicate<OriginState> sources) {
+    long afterSeq = copy.seq;
+    copy.sealAt(afterSeq);
+    return loader
+        .load(ReadMode.REPAIR, sources)
+        .compose(inventory -> {
+          var spans =
+              inventory.records(replicator.clusterId()).stream()
+                  .filter(span -> span.lastSeq() > afterSeq)
+                  .toList();
+          var path = JournalCoverage.replayPath(afterSeq + 1, spans);
+          if (path.isEmpty() || !JournalCoverage.gaps(afterSeq + 1, path).isEmpty()) {
+            return Future.succeededFuture(false);
+          }
+          var reader = new JournalRecordReader(env, keys, IoClass.REPAIR);
+          return new JournalDivergenceDetector(env, keys)
+              .requireSingleHistory(spans)
+              .compose(_ ->
+                  reader.readChanges(afterSeq, path, all -> upload(copy, new ChangePage(all, true))))
+              .map(_ -> copy.seq > afterSeq);
+        })
+        .onFailure(cause -> {
+          if (KintsugiException.from(cause).is(FailureCode.CORRUPT)) {
+            loader.forget();
+            replicator.markUnderReplicated();
+          }
+        });
   }
 
   /// Returns whether more changes may be waiting.
   private Future<Boolean> upload(RemoteCopy copy, ChangePage page) {
     var changes = page.changes();
-    if (changes.isEmpty()) {
-      return Future.succeededFuture(false);
-    }
     long lastSeq = changes.getLast().seq();
     if (lastSeq <= copy.seq) {
       copy.sealAt(copy.seq);
@@ -244,8 +293,7 @@ final class RemoteJournalCopier {
     if (snapshot == null) {
       return Future.succeededFuture();
     }
-    var trailer = snapshot.records().getLast();
-    long sizeBytes = trailer.offset() + trailer.bytes();
+    long sizeBytes = snapshot.records().endOffset();
     var offset = new AtomicLong();
     return remove(copy, snapshot.file(), "unfinished")
         .compose(_ -> SequentialFutures.repeat(() -> copyChunk(copy, snapshot, offset, sizeBytes)))
@@ -263,7 +311,8 @@ final class RemoteJournalCopier {
     int length = (int) Math.min(SNAPSHOT_CHUNK_BYTES, sizeBytes - offset.get());
     long start = offset.getAndAdd(length);
     boolean last = offset.get() == sizeBytes;
-    return JournalRequests.readFile(env, snapshot.originId(), snapshot.file(), start, length)
+    var range = new ReadJournal(snapshot.file(), start, length, IoClass.REPAIR);
+    return JournalRequests.readFile(env, snapshot.originId(), range)
         .compose(chunk -> {
           if (chunk.sizeBytes() != length) {
             throw KintsugiException.of(

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.origin.runtime;
 
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalAppended;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalBytes;
@@ -9,6 +10,7 @@ import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.WriteMembership;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.InlineBytes;
@@ -21,14 +23,18 @@ import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.OperationBudget;
 import io.kintsugi.storage.origin.health.IoOperationType;
+import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoStream;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -100,6 +106,7 @@ public final class JournalFileStore {
 
   private final ShardOrigin origin;
   private final Map<String, OpenFile> openFiles = new HashMap<>();
+  private final Map<IoClass, IoStream> readStreams = new EnumMap<>(IoClass.class);
 
   /// A caller that has timed out, or has lost its lease, may overlap with the next one.
   private final KeyedSerialExecutor membershipWrites = new KeyedSerialExecutor();
@@ -291,7 +298,8 @@ public final class JournalFileStore {
       for (var entry : page.entries()) {
         if (entry.kind() == StorageDriver.Kind.FILE
             && JournalFileName.parse(entry.name()).isPresent()) {
-          files.add(new JournalFile(budget.retain(entry.name()), entry.sizeBytes()));
+          files.add(
+              new JournalFile(budget.retain(entry.name()), entry.sizeBytes(), entry.modified()));
         }
       }
       after = page.next();
@@ -379,17 +387,27 @@ public final class JournalFileStore {
               + MAX_READ_BYTES
               + " bytes");
     }
-    return origin
-        .runChecked(() -> readRange(name.path(), request.offset(), length))
+    var ioClass = Objects.requireNonNullElse(request.ioClass(), IoClass.CLIENT);
+    return readStreams
+        .computeIfAbsent(ioClass, origin::newStream)
+        .read(length, origin.checked(() -> readRange(name.path(), request, ioClass)))
         .map(bytes -> new JournalBytes(InlineBytes.of(bytes)))
-        .recover(this::recordFailure);
+        .recover(cause -> {
+          var failure = origin.recordFailure(IoOperationType.WRITE, cause);
+          boolean badSector =
+              ioClass != IoClass.CLIENT
+                  && !origin.liveConfig.remote()
+                  && DriverErrorMapper.driverError(cause) instanceof DriverError.Io;
+          throw badSector ? KintsugiException.of(FailureCode.CORRUPT, failure.text()) : failure;
+        });
   }
 
-  private byte[] readRange(String path, long offset, int length) throws DriverException {
-    try (var file = origin.driver().openRead(path)) {
-      var buffer = ByteBuffer.allocate(length);
-      int read = file.read(buffer, offset);
-      return Arrays.copyOf(buffer.array(), read);
+  private byte[] readRange(String path, ReadJournal range, IoClass ioClass) throws DriverException {
+    var driver = origin.driver();
+    try (var file = ioClass == IoClass.CLIENT ? driver.openRead(path) : driver.openUncached(path)) {
+      var buffer = ByteBuffer.allocate(range.lengthBytes());
+      int read = file.read(buffer, range.offset());
+      return read == range.lengthBytes() ? buffer.array() : Arrays.copyOf(buffer.array(), read);
     }
   }
 

@@ -176,6 +176,23 @@ class SnapshotRepositoryIT {
   }
 
   @Test
+  void trimmingKeepsAWindowOfBytesAndReturnsTheSpaceOfABacklog() {
+    try (var catalog = new CatalogFixture()) {
+      catalog.sql(
+          "INSERT INTO change (seq, kind, body) SELECT i, 'x', to_json(repeat('x', 1900))"
+              + " FROM generate_series(1001, 31000) i");
+      catalog.call(TRUNCATE_CHANGES, new TruncateChanges(2_000, true));
+      assertThat(catalog.sql("SELECT min(seq) FROM change")).isEqualTo(2_001);
+
+      catalog.call(TRUNCATE_CHANGES, new TruncateChanges(30_999, true));
+      assertThat(catalog.sql("SELECT count(*) FROM change"))
+          .isBetween(8_700L, 8_900L)
+          .isEqualTo(catalog.sql("SELECT 31001 - min(seq) FROM change"));
+      assertThat(catalog.sql("SELECT pg_relation_size('change')")).isLessThan(20L << 20);
+    }
+  }
+
+  @Test
   void schemaReferenceMarksExactlyTheTablesInSnapshots() throws IOException {
     var page = Files.readString(Path.of("docs/reference/schema.md")).replace('\n', ' ');
     var marked =

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalBytes;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
@@ -15,7 +16,8 @@ import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.maintenance.heal.HealFixture;
 import io.kintsugi.metadata.journal.JournalBodyCodec;
-import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordLocation;
+import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordSpan;
+import io.kintsugi.metadata.journal.recovery.JournalInventoryLoader.ReadMode;
 import io.kintsugi.metadata.journal.recovery.ShardNameLister.StoredShard;
 import io.kintsugi.testing.InMemoryDisk;
 import io.kintsugi.testing.InMemoryOrigins;
@@ -66,15 +68,15 @@ class JournalForgeryTest {
   void rejectsAuthenticRecordInPlaceOfAnother() {
     var piece = record(JournalRecord.Kind.SNAPSHOT_PIECE, 5, 0);
     serve(_ -> piece);
-    var reader = new JournalRecordReader(client.env(), KEYS);
-    var own = new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 0, 5, 0);
-    assertThat(client.runOnContext(() -> reader.readRows(own))).isEmpty();
+    var reader = new JournalRecordReader(client.env(), KEYS, IoClass.CLIENT);
+    var own = new RecordSpan("evil", SNAPSHOT.fileName(), 0, 0, piece.length, 5, 0);
+    client.runOnContext(() -> reader.readRows(own, Future::succeededFuture).mapEmpty());
     for (var other :
         List.of(
-            new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 0, 5, 1),
-            new RecordLocation("evil", SNAPSHOT.fileName(), 0, piece.length, 0, 9, 0),
-            new RecordLocation("evil", CHANGES.fileName(), 0, piece.length, 0, 5, 0))) {
-      assertThatThrownBy(() -> client.runOnContext(() -> reader.readRows(other)))
+            new RecordSpan("evil", SNAPSHOT.fileName(), 0, 0, piece.length, 5, 1),
+            new RecordSpan("evil", SNAPSHOT.fileName(), 0, 0, piece.length, 9, 0),
+            new RecordSpan("evil", CHANGES.fileName(), 0, 0, piece.length, 5, 5))) {
+      assertThatThrownBy(() -> client.runOnContext(() -> reader.readRows(other, Future::succeededFuture).mapEmpty()))
           .hasMessageContaining("no longer valid: evil");
     }
   }
@@ -97,10 +99,10 @@ class JournalForgeryTest {
       }
       return bytes;
     });
-    var file = new JournalFile(CHANGES.fileName(), 1L << 60);
+    var file = new JournalFile(CHANGES.fileName(), 1L << 60, null);
     var index =
         client.runOnContext(
-            () -> new JournalFileScanner(client.env(), KEYS, "evil", CLUSTER, file).scan(true));
+            () -> new JournalFileScanner(client.env(), KEYS, "evil", true, CLUSTER, ReadMode.REBUILD).scan(file));
     assertThat(index.rejection()).startsWith("evil");
     assertThat(index.changes()).hasSize(content.equals("repeated record") ? 1 : 0);
   }
