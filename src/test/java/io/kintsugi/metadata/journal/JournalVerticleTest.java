@@ -1289,6 +1289,21 @@ class JournalVerticleTest {
   }
 
   @Test
+  void snapshotSupersedesSkippedChangesAlthoughTheyReturn() {
+    maintenanceMillis = 3_600_000;
+    startPool(2);
+    var early = disks.copy();
+    age(1);
+    loseCatalog();
+    early.forEach((disk, files) -> disks.files(disk).keySet().removeAll(files.keySet()));
+    start();
+    assertThat(rebuild(new StartRebuild(false, true, false)).gaps()).containsExactly("1..2");
+    early.forEach((disk, files) -> disks.files(disk).putAll(files));
+    repair();
+    assertThat(catalog.snapshotCount).hasValue(1);
+  }
+
+  @Test
   void manySmallFilesMakeASnapshotDue() {
     disks.nonAppendable.addAll(allDisks());
     startPool(1);

@@ -86,6 +86,10 @@ public final class JournalMaintenance {
   /// Whether the whole journal has been read and compared since replication started.
   private boolean verified;
 
+  /// Set if no origin had some changes. A rebuild may have skipped them, so a snapshot is needed
+  /// even if they return.
+  private boolean gapFound;
+
   /// The background read whose result has not been evaluated yet.
   private @Nullable Future<?> scrub;
 
@@ -163,6 +167,7 @@ public final class JournalMaintenance {
     int copies = inventory.targetCopies(catalog);
     if (verified && JournalCoverage.needsSnapshot(journals, copies, trimmedSeq)) {
       replicator.markUnderReplicated();
+      gapFound |= JournalCoverage.needsSnapshot(journals, 1, trimmedSeq);
     }
   }
 
@@ -438,7 +443,7 @@ public final class JournalMaintenance {
                 .compose(journals -> {
                   long floor = catalog.firstRetainedSeq() - 1;
                   boolean snapshotMissing =
-                      JournalCoverage.needsSnapshot(usable(journals), copies, floor);
+                      gapFound || JournalCoverage.needsSnapshot(usable(journals), copies, floor);
                   return recopy(usable(journals), copies, floor, upToSeq)
                       .compose(_ ->
                           snapshotDue || snapshotMissing
@@ -509,6 +514,7 @@ public final class JournalMaintenance {
                     return discardSnapshot(readBack, name);
                   }
                   lastSnapshotBytes = sizeBytes;
+                  gapFound = false;
                   replicator.setWritten(0, 0);
                   return truncate(
                       catalog,
