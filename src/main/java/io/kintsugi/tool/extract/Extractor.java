@@ -10,11 +10,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Lists and copies the objects on the directories of local origins, without a node or a database.
 /// The design is described in `docs/design/extract.md`.
-public final class Extractor {
+public final class Extractor implements AutoCloseable {
+  private static final long INDEX_BUDGET_BYTES = 4 << 20;
+
   private final OriginSet origins;
   private final ExtractSelection selection;
   private final ExtractListener listener;
-  private final StoreIndex index = new StoreIndex();
+  private final SpillingMap map;
+  private final StoreIndex index;
   private final VersionDecoder decoder;
   private final ExtractTally tally = new ExtractTally();
   private List<String> journalProblems = List.of();
@@ -24,15 +27,19 @@ public final class Extractor {
   ///
   /// @param clusterKey null to verify only checksums
   /// @param customerKeys the SSE-C keys to try
+  /// @param scratchDirectory holds the index of a large store
   public Extractor(
       List<Path> directories,
       @Nullable ClusterKey clusterKey,
       List<CustomerKey> customerKeys,
       ExtractSelection selection,
+      Path scratchDirectory,
       ExtractListener listener) {
     origins = OriginSet.open(directories, clusterKey, listener);
     this.selection = selection;
     this.listener = listener;
+    map = new SpillingMap(scratchDirectory, origins.origins(), INDEX_BUDGET_BYTES);
+    index = new StoreIndex(map);
     decoder = new VersionDecoder(origins, index, customerKeys);
   }
 
@@ -46,10 +53,10 @@ public final class Extractor {
 
   /// Lists by bucket and key, and the newest version first. It does not verify the data.
   public ExtractSummary list(Consumer<ManifestEntry> action) {
-    for (var incomplete : load()) {
+    load(incomplete -> {
       tally.add(incomplete);
       listener.onNotRestored(incomplete);
-    }
+    });
     forEachSelected(object -> {
       tally.add(object.version(), false);
       action.accept(object.toEntry(null));
@@ -60,10 +67,14 @@ public final class Extractor {
   public ExtractSummary copyTo(Path directory) {
     try (var target = TargetDirectory.open(directory, origins.origins())) {
       try (var copier =
-          new VersionCopier(target, decoder, origins.keys() != null, tally, listener)) {
-        for (var incomplete : load()) {
-          copier.recordFailure(incomplete);
-        }
+          new VersionCopier(target, index, decoder, origins.keys() != null, tally, listener)) {
+        load(incomplete -> {
+          try {
+            copier.recordFailure(incomplete);
+          } catch (IOException e) {
+            throw target.writeFailed(e);
+          }
+        });
         var progress = new CopyProgress();
         forEachSelected(progress::expect);
         forEachSelected(object -> {
@@ -82,11 +93,17 @@ public final class Extractor {
     return tally.toSummary(journalProblems);
   }
 
-  private List<ExtractListener.NotRestored> load() {
+  @Override
+  public void close() {
+    map.close();
+  }
+
+  private void load(Consumer<ExtractListener.NotRestored> incomplete) {
     journalProblems = new JournalLoader(origins, index, listener).load();
-    var incomplete = new FooterImporter(origins, index, decoder, listener).run(selection);
+    new FooterImporter(origins, map, index, decoder, listener).run(selection, incomplete);
+    boolean anyIncomplete = tally.toSummary(journalProblems).notRestored() > 0;
     var bucket = selection.bucket();
-    if (bucket != null && !index.buckets.containsKey(bucket) && incomplete.isEmpty()) {
+    if (bucket != null && !index.buckets.containsKey(bucket) && !anyIncomplete) {
       throw new ExtractException(
           ExtractException.Code.NO_SUCH_BUCKET,
           "Cannot extract: the disks hold no bucket \""
@@ -95,26 +112,27 @@ public final class Extractor {
               + index.buckets.keySet()
               + ".");
     }
-    return incomplete;
   }
 
   private void forEachSelected(Consumer<SelectedVersion> action) {
-    index.buckets.forEach((name, bucket) ->
-        bucket.keys.forEach((key, history) -> {
-          if (!selection.includes(name, key)) {
-            return;
-          }
-          boolean current = true;
-          for (var version : history.versions.reversed()) {
-            if (!selection.allVersions() && (!current || version.marker())) {
-              break;
-            }
-            action.accept(
-                new SelectedVersion(
-                    name, key, version, current, current && bucket.hasDataUnder(key + "/")));
-            current = false;
-          }
-        }));
+    index.buckets.forEach((name, bucket) -> {
+      if (selection.includesBucket(name)) {
+        bucket.keys(selection.prefix()).forEach(key -> forEachSelected(name, key, action));
+      }
+    });
+  }
+
+  private void forEachSelected(String name, String key, Consumer<SelectedVersion> action) {
+    var bucket = index.bucket(name);
+    var versions = bucket.history(key).versions().iterator();
+    for (boolean current = true; versions.hasNext(); current = false) {
+      var version = versions.next();
+      if (!selection.allVersions() && (!current || version.marker())) {
+        break;
+      }
+      boolean isAlsoDirectory = current && bucket.hasDataUnder(key + "/");
+      action.accept(new SelectedVersion(name, key, version, current, isAlsoDirectory));
+    }
   }
 
   private final class CopyProgress {

@@ -10,7 +10,6 @@ import io.kintsugi.core.format.WriteId;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -18,6 +17,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Attaches the shards on the disks to the [StoreIndex], and adds the versions that only their
@@ -27,19 +27,23 @@ import org.jspecify.annotations.Nullable;
 /// catalog rebuild. Otherwise deletes and completions may be missing too, so no version replaces
 /// another, and the parts of an upload are assumed to form an object.
 final class FooterImporter {
-  /// Bounds the memory for shards that no footer or journal entry describes yet.
+  /// Bounds the space for shards that no footer or journal entry describes yet.
   private static final int MAX_UNDESCRIBED_PER_ORIGIN = 50_000;
+
+  // Prefixes in the map. Those of the index are in lower case.
+  private static final String UNDESCRIBED = "N";
+  private static final String CANDIDATES = "C";
+  private static final String CANDIDATES_BY_TIME = "T";
+  private static final String UPLOADS = "U";
+  private static final String PART_WRITES = "P";
 
   private final OriginSet origins;
   private final StoreIndex index;
   private final VersionDecoder decoder;
   private final ExtractListener listener;
-  private final Map<WriteId, List<FoundCopy>> undescribed = new HashMap<>();
-  private final Map<WriteId, Candidate> candidates = new HashMap<>();
-  private final Map<String, FoundUpload> uploads = new HashMap<>();
+  private final SpillingMap map;
   private int undescribedOnOrigin;
-
-  private record FoundCopy(int origin, ShardCopy copy) {}
+  private long undescribedWrites;
 
   /// A version that footers describe.
   ///
@@ -47,40 +51,36 @@ final class FooterImporter {
   private record Candidate(
       String bucket, String key, IndexedVersion version, @Nullable String problem) {}
 
-  /// The parts of an upload that footers describe.
-  ///
-  /// @param parts by number, and then by the start of each attempt to upload that part
+  /// What all footers of an upload have in common.
   private record FoundUpload(
-      PartialManifest first, NavigableMap<Integer, NavigableMap<Instant, FoundPart>> parts) {}
+      String id, String bucket, String key, PartialManifest.Attributes attributes) {}
+
+  /// A write of the attempt to upload a part that began at `created`.
+  private record PartWrite(int part, Instant created, SegmentWrite write, String md5) {}
 
   private record FoundPart(List<SegmentWrite> writes, NavigableMap<Integer, String> md5ByOrdinal) {}
 
   FooterImporter(
-      OriginSet origins, StoreIndex index, VersionDecoder decoder, ExtractListener listener) {
+      OriginSet origins,
+      SpillingMap map,
+      StoreIndex index,
+      VersionDecoder decoder,
+      ExtractListener listener) {
+    this.map = map;
     this.origins = origins;
     this.index = index;
     this.decoder = decoder;
     this.listener = listener;
   }
 
-  /// Returns the selected objects that may have been stored but cannot be put together.
-  List<ExtractListener.NotRestored> run(ExtractSelection selection) {
-    if (!index.isJournalComplete()) {
-      index.partsByUpload.forEach((uploadId, parts) -> {
-        if (!index.openUploads.contains(uploadId)) {
-          parts.forEach(index::forgetPart);
-        }
-      });
-    }
+  /// Reports the selected objects that may have been stored but cannot be put together.
+  void run(ExtractSelection selection, Consumer<ExtractListener.NotRestored> incomplete) {
+    index.forgetDoubtfulParts();
     scanOrigins();
-    var found = new ArrayList<>(candidates.values());
-    candidates.clear();
-    uploads.forEach((id, upload) -> addUpload(id, upload, found));
-    found.sort(
-        Comparator.<Candidate>comparingLong(candidate -> candidate.version().createdMillis())
-            .thenComparing(candidate -> candidate.version().id()));
-    var incomplete = new ArrayList<ExtractListener.NotRestored>();
-    for (var candidate : found) {
+    map.scan(CANDIDATES).forEach(entry -> sortByTime(entry.value(Candidate.class)));
+    map.scan(UPLOADS).forEach(entry -> addUpload(entry.value(FoundUpload.class)));
+    for (var found = map.scan(CANDIDATES_BY_TIME).iterator(); found.hasNext(); ) {
+      var candidate = found.next().value(Candidate.class);
       if (selection.includesBucket(candidate.bucket()) && isWanted(candidate)) {
         var problem = findProblem(candidate);
         if (problem == null) {
@@ -88,7 +88,7 @@ final class FooterImporter {
         } else if (selection.includes(candidate.bucket(), candidate.key())
             && !(index.isJournalComplete() && origins.isWholePool())) {
           // With the whole journal and all disks, it is a write that was never acknowledged.
-          incomplete.add(
+          incomplete.accept(
               new ExtractListener.NotRestored(
                   candidate.bucket(),
                   candidate.key(),
@@ -98,92 +98,89 @@ final class FooterImporter {
         }
       }
     }
-    return incomplete;
+  }
+
+  private void sortByTime(Candidate candidate) {
+    var time = StoreIndex.sortable(candidate.version().createdMillis());
+    map.put(CANDIDATES_BY_TIME + time + candidate.version().id(), candidate);
   }
 
   private void scanOrigins() {
     int count = origins.origins().size();
-    for (int i = 0; i < count; i++) {
-      int number = i;
-      var origin = origins.origins().get(number);
+    for (int number = 0; number < count; number++) {
       listener.onProgress("Finding shards", (double) number / count, "");
       undescribedOnOrigin = 0;
-      new ShardScanner(origins, origin, listener, (writeId, copy) -> onShard(number, writeId, copy))
-          .scan();
+      new ShardScanner(origins, number, listener, this::onShard).scan();
     }
     listener.onProgress("Finding shards", 1, "");
-    if (!undescribed.isEmpty() && !index.isJournalComplete()) {
+    if (undescribedWrites > 0 && !index.isJournalComplete()) {
       listener.onWarning(
-          "Skipped the shards of " + undescribed.size() + " writes that have no valid footer.");
+          "Skipped the shards of " + undescribedWrites + " writes that have no valid footer.");
     }
-    undescribed.clear();
   }
 
-  private void onShard(int origin, WriteId writeId, ShardCopy copy) {
-    var write = index.writes.get(writeId);
+  private void onShard(WriteId writeId, ShardCopy copy) {
+    var write = index.findWrite(writeId);
     if (write == null) {
       if (index.isSettled(writeId)) {
         return;
       }
       var manifest = origins.readManifest(writeId, copy);
+      var prefix = UNDESCRIBED + writeId;
       if (manifest == null) {
         if (undescribedOnOrigin++ < MAX_UNDESCRIBED_PER_ORIGIN) {
-          undescribed
-              .computeIfAbsent(writeId, _ -> new ArrayList<>(1))
-              .add(new FoundCopy(origin, copy));
+          undescribedWrites += map.containsPrefix(prefix) ? 0 : 1;
+          map.put(prefix + copy.origin() + "/" + undescribedOnOrigin, copy);
         }
         return;
       }
       write = describe(manifest);
-      for (var earlier :
-          Objects.requireNonNullElse(undescribed.remove(writeId), List.<FoundCopy>of())) {
-        write.addCopy(earlier.origin(), earlier.copy());
+      undescribedWrites -= map.containsPrefix(prefix) ? 1 : 0;
+      for (var earlier = map.scan(prefix).iterator(); earlier.hasNext(); ) {
+        write = write.withCopy(earlier.next().value(ShardCopy.class));
       }
     }
-    write.addCopy(origin, copy);
+    index.putWrite(null, write.withCopy(copy));
   }
 
   private SegmentWrite describe(SegmentManifest manifest) {
     var draft = manifest.draft();
     var segment = draft.segment();
     var write =
-        new SegmentWrite(draft.writeId(), segment.ordinal(), draft.layout(), draft.footerBytes());
+        SegmentWrite.of(draft.writeId(), segment.ordinal(), draft.layout(), draft.footerBytes());
     var upload = draft.upload();
     var version = draft.version();
     if (upload != null) {
-      index.addWrite(null, write);
-      var part =
-          uploads
-              .computeIfAbsent(upload.id(), _ -> new FoundUpload(draft, new TreeMap<>()))
-              .parts()
-              .computeIfAbsent(upload.part(), _ -> new TreeMap<>())
-              .computeIfAbsent(
-                  draft.created(), _ -> new FoundPart(new ArrayList<>(), new TreeMap<>()));
-      part.writes().add(write);
-      part.md5ByOrdinal().put(segment.ordinal(), Objects.requireNonNull(manifest.partMd5()));
+      map.put(
+          UPLOADS + upload.id(),
+          new FoundUpload(upload.id(), draft.bucket(), draft.key(), draft.attributes()));
+      var md5 = Objects.requireNonNull(manifest.partMd5());
+      map.put(
+          PART_WRITES + upload.id() + "/" + write.writeId(),
+          new PartWrite(upload.part(), draft.created(), write, md5));
       return write;
     }
     var id =
         version == null || !WriteId.isValid(version) || version.equals(draft.writeId().toString())
             ? draft.writeId()
             : WriteId.parse(version);
-    index.addWrite(id, write);
+    index.addOwner(id, write);
     var etag = manifest.etag();
-    if (etag != null || !candidates.containsKey(id)) {
+    if (etag != null || !map.containsPrefix(CANDIDATES + id)) {
       long sizeBytes =
           EncryptionMetadata.plaintextBytes(
               draft.attributes().headers(), segment.offset() + segment.sizeBytes());
       var info =
           toInfo(
-              draft,
+              draft.attributes(),
               draft.attributes().headers(),
               sizeBytes,
               etag == null ? "" : etag,
               draft.created());
-      candidates.put(
-          id,
+      map.put(
+          CANDIDATES + id,
           new Candidate(
-              draft.bucket().intern(),
+              draft.bucket(),
               draft.key(),
               IndexedVersion.of(id, List.of(), 0, info, false, false),
               etag == null ? "its last segment is missing" : null));
@@ -193,13 +190,13 @@ final class FooterImporter {
 
   /// Makes the parts available to a journaled completion. If the completion may be among the
   /// missing changes, also adds a candidate that consists of the newest attempt at each part.
-  private void addUpload(String uploadId, FoundUpload upload, List<Candidate> found) {
-    var headers = upload.first().attributes().headers();
+  private void addUpload(FoundUpload upload) {
+    var headers = upload.attributes().headers();
     var partIds = new ArrayList<WriteId>();
     var sizes = new TreeMap<Integer, Long>();
     var md5s = new StringBuilder();
     var created = Instant.MIN;
-    for (var entry : upload.parts().entrySet()) {
+    for (var entry : partsOf(upload).entrySet()) {
       for (var attempt : entry.getValue().values()) {
         // A part has the id of its first write, which a restripe may have duplicated.
         attempt.writes().stream()
@@ -224,34 +221,46 @@ final class FooterImporter {
       md5s.append(newest.getValue().md5ByOrdinal().lastEntry().getValue());
       created = newest.getKey().isAfter(created) ? newest.getKey() : created;
     }
-    if (index.isJournalComplete()
-        || index.endedUploads.contains(uploadId)
-        || index.openUploads.contains(uploadId)
-        || partIds.isEmpty()) {
+    if (!index.mayHaveCompleted(upload.id()) || partIds.isEmpty()) {
       return;
     }
     var info =
         toInfo(
-            upload.first(),
+            upload.attributes(),
             EncryptionMetadata.withParts(headers, sizes),
             sizes.values().stream().mapToLong(Long::longValue).sum(),
             md5(md5s.toString()) + "-" + sizes.size(),
             created);
-    found.add(
+    sortByTime(
         new Candidate(
-            upload.first().bucket(),
-            upload.first().key(),
+            upload.bucket(),
+            upload.key(),
             IndexedVersion.of(partIds.getFirst(), partIds, 0, info, false, false),
             sizes.lastKey() == partIds.size()
                 ? null
                 : "parts of its multipart upload are missing"));
   }
 
+  /// Returns the parts by number, and then by the start of each attempt to upload that part.
+  private Map<Integer, NavigableMap<Instant, FoundPart>> partsOf(FoundUpload upload) {
+    var parts = new TreeMap<Integer, NavigableMap<Instant, FoundPart>>();
+    for (var all = map.scan(PART_WRITES + upload.id() + "/").iterator(); all.hasNext(); ) {
+      var found = all.next().value(PartWrite.class);
+      var attempts = parts.computeIfAbsent(found.part(), _ -> new TreeMap<>());
+      var part =
+          attempts.computeIfAbsent(
+              found.created(), _ -> new FoundPart(new ArrayList<>(), new TreeMap<>()));
+      part.writes().add(found.write());
+      part.md5ByOrdinal().put(found.write().ordinal(), found.md5());
+    }
+    return parts;
+  }
+
   /// Returns false if the journal accounts for the version or rules it out.
   private boolean isWanted(Candidate candidate) {
     var version = candidate.version();
     var bucket = index.buckets.get(candidate.bucket());
-    if (index.discardedVersions.contains(version.id())) {
+    if (index.isDiscarded(version.id())) {
       return false;
     }
     if (bucket == null) {
@@ -259,14 +268,11 @@ final class FooterImporter {
           && version.createdMillis()
               > index.bucketDeletedMillis.getOrDefault(candidate.bucket(), Long.MIN_VALUE);
     }
-    var history = bucket.keys.get(candidate.key());
-    if (history == null) {
-      return version.createdMillis() >= bucket.createdMillis;
-    }
+    var history = bucket.history(candidate.key());
     boolean keepsOlder = !index.isJournalComplete() && bucket.versioning != VersioningMode.NEVER;
     return version.createdMillis() >= bucket.createdMillis
-        && (keepsOlder || version.createdMillis() >= history.changedMillis)
-        && history.versions.stream().noneMatch(known -> known.id().equals(version.id()));
+        && (keepsOlder || version.createdMillis() >= history.changedMillis())
+        && history.find(version.id()) == null;
   }
 
   private @Nullable String findProblem(Candidate candidate) {
@@ -292,24 +298,17 @@ final class FooterImporter {
     var history = bucket.history(candidate.key());
     var version = candidate.version();
     boolean nullVersion = index.isJournalComplete() && bucket.versioning != VersioningMode.ENABLED;
-    if (nullVersion) {
-      history.versions.removeIf(IndexedVersion::nullVersion);
-    }
-    int position = history.versions.size();
-    while (position > 0
-        && history.versions.get(position - 1).createdMillis() > version.createdMillis()) {
-      position--;
-    }
-    history.versions.add(position, version.asUncertain(nullVersion));
+    var older = history.versions().filter(old -> old.createdMillis() <= version.createdMillis());
+    long order = older.mapToLong(IndexedVersion::order).findFirst().orElse(Long.MIN_VALUE);
+    history.add(version.asUncertain(order, nullVersion));
   }
 
   private static ObjectInfo toInfo(
-      PartialManifest draft,
+      PartialManifest.Attributes attributes,
       Map<String, String> headers,
       long sizeBytes,
       String etag,
       Instant created) {
-    var attributes = draft.attributes();
     return VersionAttributes.fromFooterHeaders(
         new ObjectInfo(
             sizeBytes, etag, attributes.contentType(), headers, attributes.metadata(), created));

@@ -1,8 +1,8 @@
 package io.kintsugi.tool.extract;
 
+import com.fasterxml.jackson.annotation.JsonFormat;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.model.object.ObjectInfo;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
 import java.time.Instant;
@@ -11,11 +11,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// An object version or delete marker, in a form that is small enough to hold millions.
+/// An object version or delete marker.
 ///
 /// @param id names the owner of the segments, unless there are `partIds`
 /// @param order sorts the versions of a key from oldest to newest
-/// @param attributesJson interned, because many objects have the same
+@JsonFormat(shape = JsonFormat.Shape.ARRAY)
 record IndexedVersion(
     WriteId id,
     List<WriteId> partIds,
@@ -23,11 +23,12 @@ record IndexedVersion(
     long sizeBytes,
     String etag,
     long createdMillis,
-    String attributesJson,
+    Attributes attributes,
     boolean marker,
     boolean nullVersion,
     boolean uncertain) {
 
+  @JsonFormat(shape = JsonFormat.Shape.ARRAY)
   record Attributes(
       @Nullable String type, Map<String, String> headers, Map<String, String> metadata) {}
 
@@ -48,25 +49,16 @@ record IndexedVersion(
         info.sizeBytes(),
         info.etag(),
         info.created().toEpochMilli(),
-        JsonCodec.encodeToString(attributes).intern(),
+        attributes,
         marker,
         nullVersion,
         false);
   }
 
   /// Returns this version as one that the journal does not confirm.
-  IndexedVersion asUncertain(boolean isNullVersion) {
+  IndexedVersion asUncertain(long newOrder, boolean isNull) {
     return new IndexedVersion(
-        id,
-        partIds,
-        order,
-        sizeBytes,
-        etag,
-        createdMillis,
-        attributesJson,
-        marker,
-        isNullVersion,
-        true);
+        id, partIds, newOrder, sizeBytes, etag, createdMillis, attributes, marker, isNull, true);
   }
 
   IndexedVersion withDataKey(String wrapped) {
@@ -81,7 +73,6 @@ record IndexedVersion(
   }
 
   ObjectInfo info() {
-    var attributes = JsonCodec.decode(attributesJson, Attributes.class);
     return new ObjectInfo(
         sizeBytes,
         etag,

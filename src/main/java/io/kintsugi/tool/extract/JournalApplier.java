@@ -17,7 +17,6 @@ import io.kintsugi.core.format.WriteId;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
 import java.time.Instant;
 import java.time.OffsetDateTime;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -40,15 +39,13 @@ final class JournalApplier {
       case "segment" -> loadSegment(parse(stored));
       case "upload" -> {
         var row = parse(stored);
-        var uploads =
-            row.path("state").asText().equals("open") ? index.openUploads : index.endedUploads;
-        uploads.add(hex(row, "upload_id"));
+        index.setUpload(hex(row, "upload_id"), row.path("state").asText().equals("open"));
       }
       case "part" -> {
         var row = parse(stored);
-        addPart(hex(row, "upload_id"), id(row, "part_id"));
+        index.addPart(hex(row, "upload_id"), id(row, "part_id"));
       }
-      case "refused_write" -> index.discardedVersions.add(id(parse(stored), "write_id"));
+      case "refused_write" -> index.discard(id(parse(stored), "write_id"));
       case "write_session" -> {
         var row = parse(stored);
         index.advanceSession(
@@ -66,7 +63,7 @@ final class JournalApplier {
 
   private StoreIndex.BucketState bucketOf(JsonNode row) {
     return bucketsById.computeIfAbsent(
-        row.path("bucket_id").asInt(), _ -> new StoreIndex.BucketState());
+        row.path("bucket_id").asInt(), _ -> index.new BucketState());
   }
 
   private void loadBucket(JsonNode row) {
@@ -81,7 +78,7 @@ final class JournalApplier {
     var created = created(row);
     history.recordChange(created.toEpochMilli());
     if (row.hasNonNull("deleted_seq")) {
-      index.discardedVersions.add(id(row, "version_id"));
+      index.discard(id(row, "version_id"));
     } else {
       var info =
           new ObjectInfo(
@@ -109,9 +106,9 @@ final class JournalApplier {
         new StripeLayout(
             new ErasureGeometry(row.path("k").asInt(), row.path("m").asInt()),
             row.path("size_bytes").asLong());
-    index.addWrite(
-        row.path("live").asBoolean() ? share(owner, writeId) : null,
-        new SegmentWrite(
+    index.putWrite(
+        row.path("live").asBoolean() ? owner : null,
+        SegmentWrite.of(
             writeId, row.path("ordinal").asInt(), layout, row.path("footer_bytes").asInt()));
   }
 
@@ -145,22 +142,22 @@ final class JournalApplier {
       }
       case OBJECT_DELETED -> {
         var body = decode(change, ObjectChanges.VersionDeleted.class);
-        delete(touch(change, body.bucket(), body.key()), WriteId.parse(body.versionId()));
+        touch(change, body.bucket(), body.key()).delete(WriteId.parse(body.versionId()));
       }
       case UPLOAD_CREATED ->
-          index.openUploads.add(decode(change, ObjectChanges.UploadCreated.class).uploadId());
+          index.setUpload(decode(change, ObjectChanges.UploadCreated.class).uploadId(), true);
       case UPLOAD_ABORTED ->
-          endUpload(decode(change, ObjectChanges.UploadAborted.class).uploadId());
+          index.setUpload(decode(change, ObjectChanges.UploadAborted.class).uploadId(), false);
       case PART_COMMITTED -> {
         var body = decode(change, ObjectChanges.PartCommitted.class);
         var partId = WriteId.parse(body.segments().getFirst().writeId());
         addSegments(partId, body.segments());
-        addPart(body.uploadId(), partId);
+        index.addPart(body.uploadId(), partId);
       }
       case WRITES_REJECTED ->
           decode(change, ObjectChanges.WritesRejected.class)
               .versionIds()
-              .forEach(id -> index.discardedVersions.add(WriteId.parse(id)));
+              .forEach(id -> index.discard(WriteId.parse(id)));
       case SESSION_ADVANCED -> {
         var body = decode(change, ObjectChanges.SessionAdvanced.class);
         index.advanceSession(body.sessionId(), body.lowWatermark(), body.closed());
@@ -209,7 +206,7 @@ final class JournalApplier {
 
   private void complete(StoredChange change, ObjectChanges.UploadCompleted body) {
     var partIds = body.parts().stream().map(part -> WriteId.parse(part.partId())).toList();
-    endUpload(body.uploadId());
+    index.setUpload(body.uploadId(), false);
     addVersion(
         touch(change, body.bucket(), body.key()),
         toVersion(
@@ -217,22 +214,18 @@ final class JournalApplier {
         body.deletedVersionIds());
   }
 
-  /// If the old write is among the missing changes, the footers have to describe both.
   private void restripe(ShardChanges.SegmentRestriped body) {
-    var oldWriteId = WriteId.parse(body.oldWriteId());
-    if (index.writes.containsKey(oldWriteId)) {
-      index.addReplacement(
-          oldWriteId, toWrite(WriteId.parse(body.segment().writeId()), body.segment()));
-    }
+    index.addReplacement(WriteId.parse(body.oldWriteId()), toWrite(body.segment()));
   }
 
   private void rewrap(ObjectChanges.RewrappedKey body) {
     var bucket = index.buckets.get(body.bucket());
-    var history = bucket == null ? null : bucket.keys.get(body.key());
-    if (history != null) {
-      var id = WriteId.parse(body.id());
-      history.versions.replaceAll(
-          version -> version.id().equals(id) ? version.withDataKey(body.dataKey()) : version);
+    if (bucket != null) {
+      var history = bucket.history(body.key());
+      var version = history.find(WriteId.parse(body.id()));
+      if (version != null) {
+        history.replace(version.withDataKey(body.dataKey()));
+      }
     }
   }
 
@@ -242,48 +235,20 @@ final class JournalApplier {
     return history;
   }
 
-  /// A key has at most one null version. The change that deleted the previous one may be missing.
-  private void addVersion(
+  private static void addVersion(
       StoreIndex.KeyHistory history, IndexedVersion version, List<String> deletedIds) {
-    deletedIds.forEach(id -> delete(history, WriteId.parse(id)));
-    if (version.nullVersion()) {
-      history.versions.stream()
-          .filter(IndexedVersion::nullVersion)
-          .toList()
-          .forEach(old -> delete(history, old.id()));
-    }
+    deletedIds.forEach(id -> history.delete(WriteId.parse(id)));
     history.add(version);
   }
 
-  private void delete(StoreIndex.KeyHistory history, WriteId id) {
-    for (int i = history.versions.size() - 1; i >= 0; i--) {
-      if (history.versions.get(i).id().equals(id)) {
-        index.releaseSegments(history.versions.remove(i));
-        break;
-      }
-    }
-    index.discardedVersions.add(id);
-  }
-
   private void addSegments(WriteId owner, List<StoredSegment> segments) {
-    segments.forEach(segment ->
-        index.addWrite(owner, toWrite(share(WriteId.parse(segment.writeId()), owner), segment)));
+    segments.forEach(segment -> index.putWrite(owner, toWrite(segment)));
   }
 
-  private void addPart(String uploadId, WriteId partId) {
-    index.partsByUpload.computeIfAbsent(uploadId, _ -> new ArrayList<>()).add(partId);
-  }
-
-  private void endUpload(String uploadId) {
-    index.partsByUpload.remove(uploadId);
-    index.openUploads.remove(uploadId);
-    index.endedUploads.add(uploadId);
-  }
-
-  private static SegmentWrite toWrite(WriteId writeId, StoredSegment segment) {
+  private static SegmentWrite toWrite(StoredSegment segment) {
     var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
-    return new SegmentWrite(
-        writeId,
+    return SegmentWrite.of(
+        WriteId.parse(segment.writeId()),
         segment.ordinal(),
         new StripeLayout(geometry, segment.sizeBytes()),
         segment.footerBytes());
@@ -304,11 +269,6 @@ final class JournalApplier {
             stored.metadata(),
             stored.created());
     return IndexedVersion.of(id, partIds, change.seq(), info, false, nullVersion);
-  }
-
-  /// Saves memory: most versions have the id of their only write.
-  private static WriteId share(WriteId id, WriteId retained) {
-    return id.equals(retained) ? retained : id;
   }
 
   private static <T> T decode(StoredChange change, Class<T> type) {

@@ -286,7 +286,7 @@ final class OriginSet {
 
   /// Returns the manifest in a shard's footer, or null unless it is valid and belongs to the write.
   @Nullable SegmentManifest readManifest(WriteId writeId, ShardCopy copy) {
-    try (var file = openFile(copy.file(writeId))) {
+    try (var file = openShard(copy)) {
       long end = copy.endOffset(file.size());
       int length =
           end < ShardFooter.TRAILER_BYTES
@@ -308,5 +308,9 @@ final class OriginSet {
     } catch (IOException _) {
       return null;
     }
+  }
+
+  SourceFile openShard(ShardCopy copy) throws IOException {
+    return openFile(origins().get(copy.origin()).root().resolve(copy.path()));
   }
 }

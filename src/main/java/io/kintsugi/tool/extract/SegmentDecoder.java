@@ -144,7 +144,7 @@ final class SegmentDecoder implements AutoCloseable {
     try {
       var channel = channels.get(copy);
       if (channel == null) {
-        channel = origins.openFile(copy.file(write.writeId()));
+        channel = origins.openShard(copy);
         channels.put(copy, channel);
       }
       if (!channel.fill(copy.toFileOffset(layout.blockOffset(stripe)), block)) {

@@ -1,59 +1,25 @@
 package io.kintsugi.tool.extract;
 
+import com.fasterxml.jackson.annotation.JsonFormat;
 import io.kintsugi.core.format.PackRecord;
-import io.kintsugi.core.format.StoragePaths;
-import io.kintsugi.core.format.WriteId;
-import java.nio.file.Path;
 
-/// The place of one copy of a shard. There are several per object, so it holds no path of its own.
-sealed interface ShardCopy {
-  int index();
+/// The place of one copy of a shard.
+///
+/// @param origin its position in the [OriginSet]
+/// @param path relative to the origin
+/// @param offset of the record in a pack, or [#WHOLE_FILE]
+/// @param recordBytes 0 if the record's header is damaged
+@JsonFormat(shape = JsonFormat.Shape.ARRAY)
+record ShardCopy(int origin, String path, int index, int offset, int recordBytes) {
+  static final int WHOLE_FILE = -1;
 
-  Path file(WriteId writeId);
-
-  /// Converts the offset of a block in a shard file to its offset in [#file].
-  long toFileOffset(long blockOffset);
-
-  /// Returns where the footer ends.
-  long endOffset(long fileBytes);
-
-  /// A shard that is a file of its own.
-  record InFile(Path directory, int index, long attemptSession, long attemptCounter)
-      implements ShardCopy {
-    @Override
-    public Path file(WriteId writeId) {
-      var attemptId = new WriteId(attemptSession, attemptCounter);
-      return directory.resolve(new StoragePaths.ShardName(writeId, index, attemptId).fileName());
-    }
-
-    @Override
-    public long toFileOffset(long blockOffset) {
-      return blockOffset;
-    }
-
-    @Override
-    public long endOffset(long fileBytes) {
-      return fileBytes;
-    }
+  /// Converts the offset of a block in a shard file to its offset in this copy's file.
+  long toFileOffset(long blockOffset) {
+    return offset == WHOLE_FILE ? blockOffset : offset + PackRecord.toRecordOffset(blockOffset);
   }
 
-  /// A shard that is a record in a pack.
-  ///
-  /// @param recordBytes 0 if the record's header is damaged
-  record InPack(Path pack, int index, int offset, int recordBytes) implements ShardCopy {
-    @Override
-    public Path file(WriteId writeId) {
-      return pack;
-    }
-
-    @Override
-    public long toFileOffset(long blockOffset) {
-      return offset + PackRecord.toRecordOffset(blockOffset);
-    }
-
-    @Override
-    public long endOffset(long fileBytes) {
-      return (long) offset + recordBytes;
-    }
+  /// Returns where the footer ends.
+  long endOffset(long fileBytes) {
+    return offset == WHOLE_FILE ? fileBytes : (long) offset + recordBytes;
   }
 }

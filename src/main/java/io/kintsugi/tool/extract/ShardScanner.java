@@ -22,16 +22,18 @@ final class ShardScanner {
 
   private final OriginSet origins;
   private final SourceDisk origin;
+  private final int number;
   private final ExtractListener listener;
   private final BiConsumer<WriteId, ShardCopy> action;
 
   ShardScanner(
       OriginSet origins,
-      SourceDisk origin,
+      int number,
       ExtractListener listener,
       BiConsumer<WriteId, ShardCopy> action) {
     this.origins = origins;
-    this.origin = origin;
+    this.number = number;
+    origin = origins.origins().get(number);
     this.listener = listener;
     this.action = action;
   }
@@ -54,16 +56,14 @@ final class ShardScanner {
         listener,
         file -> {
           var name = file.getFileName().toString();
+          var path = origin.root().relativize(file).toString();
           var shard = StoragePaths.parseFileName(name).orElse(null);
           if (shard != null) {
-            var attempt = shard.attemptId();
-            action.accept(
-                shard.writeId(),
-                new ShardCopy.InFile(
-                    directory, shard.index(), attempt.session(), attempt.counter()));
+            var copy = new ShardCopy(number, path, shard.index(), ShardCopy.WHOLE_FILE, 0);
+            action.accept(shard.writeId(), copy);
           } else if (PackName.parseFileName(name).isPresent()) {
             try (var source = origins.openFile(file)) {
-              scanPack(file, source);
+              scanPack(path, source);
             } catch (IOException e) {
               listener.onWarning("Cannot read " + file + ": " + ExtractException.describe(e) + ".");
             }
@@ -72,7 +72,7 @@ final class ShardScanner {
   }
 
   /// Follows the record headers. After a damaged one, tries every aligned position.
-  private void scanPack(Path pack, SourceFile source) throws IOException {
+  private void scanPack(String pack, SourceFile source) throws IOException {
     int end = (int) Math.min(source.size(), MAX_PACK_BYTES);
     var window = new byte[0];
     int windowOffset = 0;
@@ -90,11 +90,11 @@ final class ShardScanner {
             PackRecord.recordBytes(header) <= end - offset ? PackRecord.recordBytes(header) : 0;
         action.accept(
             header.writeId(),
-            new ShardCopy.InPack(pack, header.index(), offset, (int) recordBytes));
+            new ShardCopy(number, pack, header.index(), offset, (int) recordBytes));
       } else {
         var owner = ShardBlock.ownerOfFirstBlock(window, position + ShardHeader.BYTES);
         if (owner != null) {
-          action.accept(owner.writeId(), new ShardCopy.InPack(pack, owner.index(), offset, 0));
+          action.accept(owner.writeId(), new ShardCopy(number, pack, owner.index(), offset, 0));
         }
       }
       offset += (int) PackRecord.alignUp(Math.max(1, recordBytes));

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 /// renamed to a name that is free.
 final class TargetDirectory implements AutoCloseable {
   static final String WORK_DIRECTORY = ".kintsugi-extract";
-  private static final String TEMPORARY_PREFIX = "partial-";
+  static final String TEMPORARY_PREFIX = "partial-";
   private static final String LOCK = "lock";
 
   private final Path path;
@@ -61,11 +61,8 @@ final class TargetDirectory implements AutoCloseable {
   static TargetDirectory open(Path directory, List<SourceDisk> origins) {
     var opened = new ArrayList<Closeable>();
     try {
-      var originKeys = new HashSet<Object>();
-      for (var origin : origins) {
-        originKeys.add(fileKey(origin.root()));
-      }
-      var path = createOutsideOrigins(directory, originKeys);
+      var originKeys = fileKeys(origins);
+      var path = createOutsideOrigins(directory, origins);
       var stream = Files.newDirectoryStream(path);
       opened.add(stream);
       if (!(stream instanceof SecureDirectoryStream<Path> root)) {
@@ -100,8 +97,16 @@ final class TargetDirectory implements AutoCloseable {
     }
   }
 
-  private static Path createOutsideOrigins(Path directory, Set<Object> originKeys)
-      throws IOException {
+  private static Set<Object> fileKeys(List<SourceDisk> origins) throws IOException {
+    var keys = new HashSet<Object>();
+    for (var origin : origins) {
+      keys.add(fileKey(origin.root()));
+    }
+    return keys;
+  }
+
+  static Path createOutsideOrigins(Path directory, List<SourceDisk> origins) throws IOException {
+    var originKeys = fileKeys(origins);
     var absolute = directory.toAbsolutePath();
     var path = Objects.requireNonNull(absolute.getRoot());
     for (var name : absolute) {
@@ -303,7 +308,7 @@ final class TargetDirectory implements AutoCloseable {
     return Files.readAttributes(directory, BasicFileAttributes.class).fileKey();
   }
 
-  private static void closeQuietly(Closeable resource) {
+  static void closeQuietly(Closeable resource) {
     try {
       resource.close();
     } catch (IOException _) {

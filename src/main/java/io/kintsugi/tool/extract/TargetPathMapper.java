@@ -4,11 +4,10 @@ import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
 import java.text.Normalizer;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
+import java.util.function.ToIntBiFunction;
 import org.jspecify.annotations.Nullable;
 
 /// Maps objects to relative paths that cannot leave the target directory or collide.
@@ -27,14 +26,14 @@ final class TargetPathMapper {
   private static final String NOT_PORTABLE = "\\:*?\"<>|";
 
   private final boolean caseInsensitive;
-
-  /// The spellings of each path that the file system treats as equal, in order of appearance.
-  private final Map<String, List<String>> spellings = new HashMap<>();
+  private final ToIntBiFunction<String, String> spellings;
 
   /// Creates a mapper for one run.
   ///
   /// @param caseInsensitive also selects the stricter rules for names that such file systems have
-  TargetPathMapper(boolean caseInsensitive) {
+  /// @param spellings takes a folded path and a name, and numbers that path's names from 0
+  TargetPathMapper(boolean caseInsensitive, ToIntBiFunction<String, String> spellings) {
+    this.spellings = spellings;
     this.caseInsensitive = caseInsensitive;
   }
 
@@ -96,11 +95,7 @@ final class TargetPathMapper {
         Normalizer.normalize(String.join("/", parents) + "/" + name, Normalizer.Form.NFD)
             .toUpperCase(Locale.ROOT)
             .toLowerCase(Locale.ROOT);
-    var known = spellings.computeIfAbsent(folded, _ -> new ArrayList<>(1));
-    if (!known.contains(name)) {
-      known.add(name);
-    }
-    int number = known.indexOf(name);
+    int number = spellings.applyAsInt(folded, name);
     return number == 0 ? name : text + SUFFIX + (number + 1) + suffix;
   }
 

@@ -49,6 +49,7 @@ final class VersionCopier implements AutoCloseable {
 
   VersionCopier(
       TargetDirectory target,
+      StoreIndex index,
       VersionDecoder decoder,
       boolean hasKey,
       ExtractTally tally,
@@ -58,7 +59,7 @@ final class VersionCopier implements AutoCloseable {
     this.decoder = decoder;
     this.tally = tally;
     this.listener = listener;
-    paths = new TargetPathMapper(target.isCaseInsensitive());
+    paths = new TargetPathMapper(target.isCaseInsensitive(), index::numberSpelling);
     if (!hasKey) {
       target.replaceWorkFile(target.createTemporary(), UNAUTHENTICATED);
     }

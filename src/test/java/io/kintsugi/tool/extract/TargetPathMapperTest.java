@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.text.Normalizer;
 import java.util.Arrays;
 import java.util.Collections;
@@ -47,7 +48,7 @@ class TargetPathMapperTest {
           "é".repeat(50));
 
   private static String path(String key) {
-    return String.join("/", new TargetPathMapper(false).map("b", key, null, false));
+    return String.join("/", newMapper(false).map("b", key, null, false));
   }
 
   @Test
@@ -65,14 +66,14 @@ class TargetPathMapperTest {
     assertThat(path("a\0\u001b%41")).isEqualTo("b/a%00%1B%2541");
     assertThat(path("x".repeat(256)))
         .isEqualTo("b/" + "x".repeat(200) + "%~more/" + "x".repeat(56));
-    var mapper = new TargetPathMapper(false);
+    var mapper = newMapper(false);
     assertThat(mapper.map("../b", "a", null, true)).containsExactly("%2E.%2Fb", "a%~file");
     assertThat(mapper.map("b", "a", "null", false)).containsExactly("b", "a%~vnull");
   }
 
   @Test
   void caseInsensitiveTargetKeepsSpellingsApart() {
-    var mapper = new TargetPathMapper(true);
+    var mapper = newMapper(true);
     assertThat(mapper.map("b", "A/x", null, false)).containsExactly("b", "A", "x");
     assertThat(mapper.map("b", "a/x", null, false)).containsExactly("b", "a%~2", "x");
     assertThat(mapper.map("b", "a/y?.", null, false)).containsExactly("b", "a%~2", "y%3F%2E");
@@ -90,7 +91,7 @@ class TargetPathMapperTest {
               .collect(Collectors.joining()));
     }
     for (boolean caseInsensitive : List.of(false, true)) {
-      var mapper = new TargetPathMapper(caseInsensitive);
+      var mapper = newMapper(caseInsensitive);
       var files = new HashSet<String>();
       var directories = new HashSet<String>();
       for (var key : keys) {
@@ -130,5 +131,10 @@ class TargetPathMapperTest {
                     : Matcher.quoteReplacement(
                         Character.toString(Integer.parseInt(match.group(1), 16))));
     return new String(decoded.getBytes(StandardCharsets.ISO_8859_1), UTF_8);
+  }
+
+  private static TargetPathMapper newMapper(boolean caseInsensitive) {
+    var index = new StoreIndex(new SpillingMap(Path.of("unused"), List.of(), Long.MAX_VALUE));
+    return new TargetPathMapper(caseInsensitive, index::numberSpelling);
   }
 }

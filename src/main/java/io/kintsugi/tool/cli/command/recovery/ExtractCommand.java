@@ -16,6 +16,7 @@ import io.kintsugi.tool.extract.ExtractSummary;
 import io.kintsugi.tool.extract.Extractor;
 import io.kintsugi.tool.extract.ManifestEntry;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -23,6 +24,7 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -101,10 +103,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
     } catch (ExtractException e) {
       throw new CliException(e.code().name(), printable(String.valueOf(e.getMessage())), e);
     } catch (OutOfMemoryError e) {
-      throw new CliException(
-          "OUT_OF_MEMORY",
-          "the index of the objects does not fit in memory; allow 1 GB per million objects, as in KINTSUGI_HEAP=8g",
-          e);
+      throw new CliException("OUT_OF_MEMORY", "the heap is too small; set KINTSUGI_HEAP=256m", e);
     } finally {
       console.endProgress();
     }
@@ -117,16 +116,23 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
 
   private ExtractSummary extract(
       @Nullable ClusterKey key, List<CustomerKey> customerKeys, ConsoleListener console) {
-    var extractor =
-        new Extractor(
-            disks, key, customerKeys, new ExtractSelection(bucket, prefix, versions), console);
-    if (target != null) {
-      return extractor.copyTo(target);
+    var selection = new ExtractSelection(bucket, prefix, versions);
+    try (var extractor = new Extractor(disks, key, customerKeys, selection, scratch(), console)) {
+      if (target != null) {
+        return extractor.copyTo(target);
+      }
+      return extractor.list(entry -> {
+        console.endProgress();
+        printEntry(entry);
+      });
     }
-    return extractor.list(entry -> {
-      console.endProgress();
-      printEntry(entry);
-    });
+  }
+
+  /// Avoids `/tmp`, which is often in memory.
+  private Path scratch() {
+    var chosen = root().environment().getOrDefault("TMPDIR", "");
+    var fallback = Path.of(Files.isWritable(Path.of("/var/tmp")) ? "/var/tmp" : "/tmp");
+    return chosen.isEmpty() ? Objects.requireNonNullElse(target, fallback) : Path.of(chosen);
   }
 
   /// Streams the JSON document, which can have millions of entries.
