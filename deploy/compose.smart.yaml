@@ -24,6 +24,7 @@ services:
     healthcheck:
       disable: true
     restart: unless-stopped
+    logging: {driver: json-file, options: {max-size: 20m, max-file: "5"}}
 
 volumes:
   # In memory, because disks can have other names after a reboot.

@@ -32,6 +32,7 @@ services:
     ulimits:
       nofile: 65536
     restart: unless-stopped
+    logging: {driver: json-file, options: {max-size: 20m, max-file: "5"}}
     stop_grace_period: 90s
 
 volumes:

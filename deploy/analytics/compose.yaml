@@ -6,6 +6,7 @@ name: kintsugi-analytics
 x-process: &process
   build: {context: ../.., dockerfile: deploy/Dockerfile}
   restart: unless-stopped
+  logging: {driver: json-file, options: {max-size: 20m, max-file: "5"}}
   environment:
     KINTSUGI_ADMIN_TOKEN: ${KINTSUGI_ADMIN_TOKEN:?generate one with openssl rand -hex 24}
     KINTSUGI_LISTEN: 0.0.0.0

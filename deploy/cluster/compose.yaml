@@ -15,6 +15,7 @@ x-machine: &machine
   ulimits:
     nofile: 65536
   restart: unless-stopped
+  logging: {driver: json-file, options: {max-size: 20m, max-file: "5"}}
   stop_grace_period: 150s
 
 services:

@@ -29,6 +29,7 @@ services:
       - disk-c:/mnt/c
     shm_size: 256m
     restart: unless-stopped
+    logging: {driver: json-file, options: {max-size: 20m, max-file: "5"}}
     stop_grace_period: 90s
 
   # Stands for the init container that you have. It needs no change.

@@ -344,6 +344,34 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'kintsugi_node_full_in_seconds{job="kintsugi",instance="a",node="n1"}'
+        values: 3600x89 9999999x30
+    alert_rule_test:
+      - alertname: KintsugiDataDirectoryFullSoon
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, node: n1}
+            exp_annotations:
+              summary: The data directory of node n1 will be full within a week
+              description: Enlarge its file system or free space on it.
+      - {alertname: KintsugiDataDirectoryFullSoon, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_abandoned_upload_bytes{job="kintsugi",instance="a"}'
+        values: 5000x89 0x30
+    alert_rule_test:
+      - alertname: KintsugiUploadsAbandoned
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: Abandoned multipart uploads take space
+              description: Remove them with kintsugi expiry abort-uploads.
+      - {alertname: KintsugiUploadsAbandoned, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
       - series: 'kintsugi_buckets_underprotected{job="kintsugi",instance="a"}'
         values: 1x89 0x30
     alert_rule_test:

@@ -184,6 +184,22 @@ groups:
           summary: The pool will be full for layout {{ $labels.layout }} within a week
           description: kintsugi pool plan shows what another disk would give.
 
+      - alert: KintsugiUploadsAbandoned
+        expr: max by (job) (kintsugi_abandoned_upload_bytes) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Abandoned multipart uploads take space
+          description: Remove them with kintsugi expiry abort-uploads.
+
+      - alert: KintsugiDataDirectoryFullSoon
+        expr: min by (job, node) (kintsugi_node_full_in_seconds) < 7 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The data directory of node {{ $labels.node }} will be full within a week
+          description: Enlarge its file system or free space on it.
+
       - alert: KintsugiBucketUnderprotected
         expr: max by (job) (kintsugi_buckets_underprotected) > 0
         for: 15m

@@ -402,7 +402,7 @@ components:
       type: object
       description: >-
         Absent fields keep their value or default. A new rule requires name, metric and threshold.
-        The texts may contain {value}, {percent}, {duration}, label names in braces and, for
+        The texts may contain {value}, {percent}, {size}, {duration}, label names in braces and, for
         part_healthy, {reason}.
       properties:
         name: {type: [string, "null"]}

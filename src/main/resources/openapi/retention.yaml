@@ -108,6 +108,22 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
 
+  /admin/policy/retention/abandoned-uploads:
+    get:
+      operationId: listAbandonedUploads
+      summary: Show the multipart uploads that have received no part for a week
+      tags: [expiry]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
+    delete:
+      operationId: abortAbandonedUploads
+      summary: Start a sweep that also aborts the abandoned uploads
+      tags: [expiry]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/RetentionSweep"}}
+
 components:
   schemas:
     RetentionPolicy:
@@ -121,7 +137,7 @@ components:
           items: {$ref: "#/components/schemas/RetentionRule"}
         finished_tasks:
           $ref: "#/components/schemas/Duration"
-          description: How long finished heals and the issues of finished scans are kept
+          description: How long finished heals and scans are kept
         alerts:
           $ref: "#/components/schemas/Duration"
           description: How long resolved alerts are kept

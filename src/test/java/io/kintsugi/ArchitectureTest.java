@@ -155,7 +155,6 @@ class ArchitectureTest {
           "StreamFrame.NO_DATA",
           "StreamMultiplexer.OPTIONS",
           "StripeReconstructor.EMPTY",
-          "UnitFormat.SIZES",
           "VersionStateHeaders.LIFECYCLE");
 
   private static final JavaClasses CODE =

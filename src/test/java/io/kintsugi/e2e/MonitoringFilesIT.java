@@ -212,9 +212,9 @@ class MonitoringFilesIT {
     // An embedded database has no replication; DatabaseReplicationIT covers these.
     expressions.removeIf(
         expression -> expression.matches("kintsugi_database_(commits|standbys).*"));
-    // This node has no forecast, rebuild, certificate or cluster.
+    // This node has no forecast, sweep, rebuild, certificate or cluster.
     expressions.removeIf(
-        Pattern.compile("full_in_seconds|rebuild_age|certificate_|machine_loss").asPredicate());
+        Pattern.compile("full_in|abandoned|rebuild_age|certificate_|machine_loss").asPredicate());
     await()
         .atMost(TIMEOUT)
         .untilAsserted(() -> {

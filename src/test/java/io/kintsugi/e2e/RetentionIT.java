@@ -21,6 +21,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.LifecycleRule;
 
 /// Tests retention through the CLI, the REST API and S3 lifecycle configurations (A8, A13).
@@ -172,6 +173,45 @@ class RetentionIT {
     s3.deleteBucketLifecycle(b -> b.bucket("uploads"));
     assertThatThrownBy(() -> s3.getBucketLifecycleConfiguration(b -> b.bucket("uploads")))
         .hasMessageContaining("lifecycle configuration does not exist");
+  }
+
+  @Test
+  void abandonedUploadsAreMeasuredAndAbortedOnRequest() throws Exception {
+    var s3 = store.client();
+    store.createBucket("left");
+    cli("expiry add own --bucket left --prefix= --set enabled=false");
+    for (var key : List.of("slow", "stopped")) {
+      var id = s3.createMultipartUpload(b -> b.bucket("left").key(key)).uploadId();
+      s3.uploadPart(
+          b -> b.bucket("left").key(key).uploadId(id).partNumber(1), RequestBody.fromBytes(BODY));
+    }
+    for (int i = 0; i < 60; i++) {
+      s3.createMultipartUpload(b -> b.bucket("left").key("started"));
+    }
+    sql("UPDATE upload SET created = now() - interval '8 days' WHERE key LIKE 's%' RETURNING key");
+    sql(
+        "UPDATE part p SET created = u.created FROM upload u"
+            + " WHERE u.upload_id = p.upload_id AND key = 'stopped' RETURNING key");
+
+    sweep();
+    awaitAbandonedBytes(BODY.length);
+    assertThat(cli("expiry abort-uploads --dry-run").out()).contains("stopped", "100 B");
+    assertConforms(POLICY + "/abandoned-uploads", POLICY + "/abandoned-uploads");
+    assertThat(s3.listMultipartUploads(b -> b.bucket("left")).uploads()).hasSize(62);
+
+    cli("expiry abort-uploads");
+    awaitAbandonedBytes(0);
+    assertThat(s3.listMultipartUploads(b -> b.bucket("left")).uploads())
+        .extracting(upload -> upload.key())
+        .containsExactly("slow");
+  }
+
+  private static void awaitAbandonedBytes(int bytes) {
+    await()
+        .atMost(Duration.ofSeconds(30))
+        .untilAsserted(() ->
+            assertThat(node.rest().text("/metrics"))
+                .containsPattern("abandoned_upload_bytes\\S* " + bytes + "\\b"));
   }
 
   @Test

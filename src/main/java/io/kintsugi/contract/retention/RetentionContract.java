@@ -1,6 +1,7 @@
 package io.kintsugi.contract.retention;
 
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +44,10 @@ public final class RetentionContract {
       new RpcMethod<>(
           "catalog.call.expire-idle-uploads.v1", ExpireHistory.class, ExpiredHistory.class);
 
+  public static final RpcMethod<AbandonedPage, ExpiredPage> EXPIRE_ABANDONED_PAGE =
+      new RpcMethod<>(
+          "catalog.call.expire-abandoned-page.v1", AbandonedPage.class, ExpiredPage.class);
+
   public static final RpcMethod<ExpireHistory, ExpiredHistory> EXPIRE_ALERTS =
       new RpcMethod<>("alert.call.expire-alerts.v1", ExpireHistory.class, ExpiredHistory.class);
   public static final RpcMethod<ExpireHistory, ExpiredHistory> EXPIRE_AUDIT =
@@ -63,6 +68,20 @@ public final class RetentionContract {
   public static final RpcMethod<SweepRequest, SweepReport> CANCEL_SWEEP =
       new RpcMethod<>("retention.call.cancel-sweep.v1", SweepRequest.class, SweepReport.class)
           .singleton();
+
+  /// Starts a sweep that also aborts the abandoned uploads, or only reports them.
+  public static final RpcMethod<AbortUploads, SweepReport> ABORT_UPLOADS =
+      new RpcMethod<>("retention.call.abort-uploads.v1", AbortUploads.class, SweepReport.class)
+          .singleton();
+
+  /// The abandoned uploads that a sweep has left.
+  public static final Topic<ExpiryTotal> ABANDONED_UPLOADS_COUNTED =
+      new Topic<>("retention.event.abandoned-uploads-counted.v1", ExpiryTotal.class);
+
+  public record AbortUploads(boolean dryRun) {}
+
+  /// Examines one page of the open uploads, and aborts those without a new part for a week.
+  public record AbandonedPage(@Nullable SweepCursor after, boolean dryRun) {}
 
   /// Selects a bucket's own policy, or the global one if `bucket` is null.
   public record GetRetentionPolicy(@Nullable String bucket) {}
@@ -146,7 +165,10 @@ public final class RetentionContract {
       ExpiryKind kind, String bucket, String key, String id, long sizeBytes, String rule) {}
 
   /// Deletes history that is older than `ageMillis`, or only counts it.
-  public record ExpireHistory(long ageMillis, boolean dryRun) {}
+  public record ExpireHistory(long ageMillis, boolean dryRun) {
+    /// More may remain after a call that has deleted this many entries.
+    public static final int BATCH_SIZE = 5_000;
+  }
 
   public record ExpiredHistory(long count) {}
 

@@ -7,6 +7,7 @@ import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.model.task.TaskSummary;
 import io.kintsugi.contract.retention.ExpiryKind;
 import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.AbandonedPage;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
 import io.kintsugi.contract.retention.RetentionContract.ExpireHistory;
 import io.kintsugi.contract.retention.RetentionContract.ExpirePage;
@@ -37,7 +38,10 @@ import java.util.EnumMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -95,8 +99,14 @@ final class RetentionSweep {
   }
 
   /// Fails if any step has failed, and with CANCELLED if the sweep was cancelled.
-  Future<Void> run() {
-    return async(this::applySavedPolicies)
+  Future<Void> run(boolean abortsUploads) {
+    return async(() -> {
+          if (abortsUploads) {
+            visitAbandonedUploads(false, this::addPage);
+          }
+          applySavedPolicies();
+          countAbandonedUploads();
+        })
         .transform(result -> {
           if (result.failed()) {
             recordFailure("policy", result.cause());
@@ -125,6 +135,13 @@ final class RetentionSweep {
     } finally {
       timeout.cancel();
     }
+    sweep.finish();
+    return sweep.report();
+  }
+
+  static SweepReport listAbandonedUploads(RuntimeEnvironment env) {
+    var sweep = new RetentionSweep(env, null, () -> {});
+    sweep.visitAbandonedUploads(true, sweep::addPage);
     sweep.finish();
     return sweep.report();
   }
@@ -212,11 +229,35 @@ final class RetentionSweep {
 
   private void sweepPhase(
       String bucket, SweepPhase phase, @Nullable List<RetentionRule> dryRunRules) {
+    forEachPage(
+        RetentionContract.EXPIRE_PAGE,
+        after -> new ExpirePage(bucket, phase, after, epoch, dryRunRules),
+        this::addPage);
+  }
+
+  private void countAbandonedUploads() {
+    var sizes = new LongSummaryStatistics();
+    visitAbandonedUploads(true, page -> page.items().forEach(one -> sizes.accept(one.sizeBytes())));
+    if (isRunning()) {
+      var total = new ExpiryTotal(ExpiryKind.UPLOADS, sizes.getCount(), sizes.getSum());
+      env.bus().publish(RetentionContract.ABANDONED_UPLOADS_COUNTED, total);
+    }
+  }
+
+  private void visitAbandonedUploads(boolean keep, Consumer<ExpiredPage> action) {
+    forEachPage(
+        RetentionContract.EXPIRE_ABANDONED_PAGE, after -> new AbandonedPage(after, keep), action);
+  }
+
+  private <Q extends Record> void forEachPage(
+      RpcMethod<Q, ExpiredPage> method,
+      Function<@Nullable SweepCursor, Q> request,
+      Consumer<ExpiredPage> action) {
     SweepCursor cursor = null;
     while (mayContinue()) {
-      var request = new ExpirePage(bucket, phase, cursor, epoch, dryRunRules);
-      var page = env.bus().call(RetentionContract.EXPIRE_PAGE, request);
-      addPage(page);
+      var page = env.bus().call(method, request.apply(cursor));
+      onProgress.run();
+      action.accept(page);
       cursor = page.next();
       if (cursor == null) {
         return;
@@ -240,7 +281,6 @@ final class RetentionSweep {
   }
 
   private void addPage(ExpiredPage page) {
-    onProgress.run();
     examined += page.examined();
     for (var item : page.items()) {
       add(item.kind(), 1, item.sizeBytes());
@@ -264,11 +304,16 @@ final class RetentionSweep {
 
   private void expireHistory(
       ExpiryKind kind, RpcMethod<ExpireHistory, ExpiredHistory> method, long ageMillis) {
-    if (!isRunning()) {
-      return;
-    }
     try {
-      add(kind, env.bus().call(method, new ExpireHistory(ageMillis, dryRun)).count(), 0);
+      while (mayContinue()) {
+        long count = env.bus().call(method, new ExpireHistory(ageMillis, dryRun)).count();
+        add(kind, count, 0);
+        if (term == null || count < ExpireHistory.BATCH_SIZE) {
+          return;
+        }
+        onProgress.run();
+        term.sleep(PAGE_DELAY);
+      }
     } catch (KintsugiException e) {
       recordFailure(kind.name().toLowerCase(Locale.ROOT), e);
     }

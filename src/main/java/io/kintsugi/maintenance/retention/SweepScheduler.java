@@ -1,5 +1,7 @@
 package io.kintsugi.maintenance.retention;
 
+import static io.kintsugi.core.VirtualThreads.async;
+
 import io.kintsugi.common.job.ClockGuard;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
@@ -23,7 +25,7 @@ final class SweepScheduler {
 
   SweepScheduler(LeaseTerm term) {
     this.term = term;
-    job = new PeriodicJob(term, TaskKind.EXPIRY, () -> ClockGuard.run(term, this::sweep));
+    job = new PeriodicJob(term, TaskKind.EXPIRY, () -> ClockGuard.run(term, () -> sweep(false)));
   }
 
   void start(Duration firstDelay, Duration period) {
@@ -31,17 +33,15 @@ final class SweepScheduler {
     bus.handle(RetentionContract.GET_SWEEP, _ -> report());
     bus.handle(
         RetentionContract.START_SWEEP,
-        _ -> {
-          if (latest != null && latest.isRunning()) {
-            return report();
+        _ -> latest != null && latest.isRunning() ? report() : startNow(false));
+    bus.handle(
+        RetentionContract.ABORT_UPLOADS,
+        request -> {
+          if (request.dryRun()) {
+            return async(() -> RetentionSweep.listAbandonedUploads(term));
           }
-          // A cancelled sweep may still be finishing its last page.
-          return job.awaitRun()
-              .compose(_ -> {
-                // An operator who asks for a sweep vouches for the clock.
-                job.runNow(this::sweep);
-                return report();
-              });
+          cancelSweep();
+          return startNow(true);
         });
     bus.handle(
         RetentionContract.CANCEL_SWEEP,
@@ -57,9 +57,19 @@ final class SweepScheduler {
         .start();
   }
 
-  private Future<?> sweep() {
+  private Future<SweepReport> startNow(boolean abortsUploads) {
+    // A cancelled sweep may still be finishing its last page.
+    return job.awaitRun()
+        .compose(_ -> {
+          // An operator who asks for a sweep vouches for the clock.
+          job.runNow(() -> sweep(abortsUploads));
+          return report();
+        });
+  }
+
+  private Future<?> sweep(boolean abortsUploads) {
     latest = new RetentionSweep(term, job.monitor()::recordProgress);
-    return latest.run();
+    return latest.run(abortsUploads);
   }
 
   private void cancelSweep() {

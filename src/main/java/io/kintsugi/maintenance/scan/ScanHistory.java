@@ -66,6 +66,15 @@ final class ScanHistory {
 
   Future<Page> list(ListScans request) {
     var status = request.status();
+    if (status != null && !status.isFinal() && request.after() == null) {
+      // Metrics and dashboards poll for these, and must not search the history each time.
+      return listOpen()
+          .map(open -> {
+            var rows = open.reversed().stream().filter(row -> row.status() == status).toList();
+            var page = rows.stream().limit(request.max()).toList();
+            return new Page(page, rows.size() > page.size() ? page.getLast().scanId() : null);
+          });
+    }
     return collect(
         new ArrayList<>(),
         request.after(),

@@ -7,6 +7,7 @@ import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
 import io.kintsugi.contract.access.AuditKind;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.retention.RetentionContract.ExpireHistory;
 import io.kintsugi.contract.retention.RetentionContract.ExpiredHistory;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
@@ -21,6 +22,11 @@ final class AuditRepository {
 
   /// A small share of the entries that a backup holds, so that a flood displaces few changes there.
   static final int MAX_FAILED_LOGIN_ENTRIES = 10_000;
+
+  private static final String DELETE_BATCH =
+      "DELETE FROM audit_entry WHERE seq = ANY(ARRAY("
+          + "SELECT seq FROM audit_entry WHERE time < $1 ORDER BY time LIMIT %s))"
+              .formatted(ExpireHistory.BATCH_SIZE);
 
   private final FeatureDatabase db;
 
@@ -112,7 +118,7 @@ final class AuditRepository {
   }
 
   Future<ExpiredHistory> expire(Instant cutoff, boolean dryRun) {
-    var sql = (dryRun ? "SELECT count(*)" : "DELETE") + " FROM audit_entry WHERE time < $1";
+    var sql = dryRun ? "SELECT count(*) FROM audit_entry WHERE time < $1" : DELETE_BATCH;
     return db.query(sql, cutoff.atOffset(ZoneOffset.UTC))
         .map(rows ->
             new ExpiredHistory(dryRun ? rows.iterator().next().getLong(0) : rows.rowCount()));

@@ -50,6 +50,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.tree.TreeMaintenanceContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.ProgressCheck;
@@ -129,6 +130,7 @@ final class ConditionCollector {
   private @Nullable Instant lastDeepScan;
 
   private @Nullable VerificationStatus verification;
+  private @Nullable Long abandonedBytes;
   private double healsCompleted = Double.NaN;
   private Instant lastHealProgress = Instant.EPOCH;
 
@@ -143,6 +145,9 @@ final class ConditionCollector {
   }
 
   void start() {
+    env.bus()
+        .subscribe(
+            RetentionContract.ABANDONED_UPLOADS_COUNTED, all -> abandonedBytes = all.sizeBytes());
     env.bus()
         .subscribe(HealContract.EMERGENCY_TIMED_OUT, event -> recordFailure("heal", event.at()));
     env.bus()
@@ -419,6 +424,9 @@ final class ConditionCollector {
     collectCapacity(sink);
     collectNodes(sink);
     collectDatabaseRepairs(sink);
+    if (abandonedBytes != null) {
+      sink.accept(ConditionGauge.ABANDONED_UPLOAD_BYTES, Map.of(), abandonedBytes.doubleValue());
+    }
     if (database != null) {
       collectReplication(database, sink);
     }

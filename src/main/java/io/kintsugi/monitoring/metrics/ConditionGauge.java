@@ -25,6 +25,7 @@ enum ConditionGauge {
   BUCKET_QUOTA_OBJECTS("Object quota of the bucket"),
   BUCKET_USED_BYTES("Size of the versions and uploaded parts in a bucket with a quota"),
   BUCKET_USED_OBJECTS("Object versions in a bucket with a quota"),
+  ABANDONED_UPLOAD_BYTES("Size of the multipart uploads that have received no part for a week"),
   SERVICE_UP("1 if the service is deployed and has not failed"),
   CLUSTER_SURVIVES_MACHINE_LOSS(
       "1 if the cluster survives the loss of any one machine, 0 if not, -1 if unknown"),

@@ -15,14 +15,15 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/// Estimates when each origin, or the pool in each layout, will be full, from a least-squares line
-/// through its hourly usage in the last week.
+/// Estimates when each origin, the pool in each layout, or each node's data directory will be full,
+/// from a least-squares line through its hourly usage in the last week.
 final class FillForecast {
   /// What is forecast. Its metrics start with the name, and its series are distinguished by
   /// `label`.
   enum Subject {
     ORIGIN("origin"),
-    POOL("layout");
+    POOL("layout"),
+    NODE("node");
 
     private final String label;
 
@@ -32,6 +33,14 @@ final class FillForecast {
 
     String metric() {
       return prefix() + "_full_in_seconds";
+    }
+
+    private String history() {
+      return prefix() + (this == NODE ? "_free_bytes" : "_used_ratio");
+    }
+
+    private double free(WindowSummary hour) {
+      return this == NODE ? hour.summary().average() : 1 - hour.summary().average();
     }
 
     private String prefix() {
@@ -67,7 +76,7 @@ final class FillForecast {
     long now = env.clock().millis();
     var filter =
         SampleFilter.of(
-            AnalyticsContract.SYSTEM_PREFIX + subject.prefix() + "_used_ratio",
+            AnalyticsContract.SYSTEM_PREFIX + subject.history(),
             now - PERIOD_MILLIS,
             now,
             Map.of());
@@ -85,23 +94,23 @@ final class FillForecast {
               rows.add(
                   MultiGauge.Row.of(
                       Tags.of(subject.label, group.labels().getOrDefault(subject.label, "")),
-                      secondsUntilFull(hours)));
+                      secondsUntilFull(subject, hours)));
             }
           }
           gauge.register(rows, true);
         });
   }
 
-  static double secondsUntilFull(List<WindowSummary> usage) {
+  static double secondsUntilFull(Subject subject, List<WindowSummary> usage) {
     double meanTime = usage.stream().mapToLong(WindowSummary::startMillis).average().orElseThrow();
     double covariance = 0;
     double variance = 0;
     for (var hour : usage) {
       double seconds = (hour.startMillis() - meanTime) / 1_000;
-      covariance += seconds * hour.summary().average();
+      covariance -= seconds * subject.free(hour);
       variance += seconds * seconds;
     }
-    double free = Math.max(0, 1 - usage.getLast().summary().average());
+    double free = Math.max(0, subject.free(usage.getLast()));
     return covariance > 0
         ? Math.min(HORIZON_SECONDS, free * variance / covariance)
         : HORIZON_SECONDS;

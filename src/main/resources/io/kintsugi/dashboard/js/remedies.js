@@ -1,7 +1,7 @@
 // The controls that the verdict and the alerts offer next to a problem.
 import { html } from './lib.js';
-import { can, request, url } from './api.js';
-import { ActionButton } from './components.js';
+import { can, request, url, useResource } from './api.js';
+import { ActionButton, ConfirmButton } from './components.js';
 import { enableHealing, startSystem } from './pages/healing.js';
 import { ManageButton } from './pages/origin-dialog.js';
 import { ScanButton } from './pages/scans.js';
@@ -9,6 +9,14 @@ import { ScanButton } from './pages/scans.js';
 const link = (href, label) => html`<a class="btn btn-sm btn-default" href=${href}>${label}</a>`;
 const adminLink = (href, label) => can('admin') && link(href, label);
 const action = (label, run, done) => can('admin') && html`<${ActionButton} action=${run} done=${done}>${label}<//>`;
+
+const abortUploads = () => request('DELETE', '/admin/policy/retention/abandoned-uploads');
+
+function AbandonedUploads() {
+  const { data } = useResource('/admin/policy/retention/abandoned-uploads', [], 600_000);
+  const names = data?.examples.slice(0, 5).map(({ bucket, key }) => `${bucket}/${key}`).join(', ');
+  return `Uploads that have received no part for a week lose their parts, and cannot be resumed.${names ? ` They include ${names}.` : ''}`;
+}
 
 const REMEDIES = {
   alerts: () => link('#/alerts', 'Show alerts'),
@@ -26,6 +34,8 @@ const REMEDIES = {
   scan: () => html`<${ScanButton} style="btn-sm btn-default" />`,
   system: () => link('#/system', 'Open System'),
   tasks: () => link('#/tasks', 'Show tasks'),
+  'abort-uploads': () => can('admin') && html`
+    <${ConfirmButton} label="Abort uploads" title="Abort the abandoned uploads" style="btn-sm btn-default" action=${abortUploads} done="Sweep started"><${AbandonedUploads} /><//>`,
   'collect-garbage': () => action('Free deleted space', () => request('POST', '/api/v1/gc/run', {}), 'Garbage collection started'),
   'enable-healing': () => action('Turn on healing', enableHealing, 'Automatic healing is on'),
   'resume-healing': () => action('Start healing', () => startSystem().then(enableHealing), 'Healing is on'),

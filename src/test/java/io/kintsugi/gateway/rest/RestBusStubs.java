@@ -400,6 +400,7 @@ public final class RestBusStubs {
         new RetentionContract.SweepReport(
             RetentionContract.SweepState.COMPLETED, AT, AT, 1, 1, 2, totals, List.of(), null);
     stub(RetentionContract.DRY_RUN, _ -> report);
+    stub(RetentionContract.ABORT_UPLOADS, _ -> report);
     stub(RetentionContract.START_SWEEP, _ -> report);
     stub(RetentionContract.GET_SWEEP, _ -> report);
     stub(RetentionContract.CANCEL_SWEEP, _ -> report);

@@ -33,6 +33,7 @@ import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -44,6 +45,8 @@ class RetentionVerticleTest {
   private final FakeLeases leases = new FakeLeases();
   private final List<ExpirePage> pages = new CopyOnWriteArrayList<>();
   private final List<RetentionContract.ExpireHistory> uploadExpiries = new CopyOnWriteArrayList<>();
+  private final List<Boolean> abandonedDryRuns = new CopyOnWriteArrayList<>();
+  private final AtomicLong auditBatches = new AtomicLong();
   private volatile List<String> buckets = List.of("broken", "good");
 
   @BeforeEach
@@ -55,7 +58,18 @@ class RetentionVerticleTest {
     bus.handle(
         RetentionContract.LIST_RETENTION_BUCKETS,
         _ -> Future.succeededFuture(new RetentionBuckets(buckets, List.of("no-rules"))));
-    bus.handle(RetentionContract.EXPIRE_AUDIT, _ -> Future.succeededFuture(new ExpiredHistory(0)));
+    int batch = RetentionContract.ExpireHistory.BATCH_SIZE;
+    bus.handle(
+        RetentionContract.EXPIRE_AUDIT,
+        _ ->
+            Future.succeededFuture(
+                new ExpiredHistory(auditBatches.getAndDecrement() > 0 ? batch : 0)));
+    bus.handle(
+        RetentionContract.EXPIRE_ABANDONED_PAGE,
+        page -> {
+          abandonedDryRuns.add(page.dryRun());
+          return Future.succeededFuture(new ExpiredPage(0, List.of(), null));
+        });
     bus.handle(
         RetentionContract.EXPIRE_IDLE_UPLOADS,
         request -> {
@@ -192,5 +206,24 @@ class RetentionVerticleTest {
     assertThat(pages).isEmpty();
     call(RetentionContract.START_SWEEP);
     await().until(() -> !pages.isEmpty());
+  }
+
+  @Test
+  void backlogOfHistoryIsDeletedInOneSweep() {
+    auditBatches.set(3);
+    deploy();
+
+    await().until(() -> auditBatches.get() == -1);
+  }
+
+  @Test
+  void abandonedUploadsAreAbortedOnlyOnRequest() {
+    deploy();
+    await().until(() -> abandonedDryRuns.equals(List.of(true)));
+
+    bus.request(RetentionContract.ABORT_UPLOADS, new RetentionContract.AbortUploads(true)).await();
+    bus.request(RetentionContract.ABORT_UPLOADS, new RetentionContract.AbortUploads(false)).await();
+
+    await().until(() -> abandonedDryRuns.equals(List.of(true, true, false, true)));
   }
 }

@@ -36,6 +36,7 @@ class AllCommandsTest {
           "system logging --set scan=debug",
           "policy scan --set a=1",
           "policy heal --set a=1",
+          "expiry abort-uploads --dry-run",
           "expiry show --bucket b",
           "expiry set a=1 --dry-run",
           "expiry add r --bucket b --prefix p --set a=1",

@@ -365,6 +365,33 @@ class ExtractorTest {
         .asText();
   }
 
+  /// The keys alone take 40 MB.
+  @Test
+  void indexMayBeLargerThanTheHeap() throws Exception {
+    var info = store.put("b", "wanted", "data").info();
+    for (int batch = 0; batch < 200; batch++) {
+      var commits = new ArrayList<Record>();
+      for (int i = 0; i < 200; i++) {
+        var id = new WriteId(batch, i).toString();
+        commits.add(
+            new ObjectChanges.ObjectCommitted(
+                "b", id.repeat(32), id, info, List.of(), true, List.of()));
+      }
+      store.journal(ChangeKind.OBJECT_COMMITTED, commits);
+    }
+    var command = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/java"));
+    command.addAll(List.of("-Xmx40m", "-XX:+UseSerialGC"));
+    command.addAll(List.of("-cp", System.getProperty("java.class.path")));
+    command.addAll(List.of(KintsugiCli.class.getName(), "extract", "--prefix=w", "--to=" + target));
+    store.disks.forEach(disk -> command.add(disk.toString()));
+
+    var process = new ProcessBuilder(command).redirectErrorStream(true).start();
+
+    assertThat(new String(process.getInputStream().readAllBytes(), UTF_8)).contains("1 object");
+    assertThat(process.waitFor()).isZero();
+    assertThat(target.resolve("b/wanted")).hasContent("data");
+  }
+
   /// A limit on the file size stands in for a full disk.
   @Test
   void failedWriteStopsTheRunAndTheNextResumes() throws Exception {

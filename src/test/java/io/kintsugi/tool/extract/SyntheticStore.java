@@ -161,15 +161,23 @@ final class SyntheticStore {
   }
 
   void journal(ChangeKind kind, Record body) throws IOException {
-    var change = new StoredChange(++seq, kind.storedName(), tick(), JsonCodec.encodeToString(body));
+    journal(kind, List.of(body));
+  }
+
+  void journal(ChangeKind kind, List<Record> bodies) throws IOException {
+    var changes = new ArrayList<StoredChange>();
+    for (var body : bodies) {
+      changes.add(
+          new StoredChange(++seq, kind.storedName(), tick(), JsonCodec.encodeToString(body)));
+    }
     var record =
         new JournalRecord(
             JournalRecord.Kind.CHANGES,
             instance,
+            changes.getFirst().seq(),
             seq,
-            seq,
-            1,
-            JournalBodyFormat.encode(clusterId, List.of(change)));
+            changes.size(),
+            JournalBodyFormat.encode(clusterId, changes));
     for (var disk : disks) {
       append(disk.resolve(new JournalFileName(instance, 1, false).path()), record.encode(KEY));
     }

@@ -23,7 +23,7 @@ record PgHome(Path root) {
   static final String TEMP_PREFIX = "initializing-";
 
   private static final int PASSWORD_BYTES = 32;
-  private static final int MAX_LOG_BYTES = 8 * 1024 * 1024;
+  static final int MAX_LOG_BYTES = 8 * 1024 * 1024;
   private static final int MAX_TAIL_BYTES = 4 * 1024;
 
   /// PostgreSQL truncates paths at 1,024 bytes, including the names of its own files.

@@ -6,6 +6,8 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -30,6 +32,9 @@ final class PgLogMonitor {
   /// Returns the damage or crash loop that the new lines show, or null.
   @Nullable String poll(long nowNanos) throws IOException {
     var lines = readNewLines();
+    if (position > PgHome.MAX_LOG_BYTES) {
+      rotate();
+    }
     crashNanos.removeIf(nanos -> nowNanos - nanos > CRASH_LOOP_WINDOW.toNanos());
     for (var crash : PgLogDiagnosis.findCrashes(lines)) {
       crashNanos.add(nowNanos);
@@ -38,6 +43,17 @@ final class PgLogMonitor {
       }
     }
     return PgLogDiagnosis.findDamage(lines);
+  }
+
+  /// The server keeps the file open for appending, so it is copied and truncated, the latter also
+  /// if the disk is full. Unread lines are skipped; damage is logged whenever it is met again.
+  private void rotate() throws IOException {
+    try {
+      Files.copy(file, Path.of(file + ".1"), StandardCopyOption.REPLACE_EXISTING);
+    } finally {
+      Files.newOutputStream(file, StandardOpenOption.TRUNCATE_EXISTING).close();
+      position = 0;
+    }
   }
 
   private String readNewLines() throws IOException {

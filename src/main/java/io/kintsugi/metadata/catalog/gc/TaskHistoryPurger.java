@@ -6,7 +6,7 @@ import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
-/// Deletes finished heal requests, heal tasks and scan issues after the period that the retention
+/// Deletes finished heal requests, heal tasks and scans after the period that the retention
 /// policy sets.
 public final class TaskHistoryPurger {
   private static final int MAX_PAGE_SIZE = 5000;
@@ -37,6 +37,23 @@ public final class TaskHistoryPurger {
           + IS_EXPIRED
           + " LIMIT $1) x WHERE d.scan_id = x.scan_id AND d.number = x.number";
 
+  /// The newest 100 scans stay. So does the last of each kind and outcome, as far back as the scanner
+  /// looks, because schedules and verification ages start from it.
+  private static final String OLD_SCANS =
+      """
+       FROM scan s WHERE scan_id <= (SELECT scan_id FROM scan ORDER BY 1 DESC OFFSET 100 LIMIT 1)
+        AND scan_id NOT IN (
+          SELECT max(scan_id) FROM (SELECT * FROM scan ORDER BY scan_id DESC LIMIT 2000) recent
+           GROUP BY definition, status)
+      """;
+
+  private static final String DROP_SCANS =
+      "DELETE FROM scan WHERE scan_id = ANY(ARRAY(SELECT scan_id"
+          + OLD_SCANS
+          + " AND NOT EXISTS (SELECT FROM scan_issue WHERE scan_id = s.scan_id OFFSET 0) AND ended"
+          + IS_EXPIRED
+          + " LIMIT $1))";
+
   private static final String COUNT =
       """
       WITH cutoff AS (SELECT now() - $1::bigint * interval '1 millisecond' AS at)
@@ -45,8 +62,10 @@ public final class TaskHistoryPurger {
                  AND NOT EXISTS (SELECT FROM heal_request_task rt JOIN heal_request r USING (request_id)
                         WHERE rt.task_id = t.task_id AND (r.ended IS NULL OR r.ended > cutoff.at)))
            + (SELECT count(*) FROM scan_issue JOIN scan s USING (scan_id) WHERE s.ended <= cutoff.at)
+           + (SELECT count(*) %s AND ended <= cutoff.at)
         FROM cutoff
-      """;
+      """
+          .formatted(OLD_SCANS);
 
   private TaskHistoryPurger() {}
 
@@ -67,10 +86,12 @@ public final class TaskHistoryPurger {
         .compose(requests -> {
           var heals = Database.run(tx, DROP_HEALS, MAX_PAGE_SIZE, ageMillis);
           var issues = Database.run(tx, DROP_ISSUES, MAX_PAGE_SIZE, ageMillis);
-          return Future.all(heals, issues)
+          var scans = Database.run(tx, DROP_SCANS, MAX_PAGE_SIZE, ageMillis);
+          return Future.all(heals, issues, scans)
               .map(_ ->
                   requests.rowCount() == MAX_PAGE_SIZE
                       || heals.result().size() == MAX_PAGE_SIZE
+                      || scans.result().rowCount() == MAX_PAGE_SIZE
                       || issues.result().rowCount() == MAX_PAGE_SIZE);
         });
   }

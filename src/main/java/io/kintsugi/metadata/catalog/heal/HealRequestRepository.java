@@ -42,6 +42,8 @@ public final class HealRequestRepository {
            AND ($3::bigint IS NULL OR request_id < $3)
            AND ($2::text IS NULL OR r.status = $2
                 OR (r.status IS NULL AND $2 IN ('Queued', 'Running')))
+         ORDER BY request_id DESC
+         LIMIT CASE WHEN $2 IN ('Queued', 'Running') THEN NULL ELSE $4::bigint END
       ), queue_position AS (
         SELECT task_id, row_number() OVER (
                  ORDER BY due > now(), redundancy, priority DESC, created, task_id)

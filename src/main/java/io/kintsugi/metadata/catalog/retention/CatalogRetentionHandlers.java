@@ -58,6 +58,16 @@ public final class CatalogRetentionHandlers {
                         ? Future.succeededFuture(expired)
                         : dispatcher.changeLog().awaitJournal(expired)));
     dispatcher.handle(
+        RetentionContract.EXPIRE_ABANDONED_PAGE,
+        CHECK_FENCE,
+        request ->
+            idleUploads
+                .expireAbandoned(request)
+                .compose(page ->
+                    page.items().isEmpty() || request.dryRun()
+                        ? Future.succeededFuture(page)
+                        : dispatcher.changeLog().awaitJournal(page)));
+    dispatcher.handle(
         RetentionContract.CHANGE_RETENTION_POLICY,
         JOURNAL_SYNC,
         dispatcher

@@ -1,5 +1,6 @@
 package io.kintsugi.monitoring.alert.rule;
 
+import io.kintsugi.common.units.SizeFormat;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.UntrustedText;
 import java.math.BigDecimal;
@@ -28,6 +29,7 @@ public final class AlertTemplate {
                       case "value" -> formatNumber(value);
                       case "percent" -> Math.round(value * 100) + "%";
                       case "duration" -> formatDuration(Duration.ofSeconds((long) value));
+                      case "size" -> labels.getOrDefault("size", SizeFormat.format((long) value));
                       default -> labels.getOrDefault(placeholder.group(1), placeholder.group());
                     }));
     return UntrustedText.truncate(text, MAX_LENGTH);

@@ -71,6 +71,10 @@ public final class AlertRepository {
         AND resolved_at < now() - $1::bigint * interval '1 millisecond'
       """;
 
+  private static final String DELETE_BATCH =
+      "DELETE FROM alert WHERE id = ANY(ARRAY(SELECT id %s LIMIT %s))"
+          .formatted(FROM_EXPIRED, ExpireHistory.BATCH_SIZE);
+
   private final SqlClient client;
 
   AlertRepository(SqlClient client) {
@@ -151,10 +155,10 @@ public final class AlertRepository {
         .compose(_ -> AlertRows.batch(client, "DELETE FROM alert WHERE id = #{id}", removed));
   }
 
-  /// Deletes or counts the resolved alerts that are older than the retention period.
+  /// Counts, or deletes a batch of, the resolved alerts that are older than the retention period.
   public Future<ExpiredHistory> expire(ExpireHistory request) {
     return client
-        .preparedQuery((request.dryRun() ? "SELECT count(*) " : "DELETE ") + FROM_EXPIRED)
+        .preparedQuery(request.dryRun() ? "SELECT count(*) " + FROM_EXPIRED : DELETE_BATCH)
         .execute(Tuple.of(request.ageMillis()))
         .map(rows ->
             new ExpiredHistory(

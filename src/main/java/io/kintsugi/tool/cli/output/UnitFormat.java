@@ -1,24 +1,17 @@
 package io.kintsugi.tool.cli.output;
 
+import io.kintsugi.common.units.SizeFormat;
 import java.time.Duration;
 import java.util.Locale;
 
 /// Formats sizes, durations and throughput in decimal units.
 public final class UnitFormat {
-  private static final String[] SIZES = {"B", "kB", "MB", "GB", "TB", "PB"};
-  private static final double STEP = 1000;
   private static final double NANOS = 1e9;
 
   private UnitFormat() {}
 
   public static String bytes(long count) {
-    double value = count;
-    int unit = 0;
-    while (value >= STEP && unit < SIZES.length - 1) {
-      value /= STEP;
-      unit++;
-    }
-    return unit == 0 ? count + " B" : String.format(Locale.ROOT, "%.1f %s", value, SIZES[unit]);
+    return SizeFormat.format(count);
   }
 
   /// Formats a count with its noun, such as `1 object` or `2 objects`.

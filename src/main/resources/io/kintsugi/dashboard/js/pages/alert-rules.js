@@ -64,7 +64,7 @@ function AdvancedFields({ rule }) {
     <details class="full more-fields">
       <summary>Texts and notification</summary>
       <div class="fields">
-        <${Field} name="title" label="Title" value=${rule.title} help="The texts may contain {value}, {percent}, {duration} and labels such as {origin}." />
+        <${Field} name="title" label="Title" value=${rule.title} help="The texts may contain {value}, {percent}, {size}, {duration} and labels such as {origin}." />
         <${Field} name="message" label="Message" type="textarea" rows="2" value=${rule.message} />
         <${Field} name="action" label="What to do" type="textarea" rows="2" value=${rule.action} />
         <${Field} half name="hysteresis" label="Margin to resolve" type="number" step="any" min="0" value=${rule.hysteresis}

@@ -87,15 +87,17 @@ function explainNoForecast({ data, error }) {
   return 'There is too little history for a forecast. It needs 12 hours, and is updated every five minutes.';
 }
 
-/** Shows the forecast that the alert StorageFillingUp uses. */
+/** Shows the forecasts that the alerts StorageFillingUp and DataDirectoryFullSoon use. */
 function CapacityPanel({ view }) {
   const { history, plot } = usePlot(CAPACITY_PANEL, view);
   const forecast = useHistory(FORECAST_RANGE, { metrics: ['pool_full_in_seconds'], statistic: 'avg', groupBy: ['layout'] });
   const layouts = forecast.data?.series.map(({ labels, points }) => ({ label: `Layout ${labels.layout}`, fullInSeconds: points.at(-1)[1] })) ?? [];
+  const nodes = useHistory(FORECAST_RANGE, { metrics: ['node_full_in_seconds'], statistic: 'avg', groupBy: ['node'] });
+  const directories = nodes.data?.series.map(({ labels, points }) => ({ label: `The data directory of ${labels.node}`, fullInSeconds: points.at(-1)[1] })) ?? [];
   const extended = useMemo(() => (plot && view.range.period ? withForecast(plot, layouts) : plot), [plot, forecast.data]);
   return html`
     <${PanelCard} panel=${CAPACITY_PANEL} view=${view} history=${history} plot=${extended}>
-      <footer class="detail">${layouts.length ? layouts.map((layout) => html`<span>${describeForecast(layout)}</span>`) : explainNoForecast(forecast)}</footer>
+      <footer class="detail">${layouts.length ? [...layouts, ...directories].map((one) => html`<span>${describeForecast(one)}</span>`) : explainNoForecast(forecast)}</footer>
     <//>`;
 }
 

@@ -57,4 +57,17 @@ class PgLogDiagnosisTest {
     Files.writeString(file, line.formatted(11), StandardOpenOption.APPEND);
     assertThat(monitor.poll(0)).contains("keeps crashing");
   }
+
+  @Test
+  void logIsRotatedWhileTheServerKeepsItOpen(@TempDir Path directory) throws Exception {
+    var file = Files.write(directory.resolve("server.log"), new byte[PgHome.MAX_LOG_BYTES]);
+    var monitor = new PgLogMonitor(file);
+    try (var server = Files.newOutputStream(file, StandardOpenOption.APPEND)) {
+      server.write('\n');
+      assertThat(monitor.poll(0)).isNull();
+      server.write('\n');
+    }
+    assertThat(file).hasSize(1);
+    assertThat(directory.resolve("server.log.1")).hasSize(PgHome.MAX_LOG_BYTES + 1L);
+  }
 }

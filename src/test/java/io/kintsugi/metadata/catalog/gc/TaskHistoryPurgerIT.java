@@ -53,6 +53,15 @@ class TaskHistoryPurgerIT {
       assertThat(catalog.sql("SELECT count(*) FROM heal_request WHERE key = 'old'")).isZero();
       assertThat(catalog.sql("SELECT count(*) FROM scan_issue")).isOne();
       assertThat(catalog.sql("SELECT count(*) FROM scan")).isEqualTo(2);
+
+      catalog.sql(
+          "INSERT INTO scan (definition, priority, status, ended)"
+              + " SELECT CASE i WHEN 500 THEN 'deep' ELSE '{}' END, 1, 'Completed',"
+              + " now() - interval '40 days' FROM generate_series(1, 1000) i");
+      catalog.call(RETIRE_SEGMENTS, new RetireSegments(epoch, 100, false));
+      assertThat(catalog.sql("SELECT count(*) FROM scan"))
+          .as("the newest 100, the last deep one, and the one that has not expired")
+          .isEqualTo(102);
     }
   }
 }

@@ -60,6 +60,8 @@ public final class RetentionResource {
             .withReader(RetentionResource::readRules),
         RestRoute.post(BUCKET + "/dry-run", request -> dryRun(request, request.bucket()))
             .withReader(RetentionResource::readRules),
+        RestRoute.get(GLOBAL + "/abandoned-uploads", _ -> abortUploads(true)),
+        RestRoute.delete(GLOBAL + "/abandoned-uploads", _ -> abortUploads(false)),
         RestRoute.get(SWEEP, _ -> sweep(RetentionContract.GET_SWEEP)),
         RestRoute.post(SWEEP, _ -> sweep(RetentionContract.START_SWEEP)),
         RestRoute.delete(SWEEP, _ -> sweep(RetentionContract.CANCEL_SWEEP)));
@@ -107,6 +109,12 @@ public final class RetentionResource {
   private Future<RestResponse> sweep(RpcMethod<SweepRequest, SweepReport> method) {
     return env.bus()
         .request(method, new SweepRequest())
+        .map(report -> toResponse(report, report.examples()));
+  }
+
+  private Future<RestResponse> abortUploads(boolean dryRun) {
+    return env.bus()
+        .request(RetentionContract.ABORT_UPLOADS, new RetentionContract.AbortUploads(dryRun))
         .map(report -> toResponse(report, report.examples()));
   }
 

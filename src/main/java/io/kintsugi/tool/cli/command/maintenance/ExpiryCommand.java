@@ -125,6 +125,15 @@ public final class ExpiryCommand extends Subcommand {
     return printSweep(api().delete(SWEEP));
   }
 
+  @Command(
+      name = "abort-uploads",
+      mixinStandardHelpOptions = true,
+      description = "Starts a sweep that aborts the uploads without a new part for a week.")
+  int abortUploads(@Mixin DryRunOption dryRun) {
+    var path = GLOBAL + "/abandoned-uploads";
+    return dryRun.enabled ? printDryRun(api().get(path)) : printSweep(api().delete(path));
+  }
+
   /// The change carries the version that was read, so that it cannot undo a concurrent one.
   private static ObjectNode withoutRule(JsonNode policy, String id) {
     var change = AdminApiClient.object().put("version", policy.path("version").asLong());

@@ -90,7 +90,7 @@ public final class RulesCommand extends CollectionCommand {
 
     @Option(
         names = "--title",
-        description = "May contain {value}, {percent}, {duration} and {LABEL}.")
+        description = "May contain {value}, {percent}, {size}, {duration} and {LABEL}.")
     private @Nullable String title;
 
     @Option(names = "--message", description = "Details of the problem.")
