@@ -180,10 +180,12 @@ final class JournalLoader {
     }
   }
 
-  // Without the key, an entry can contain anything, so any exception means that it is invalid.
+  // Without the key, an entry can contain anything, so other exceptions mean that it is invalid.
   private void applyRow(StoredSnapshotRow row) {
     try {
       applier.applyRow(row);
+    } catch (ExtractException e) {
+      throw e;
     } catch (RuntimeException _) {
       addGap("a snapshot row is invalid");
     }
@@ -201,6 +203,8 @@ final class JournalLoader {
       if (!applier.applyChange(change)) {
         addDoubt("a newer version of Kintsugi wrote changes that this one does not know");
       }
+    } catch (ExtractException e) {
+      throw e;
     } catch (RuntimeException _) {
       addGap("change " + seq + " is invalid");
     }

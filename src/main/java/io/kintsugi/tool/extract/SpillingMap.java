@@ -141,8 +141,13 @@ final class SpillingMap implements AutoCloseable {
     var entries = node.entries;
     node.changed = true;
     if (entries.get(i).content() instanceof Node child) {
+      var children = update(child, change);
+      if (children.size() == 1) {
+        entries.set(i, children.getFirst());
+        return List.of(node.toEntry());
+      }
       entries.remove(i);
-      entries.addAll(i, update(child, change));
+      entries.addAll(i, children);
     } else {
       int order = change.compareTo(entries.get(i));
       if (order == 0) {
