@@ -405,6 +405,10 @@ class ScanVerticleTest {
     assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo(ScanState.PAUSED);
     assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).status())
         .isEqualTo(RunState.PAUSED);
+    for (var state : ScanState.values()) {
+      assertThat(call(ScanContract.LIST_SCANS, new ScanContract.ListScans(state, null, 1)).scans())
+          .hasSize(state == ScanState.PAUSED ? 1 : 0);
+    }
     assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo(ScanState.SCANNING);
     assertThat(call(ScanContract.CANCEL_SCAN, id).status()).isEqualTo(ScanState.CANCELLED);
     assertThat(next(ended).status()).isEqualTo(ScanState.CANCELLED);
