@@ -3,6 +3,7 @@ package io.kintsugi.common.authorization;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -37,6 +38,15 @@ public final class AccessPolicy {
     return principal.permissions().contains(Permission.ADMIN)
         || isGranted(principal, level, bucket)
         || (!bucket.startsWith(".") && isGrantedByPrefix(principal, level, bucket));
+  }
+
+  /// Selects at least the buckets that the caller's grants and access policies can give access to.
+  public static ListBuckets candidateBuckets(Principal principal) {
+    return principal.permissions().contains(Permission.ADMIN) || principal.hasPolicies()
+        ? new ListBuckets()
+        : new ListBuckets(
+            ListBuckets.Selection.ALL,
+            principal.grants().keySet().stream().map(name -> name.replace("*", "")).toList());
   }
 
   /// A name that ends in `*` covers every bucket that starts with the text before it. Internal

@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -29,7 +30,7 @@ public final class QuorumCheck {
   /// Returns whether the shards of a small write to any bucket could be placed.
   public Future<Boolean> canWrite() {
     return env.bus()
-        .request(CatalogContract.LIST_BUCKETS, new ListBuckets(), TIMEOUT_MILLIS)
+        .request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.ONE_PER_LAYOUT), TIMEOUT_MILLIS)
         .compose(list -> {
           int needed = list.buckets().stream().mapToInt(QuorumCheck::minOrigins).max().orElse(1);
           var request = new PlacementRequest(needed, List.of(), null, 0, 0);

@@ -65,9 +65,9 @@ public final class AccessContract {
           "access.call.find-s3-key.v1", FindS3Key.class, S3Key.class, LOOKUP_TIMEOUT_MILLIS);
 
   /// Tells a node that a credential was issued, and completes when the node accepts it.
-  public static final RpcMethod<CredentialsChanged, EmptyResponse> REFRESH_CREDENTIAL_INDEX =
+  public static final RpcMethod<CredentialIssued, EmptyResponse> REFRESH_CREDENTIAL_INDEX =
       new RpcMethod<>(
-          "access.call.refresh-credential-index.v1", CredentialsChanged.class, EmptyResponse.class);
+          "access.call.refresh-credential-index.v1", CredentialIssued.class, EmptyResponse.class);
 
   /// Fails with CONFLICT if the user exists, or has existed (`what=name-reserved`).
   public static final RpcMethod<CreateUser, User> CREATE_USER =
@@ -134,6 +134,9 @@ public final class AccessContract {
       new RpcMethod<>("access.call.list-audit-entries.v1", ListAuditEntries.class, AuditPage.class);
 
   public record CredentialsChanged() {}
+
+  /// Names a new credential by its access key or token hash. Null stands for any number of them.
+  public record CredentialIssued(@Nullable String name) {}
 
   /// Identifies a token without revealing it.
   ///
@@ -340,7 +343,13 @@ public final class AccessContract {
     }
   }
 
-  public record ListCredentials(CredentialKind kind, @Nullable String user) {}
+  /// Selects credentials. A null filter matches everything.
+  public record ListCredentials(
+      CredentialKind kind, @Nullable String user, @Nullable Instant expiresBefore) {
+    public ListCredentials(CredentialKind kind, @Nullable String user) {
+      this(kind, user, null);
+    }
+  }
 
   public record CredentialList(List<Credential> credentials) {
     public CredentialList {

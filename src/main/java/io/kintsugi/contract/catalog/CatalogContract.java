@@ -146,7 +146,29 @@ public final class CatalogContract {
 
   public record GetBucket(String name) {}
 
-  public record ListBuckets() {}
+  /// Selects the buckets whose names start with one of the prefixes.
+  public record ListBuckets(Selection selection, List<String> prefixes) {
+    /// Narrows the list for callers whose cost must not follow the number of buckets.
+    public enum Selection {
+      ALL,
+      /// One bucket for each combination of layout, strategy and settings.
+      ONE_PER_LAYOUT,
+      /// Those with a policy, or with an ACL that names others than the owner.
+      SHARED
+    }
+
+    public ListBuckets {
+      prefixes = List.copyOf(prefixes);
+    }
+
+    public ListBuckets() {
+      this(Selection.ALL, List.of(""));
+    }
+
+    public static ListBuckets of(Selection selection) {
+      return new ListBuckets(selection, List.of(""));
+    }
+  }
 
   public record BucketList(List<Bucket> buckets) {
     public BucketList {
@@ -234,7 +256,8 @@ public final class CatalogContract {
   /// Changes limits as a [QuotaChange] does. The user need not have an account.
   public record SetUserQuota(String user, @Nullable Long maxBytes, @Nullable Long maxBuckets) {}
 
-  public record ListUserQuotas() {}
+  /// Selects one user, or all if that is null.
+  public record ListUserQuotas(@Nullable String user) {}
 
   /// The users who have buckets or changed limits, by name.
   public record UserQuotaList(Map<String, UserQuota> users) {

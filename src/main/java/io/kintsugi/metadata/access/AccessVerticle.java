@@ -147,10 +147,10 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
               request ->
                   journal
                       .write(() -> handler.createCredential(request))
-                      .eventually(index::refreshAllNodes));
+                      .compose(issued -> index.announce(issued).map(issued)));
           bus.handle(
               AccessContract.REFRESH_CREDENTIAL_INDEX,
-              _ -> index.refresh().map(new EmptyResponse()));
+              issued -> index.add(issued).map(new EmptyResponse()));
           bus.handle(AccessContract.LIST_CREDENTIALS, credentials::list);
           bus.handle(AccessContract.LIST_OBTAINED, lineage::list);
           bus.handle(AccessContract.SET_GRANTS, journal.journaled(handler::setGrants));

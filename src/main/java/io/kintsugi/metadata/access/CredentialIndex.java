@@ -1,12 +1,16 @@
 package io.kintsugi.metadata.access;
 
+import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.AccessContract;
-import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
+import io.kintsugi.contract.access.AccessContract.CredentialIssued;
+import io.kintsugi.contract.access.AccessContract.IssuedCredential;
+import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -18,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// a credential refuses it for at most that long. Confined to one event loop.
 final class CredentialIndex {
   private static final Duration MAX_AGE = Duration.ofSeconds(1);
+  private static final int MAX_ADDED = 1_000;
 
   private record Snapshot(String checksum, Set<String> names) {}
 
@@ -25,6 +30,10 @@ final class CredentialIndex {
 
   private final RuntimeEnvironment env;
   private final CredentialRepository repository;
+
+  /// The names that were announced since the snapshot was read.
+  private final Set<String> added = new HashSet<>();
+
   private Snapshot snapshot = new Snapshot("", Set.of());
   private @Nullable Refresh latest;
 
@@ -35,7 +44,7 @@ final class CredentialIndex {
 
   /// Returns false if no credential has this access key or token hash. Fails if that is unknown.
   Future<Boolean> mayContain(String name) {
-    return snapshot.names().contains(name)
+    return snapshot.names().contains(name) || added.contains(name)
         ? Future.succeededFuture(true)
         : recentSnapshot().map(recent -> recent.names().contains(name));
   }
@@ -62,17 +71,38 @@ final class CredentialIndex {
     return load().mapEmpty();
   }
 
+  /// Accepts a committed credential, usually without reading the others.
+  Future<Void> add(CredentialIssued issued) {
+    var name = issued.name();
+    if (name == null || added.size() >= MAX_ADDED) {
+      return refresh();
+    }
+    added.add(name);
+    return Future.succeededFuture();
+  }
+
   /// Refreshes the index of every reachable node, so that a new credential works at once. Never
   /// fails: a node that does not respond in time no longer trusts its index by then.
   Future<?> refreshAllNodes() {
+    return announce(new CredentialIssued(null));
+  }
+
+  /// Like [#refreshAllNodes], for one new credential.
+  Future<?> announce(IssuedCredential issued) {
+    boolean token = issued.credential().kind() == CredentialKind.TOKEN;
+    var name = token ? Digests.sha256Hex(issued.secret()) : issued.credential().id();
+    return announce(new CredentialIssued(name));
+  }
+
+  private Future<?> announce(CredentialIssued issued) {
     var refreshes = new ArrayList<Future<?>>();
-    refreshes.add(refresh());
+    refreshes.add(add(issued));
     for (var peer : env.bus().reachablePeers()) {
       refreshes.add(
           env.bus()
               .request(
                   AccessContract.REFRESH_CREDENTIAL_INDEX.onNode(peer),
-                  new CredentialsChanged(),
+                  issued,
                   MAX_AGE.toMillis()));
     }
     return Future.join(refreshes).otherwiseEmpty();
@@ -82,6 +112,7 @@ final class CredentialIndex {
   private Future<Snapshot> load() {
     long startNanos = env.nanos();
     var known = snapshot;
+    var covered = Set.copyOf(added);
     var result =
         repository
             .checksumOfNames()
@@ -94,6 +125,7 @@ final class CredentialIndex {
     return result.onSuccess(loaded -> {
       if (refresh.equals(latest)) {
         snapshot = loaded;
+        added.removeAll(covered);
       }
     });
   }

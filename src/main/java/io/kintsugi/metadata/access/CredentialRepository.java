@@ -160,11 +160,13 @@ final class CredentialRepository {
     if (request.user() != null) {
       AccessValidator.requireUserName("user", request.user());
     }
+    var before = request.expiresBefore();
     return db.query(
             "SELECT * FROM credential WHERE kind = $1 AND ($2::text IS NULL OR user_name = $2)"
-                + " ORDER BY user_name, created, id",
+                + " AND ($3::timestamptz IS NULL OR expires < $3) ORDER BY user_name, created, id",
             request.kind().label(),
-            request.user())
+            request.user(),
+            before == null ? null : before.atOffset(ZoneOffset.UTC))
         .map(rows ->
             new CredentialList(rows.stream().map(CredentialRepository::toCredential).toList()));
   }

@@ -57,26 +57,36 @@ final class IdentityRepository {
 
   private static final String SELECT_GROUPS =
       """
-      SELECT *, ARRAY(SELECT u.name FROM identity_user u WHERE g.name = ANY (groups) ORDER BY 1)
-                AS members
-        FROM identity_group g WHERE $1::text IS NULL OR name = $1 ORDER BY name
-      """;
+      SELECT g.*, coalesce(u.names, '{}') AS members
+        FROM identity_group g LEFT JOIN (%s) u ON u.item = g.name
+       WHERE $1::text IS NULL OR name = $1 ORDER BY name
+      """
+          .formatted(namesByItem("identity_user", "groups"));
 
   private static final String SELECT_POLICIES =
       """
       SELECT name, CASE WHEN name = $1 THEN document END AS document,
-             ARRAY(SELECT u.name FROM identity_user u WHERE p.name = ANY (policies) ORDER BY 1)
-               AS users,
-             ARRAY(SELECT g.name FROM identity_group g WHERE p.name = ANY (policies) ORDER BY 1)
-               AS groups
+             coalesce(u.names, '{}') AS users, coalesce(g.names, '{}') AS groups
         FROM (SELECT name, document FROM identity_policy UNION ALL SELECT unnest($2::text[]), NULL) p
+        LEFT JOIN (%s) u ON u.item = p.name LEFT JOIN (%s) g ON g.item = p.name
        WHERE $1::text IS NULL OR name = $1 ORDER BY name
-      """;
+      """
+          .formatted(
+              namesByItem("identity_user", "policies"), namesByItem("identity_group", "policies"));
 
   private final FeatureDatabase db;
 
   IdentityRepository(FeatureDatabase db) {
     this.db = db;
+  }
+
+  /// Inverts an array column in one pass over its table.
+  private static String namesByItem(String table, String column) {
+    return """
+    SELECT item, array_agg(name ORDER BY name) AS names FROM %s, unnest(%s) item
+     WHERE $1::text IS NULL OR $1 = ANY (%s) GROUP BY item
+    """
+        .formatted(table, column, column);
   }
 
   /// Returns the current rights of a user. Needs no database for the built-in one.

@@ -292,7 +292,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     var cap = new RetentionCap(() -> settings().maxLockRetentionMillis());
     var buckets =
         new BucketRepository(
-            db, env.bus(), () -> settings().originCount(), () -> settings().poolStrategy().label());
+            db, env, () -> settings().originCount(), () -> settings().poolStrategy().label());
     CatalogBucketHandlers.register(
         dispatcher, databases, counters, buckets, cap, settings().publicAcls());
     CatalogObjectHandlers.register(dispatcher, databases, integrity, cap, tuning.leaseMillis());

@@ -8,6 +8,7 @@ import io.kintsugi.common.health.ServiceSurvey;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.node.ClusterContract.ListNodes;
 import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
 import io.kintsugi.contract.node.ClusterContract.RiskFinding;
@@ -92,7 +93,7 @@ final class MachineLossAssessor {
     var list = nodes.list(new ListNodes());
     var infos = ServiceSurvey.listNodes(env);
     var origins = bus.request(OriginContract.LIST_ORIGINS, new ListOrigins(), TIMEOUT_MILLIS);
-    var buckets = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets(), TIMEOUT_MILLIS);
+    var buckets = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.ONE_PER_LAYOUT), TIMEOUT_MILLIS);
     var shards = bus.request(CatalogContract.GET_DURABILITY, new GetDurability(), TIMEOUT_MILLIS);
     Future.join(list, infos, origins, buckets, shards)
         .onComplete(_ -> {

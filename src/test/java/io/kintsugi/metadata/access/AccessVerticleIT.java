@@ -670,6 +670,20 @@ class AccessVerticleIT {
   }
 
   @Test
+  void newCredentialsWorkWithoutReadingTheOthers() throws SQLException {
+    var other = issue(TOKEN, "admin", null).credential().id();
+    // A name that is null makes every load of the index fail.
+    query(
+        database,
+        "ALTER TABLE access.credential ALTER secret DROP NOT NULL;"
+            + " UPDATE access.credential SET secret = NULL WHERE id = '%s'".formatted(other));
+    var key = issue(S3_KEY, "admin", null).credential().id();
+    var token = issue(TOKEN, "admin", null);
+    assertThat(findKey(key).principal().credentialId()).isEqualTo(key);
+    assertThat(findToken(token.secret()).credentialId()).isEqualTo(token.credential().id());
+  }
+
+  @Test
   void credentialThatAnotherNodeStoredIsFoundWithoutAMessage() throws SQLException {
     var token = issue(TOKEN, "admin", null);
     var hash = Digests.sha256Hex("unannounced");

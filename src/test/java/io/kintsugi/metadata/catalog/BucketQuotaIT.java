@@ -552,7 +552,7 @@ class BucketQuotaIT {
   @Test
   void concurrentCreationsStopAtTheOwnersLimit() {
     catalog.call(SET_USER_QUOTA, new SetUserQuota("ann", 5L, null));
-    assertThat(catalog.call(LIST_USER_QUOTAS, new ListUserQuotas()).users())
+    assertThat(catalog.call(LIST_USER_QUOTAS, new ListUserQuotas(null)).users())
         .containsEntry("ann", new UserQuota(5L, 100L, 0, 0));
     catalog.call(SET_USER_QUOTA, new SetUserQuota("ann", null, 3L));
     var creations =
@@ -571,7 +571,7 @@ class BucketQuotaIT {
     catalog.call(CREATE_BUCKET, creation("ann-again", "ann"));
     catalog.call(SET_USER_QUOTA, new SetUserQuota("ann", null, QuotaChange.NO_LIMIT));
     catalog.call(CREATE_BUCKET, creation("ann-more", "ann"));
-    assertThat(catalog.call(LIST_USER_QUOTAS, new ListUserQuotas()).users())
+    assertThat(catalog.call(LIST_USER_QUOTAS, new ListUserQuotas(null)).users())
         .containsEntry("ann", new UserQuota(5L, null, 0, 4));
   }
 
@@ -590,7 +590,7 @@ class BucketQuotaIT {
     assertThat(put("a", 40)).isTrue();
     assertThat(catalog.expectFailure(COMMIT_OBJECT, object("b", 1)).text())
         .contains("user bob uses 100 of its quota of 100 bytes");
-    assertThat(catalog.call(LIST_USER_QUOTAS, new ListUserQuotas()).users())
+    assertThat(catalog.call(LIST_USER_QUOTAS, new ListUserQuotas(null)).users())
         .containsEntry("bob", new UserQuota(100L, 100L, 100, 2));
   }
 

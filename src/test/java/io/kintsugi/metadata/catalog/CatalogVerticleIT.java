@@ -14,6 +14,7 @@ import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -25,6 +26,7 @@ import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
@@ -41,6 +43,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -103,6 +106,24 @@ class CatalogVerticleIT {
     assertThat(catalog.call(LIST_BUCKETS, new ListBuckets()).buckets())
         .contains(existing)
         .noneMatch(bucket -> bucket.name().equals("uncreated"));
+  }
+
+  @Test
+  void listReturnsOnlyTheSelectedBuckets() {
+    Map.of("pick-a", "ann;ann=FULL_CONTROL", "pick-b", "ann;ann=FULL_CONTROL,bob=READ")
+        .forEach((name, acl) ->
+            catalog.call(
+                CREATE_BUCKET,
+                new CreateBucket(
+                    name, null, null, "pick-1", Map.of(BucketDocumentKind.ACL, acl), null)));
+    Map.of(
+            Selection.ALL, List.of("pick-a", "pick-b"),
+            Selection.ONE_PER_LAYOUT, List.of("pick-a"),
+            Selection.SHARED, List.of("pick-b"))
+        .forEach((selection, names) -> {
+          var list = catalog.call(LIST_BUCKETS, new ListBuckets(selection, List.of("pick-")));
+          assertThat(list.buckets()).extracting(bucket -> bucket.name()).isEqualTo(names);
+        });
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.rest.support;
 
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.authorization.BucketAccess;
+import io.kintsugi.common.authorization.BucketAccessRules;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
@@ -13,6 +14,7 @@ import io.kintsugi.gateway.web.document.BucketDocumentLoader;
 import io.kintsugi.gateway.web.document.BucketDocuments;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpServerRequest;
+import java.util.function.Function;
 
 /// Loads the policy of a bucket or tree for a [BucketAccess]. Administrators, who could remove it,
 /// are not subject to it.
@@ -64,6 +66,12 @@ public final class BucketAccessLoader {
               env, principal, bucket, isTree ? binding.forTree() : binding, http, hasAttributes);
       return new LoadedBucket(access, stored);
     });
+  }
+
+  /// Returns the access, by name, to buckets that are known to have neither a policy nor an ACL.
+  public Function<String, BucketAccess> forUnshared(HttpServerRequest request, Principal caller) {
+    var http = new HttpConditionValues(request, proxies.clientOf(request), env.clock().instant());
+    return bucket -> new BucketAccess(env, caller, bucket, BucketAccessRules.DEFAULT, http, true);
   }
 
   private Future<BucketDocuments> loadDocuments(Principal principal, String bucket) {

@@ -50,10 +50,11 @@ public final class BucketHandlers {
 
   public Future<Void> list(S3RequestContext context) {
     var query = BucketListQuery.parse(context.head());
+    var candidates = AccessPolicy.candidateBuckets(context.authenticated().principal());
     return treeBuckets
         .load()
         .compose(
-            _ -> env.bus().request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets()))
+            _ -> env.bus().request(CatalogContract.LIST_BUCKETS, candidates))
         .compose(response -> {
           var xml = XmlWriter.document("ListAllMyBucketsResult");
           ListResponseWriter.writeOwner(xml, "Owner", context.authenticated().principal().user());

@@ -13,10 +13,10 @@ import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashSet;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
@@ -96,7 +96,8 @@ final class LayoutFollower {
           var buckets = list.result().buckets();
           var advisor = new LayoutAdvisor(new PoolCapacity(space.result()), buckets, outage);
           warnedBuckets.retainAll(buckets.stream().map(Bucket::name).collect(Collectors.toSet()));
-          return follow(buckets.iterator(), advisor, scheduled, settled);
+          return SequentialFutures.forEach(
+              buckets, bucket -> follow(bucket, advisor, scheduled, settled));
         })
         .onFailure(cause ->
             LOG.info("Failed to check layouts error={}", KintsugiException.from(cause).text()))
@@ -104,15 +105,14 @@ final class LayoutFollower {
   }
 
   private Future<Void> follow(
-      Iterator<Bucket> buckets, LayoutAdvisor advisor, long scheduled, boolean settled) {
-    while (buckets.hasNext() && scheduled == generation) {
-      var bucket = buckets.next();
+      Bucket bucket, LayoutAdvisor advisor, long scheduled, boolean settled) {
+    if (scheduled == generation) {
       var next = bucket.layoutMode() == LayoutMode.AUTO ? advisor.findNext(bucket) : null;
       if (next == null) {
         warnOnce(bucket, advisor);
       } else if (settled || (bucket.layout().m() == 0 && next.m() > 0)) {
         advisor.assume(bucket, next);
-        return change(bucket, next).compose(_ -> follow(buckets, advisor, scheduled, settled));
+        return change(bucket, next);
       }
     }
     return Future.succeededFuture();

@@ -21,7 +21,7 @@ import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.BucketChanges.BucketDeleted;
 import io.kintsugi.core.changelog.BucketChanges.BucketSaved;
 import io.kintsugi.core.changelog.BucketChanges.StoredQuota;
@@ -58,16 +58,19 @@ public final class BucketRepository {
       "name, k, m, class, strategy, created, version, versioning, settings::text, owner, "
           + BucketUsageCounters.COLUMNS;
 
+  /// A longer list is converted off the event loop, which all commits share.
+  private static final int MAX_INLINE_ROWS = 500;
+
   private final Database db;
-  private final MessageBus bus;
+  private final RuntimeEnvironment env;
   private final IntSupplier originCount;
   private final Supplier<String> poolStrategy;
 
   /// @param poolStrategy the placement strategy of new buckets, unless the pool policy overrides it
   public BucketRepository(
-      Database db, MessageBus bus, IntSupplier originCount, Supplier<String> poolStrategy) {
+      Database db, RuntimeEnvironment env, IntSupplier originCount, Supplier<String> poolStrategy) {
     this.db = db;
-    this.bus = bus;
+    this.env = env;
     this.originCount = originCount;
     this.poolStrategy = poolStrategy;
   }
@@ -97,7 +100,8 @@ public final class BucketRepository {
   }
 
   private Future<List<OriginState>> listOrigins() {
-    return bus.request(OriginContract.LIST_ORIGINS, new ListOrigins())
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .map(OriginContract.Origins::origins);
   }
 
@@ -167,8 +171,26 @@ public final class BucketRepository {
   }
 
   public Future<CatalogContract.BucketList> list(ListBuckets request) {
-    return db.query("SELECT " + COLUMNS + " FROM bucket ORDER BY name")
-        .map(rows -> new CatalogContract.BucketList(SqlRows.map(rows, BucketRepository::toBucket)));
+    var condition =
+        switch (request.selection()) {
+          case ALL -> "true";
+          case ONE_PER_LAYOUT ->
+              "name IN (SELECT min(name) FROM bucket GROUP BY k, m, strategy, settings)";
+          case SHARED ->
+              """
+              name IN (SELECT bucket FROM bucket_document WHERE kind = 'policy' OR (kind = 'acl'
+                AND split_part(content, ';', 2) <> split_part(content, ';', 1) || '=FULL_CONTROL'))
+              """;
+        };
+    return db.query(
+            "SELECT %s FROM bucket WHERE name ^@ ANY ($1::text[]) AND %s ORDER BY name"
+                .formatted(COLUMNS, condition),
+            (Object) request.prefixes().toArray(String[]::new))
+        .compose(rows ->
+            rows.size() > MAX_INLINE_ROWS
+                ? env.compute(() -> SqlRows.map(rows, BucketRepository::toBucket))
+                : Future.succeededFuture(SqlRows.map(rows, BucketRepository::toBucket)))
+        .map(CatalogContract.BucketList::new);
   }
 
   public Future<Bucket> update(UpdateBucket request) {

@@ -14,7 +14,6 @@ import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
-import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
@@ -36,12 +35,9 @@ public final class CatalogBucketHandlers {
     dispatcher.handle(CatalogContract.SET_USER_QUOTA, JOURNAL_SYNC, userQuotas::set);
     dispatcher.handle(CatalogContract.LIST_USER_QUOTAS, IGNORE_FENCE, userQuotas::list);
     registerDocuments(dispatcher, databases, cap, publicAcls);
-    dispatcher.handle(
-        CatalogContract.GET_DURABILITY,
-        CHECK_FENCE,
-        new DurabilityReportQuery(databases.general(), counters, dispatcher.env())::get);
-    dispatcher.handle(
-        CatalogContract.SAMPLE_VERIFICATION, CHECK_FENCE, _ -> VerifiedShareQuery.run(counters));
+    var durability = new DurabilityReportQuery(databases.general(), counters, dispatcher.env());
+    dispatcher.handle(CatalogContract.GET_DURABILITY, CHECK_FENCE, durability::get);
+    dispatcher.handle(CatalogContract.SAMPLE_VERIFICATION, CHECK_FENCE, _ -> durability.sample());
     dispatcher.handle(
         CatalogHealContract.GET_UPLOAD_BACKLOG, CHECK_FENCE, new UploadBacklogQuery(counters)::get);
   }

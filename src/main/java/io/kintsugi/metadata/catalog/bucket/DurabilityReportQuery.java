@@ -3,12 +3,14 @@ package io.kintsugi.metadata.catalog.bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
+import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
+import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import java.util.List;
@@ -27,6 +29,11 @@ public final class DurabilityReportQuery {
 
   private static final long LIST_ORIGINS_TIMEOUT_MILLIS = 5_000;
 
+  /// A report on this many buckets counts as slow, and is reused for at least [#LARGE_REUSE_NANOS].
+  private static final int LARGE_BUCKETS = 2_000;
+
+  private static final long LARGE_REUSE_NANOS = 30_000_000_000L;
+
   private final Database db;
   private final CounterUpdater counters;
   private final RuntimeEnvironment env;
@@ -35,7 +42,7 @@ public final class DurabilityReportQuery {
   /// All origins as of the latest request, including those that are down.
   private List<OriginState> pool = List.of();
 
-  /// The last successful computation; cleared when the set of readable origins changes.
+  /// The last successful computation; cleared when one fails or the readable origins change.
   private @Nullable Computation lastSuccessful;
 
   public DurabilityReportQuery(Database db, CounterUpdater counters, RuntimeEnvironment env) {
@@ -48,7 +55,8 @@ public final class DurabilityReportQuery {
   private static final class Computation {
     final DurabilityCalculation calculation;
     final List<OriginState> readableOrigins;
-    final long startNanos;
+    long startNanos;
+    @Nullable Future<VerificationSamples> samples;
     Future<DurabilityReport> report = Future.failedFuture("Not started");
     long durationNanos = -1;
 
@@ -58,17 +66,20 @@ public final class DurabilityReportQuery {
       this.readableOrigins = readableOrigins;
       this.startNanos = startNanos;
     }
+
+    boolean isLarge() {
+      return report.succeeded() && report.result().buckets().size() >= LARGE_BUCKETS;
+    }
   }
 
   /// Returns the report for the currently readable origins, or fails with UNAVAILABLE while the
   /// counters are far behind.
   ///
-  /// A report is expensive only if there are very many distinct placements. It is then reused while
+  /// A report is expensive only if there are very many placements or buckets. It is then reused while
   /// those origins are unchanged and no heal task shows lower redundancy than its weakest bucket.
   public Future<DurabilityReport> get(GetDurability request) {
     return counters
         .catchUp()
-        .compose(_ -> counters.refreshVerification())
         .compose(_ ->
             env.bus()
                 .request(
@@ -86,12 +97,7 @@ public final class DurabilityReportQuery {
             }
             return report;
           }
-          var decision =
-              cached.report.failed()
-                  ? DurabilityRefreshDecision.RECOMPUTE
-                  : DurabilityRefreshDecision.decide(
-                      env.nanos() - cached.startNanos, cached.durationNanos);
-          return switch (decision) {
+          return switch (decide(cached)) {
             case RECOMPUTE -> usePreviousIfSlow(compute(readableOrigins));
             case JOIN_RUNNING -> usePreviousIfSlow(cached.report);
             case REUSE_UNLESS_WORSE ->
@@ -101,9 +107,35 @@ public final class DurabilityReportQuery {
         });
   }
 
+  private DurabilityRefreshDecision decide(Computation cached) {
+    long ageNanos = env.nanos() - cached.startNanos;
+    if (cached.report.failed()) {
+      return DurabilityRefreshDecision.RECOMPUTE;
+    }
+    if (lastSuccessful != null && lastSuccessful.isLarge() && ageNanos < LARGE_REUSE_NANOS) {
+      return cached.report.isComplete()
+          ? DurabilityRefreshDecision.REUSE_UNLESS_WORSE
+          : DurabilityRefreshDecision.JOIN_RUNNING;
+    }
+    return DurabilityRefreshDecision.decide(ageNanos, cached.durationNanos);
+  }
+
+  /// Draws the samples of a large store once per report.
+  Future<VerificationSamples> sample() {
+    var current = lastSuccessful;
+    if (current == null || !current.isLarge()) {
+      return VerifiedShareQuery.run(counters);
+    }
+    if (current.samples == null || current.samples.failed()) {
+      current.samples = VerifiedShareQuery.run(counters);
+    }
+    return current.samples;
+  }
+
   private Future<DurabilityReport> usePreviousIfSlow(Future<DurabilityReport> running) {
     var previous = lastSuccessful;
-    return previous == null || previous.durationNanos < DurabilityRefreshDecision.SLOW_NANOS
+    return previous == null
+            || (previous.durationNanos < DurabilityRefreshDecision.SLOW_NANOS && !previous.isLarge())
         ? running
         : hasRedundancyDropped(previous.report.result())
             .compose(worse -> worse ? running : previous.report);
@@ -129,12 +161,16 @@ public final class DurabilityReportQuery {
     var computation = new Computation(calculation, readableOrigins, env.nanos());
     latest = computation;
     computation.report =
-        calculation
-            .start(counters)
+        counters
+            .refreshVerification()
+            .compose(_ -> {
+              computation.startNanos = env.nanos();
+              return calculation.start(counters);
+            })
             .onComplete(result -> {
               computation.durationNanos = env.nanos() - computation.startNanos;
-              if (result.succeeded() && latest == computation) {
-                lastSuccessful = computation;
+              if (latest == computation) {
+                lastSuccessful = result.succeeded() ? computation : null;
               }
             });
     return computation.report;

@@ -24,11 +24,11 @@ final class UserQuotaRepository {
   private static final String LIST =
       """
       SELECT name, max_bytes, %s, coalesce(bytes, 0), coalesce(buckets, 0)
-        FROM user_quota q FULL JOIN (
+        FROM (SELECT * FROM user_quota WHERE name $filter) q FULL JOIN (
           SELECT owner AS name, sum(bytes)::bigint AS bytes,
                  count(*) FILTER (WHERE NOT starts_with(name, '.')) AS buckets
             FROM bucket LEFT JOIN bucket_usage USING (bucket_id)
-           WHERE owner IS NOT NULL GROUP BY owner) owned USING (name)
+           WHERE owner $filter GROUP BY owner) owned USING (name)
       """
           .formatted(MAX_BUCKETS);
 
@@ -67,7 +67,11 @@ final class UserQuotaRepository {
   }
 
   Future<UserQuotaList> list(ListUserQuotas request) {
-    return db.query(LIST)
+    var found =
+        request.user() == null
+            ? db.query(LIST.replace("$filter", "IS NOT NULL"))
+            : db.query(LIST.replace("$filter", "= $1"), request.user());
+    return found
         .map(rows ->
             new UserQuotaList(
                 rows.stream()

@@ -7,6 +7,8 @@ import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.task.TaskKind;
@@ -14,6 +16,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.util.List;
 
 /// Deletes the multipart uploads that were assembled but never written to their tree.
 public final class StagedUploadCleaner {
@@ -36,7 +39,7 @@ public final class StagedUploadCleaner {
 
   private static Future<?> deleteExpired(RuntimeEnvironment env) {
     return env.bus()
-        .request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets())
+        .request(CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, List.of(STAGING_BUCKET)))
         .map(list ->
             list.buckets().stream()
                 .filter(bucket -> bucket.name().startsWith(STAGING_BUCKET))

@@ -82,7 +82,8 @@ function AllBuckets({ filter }) {
   const buckets = useResource('/api/v1/buckets', ['task', 'storage']);
   const trees = useResource('/api/v1/trees');
   const reports = useResource('/api/v1/durability', ['task', 'storage']).data?.buckets;
-  const report = (bucket) => reports?.find((entry) => entry.bucket === bucket.name);
+  const byName = new Map(reports?.map((entry) => [entry.bucket, entry]));
+  const report = (bucket) => byName.get(bucket.name);
   const withLimit = (show, used, limit) => html`${show(used)}<${Detail}>${limit && `of ${show(limit)}`}<//>`;
   const layout = (bucket) => (bucket.strategy === 'Replicated'
     ? 'Copies'

@@ -1,6 +1,7 @@
 package io.kintsugi.metadata.catalog.bucket;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.sql.PgPoolFactory;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -50,6 +51,30 @@ class DurabilityReportQueryIT {
       assertThat(CatalogFixture.await(query.get(new GetDurability()))).isSameAs(report);
       catalog.awaitLockWaiters(1);
       lockHolder.commit();
+    }
+  }
+
+  @Test
+  void reportOnManyBucketsIsReusedAndThenReplacedInTheBackground() {
+    try (var catalog = new CatalogFixture()) {
+      catalog.createBucket("aaa");
+      catalog.sql(
+          "INSERT INTO bucket (name, k, m, class, strategy)"
+              + " SELECT name || n, k, m, class, strategy FROM bucket, generate_series(1, 2000) n");
+      var time = new SimulatedTime(VertxEnvironment.of(catalog.vertx, TestVerticles.PROCESS));
+      var pool = PgPoolFactory.open(catalog.vertx, catalog.address, 4);
+      var db = new Database(pool, time, new CatalogRollbackDetector());
+      var query = new DurabilityReportQuery(db, new CounterUpdater(db), time);
+      var report = CatalogFixture.await(query.get(new GetDurability()));
+      assertThat(CatalogFixture.await(query.get(new GetDurability()))).isSameAs(report);
+      assertThat(CatalogFixture.await(query.sample()))
+          .isSameAs(CatalogFixture.await(query.sample()));
+
+      time.advance(Duration.ofMinutes(1));
+      assertThat(CatalogFixture.await(query.get(new GetDurability()))).isSameAs(report);
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .until(() -> !CatalogFixture.await(query.get(new GetDurability())).equals(report));
     }
   }
 

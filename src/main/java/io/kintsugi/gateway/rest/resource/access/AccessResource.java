@@ -131,7 +131,7 @@ public final class AccessResource {
     return env.bus()
         .request(AccessContract.LIST_USERS, new ListUsers())
         .compose(list ->
-            listQuotas()
+            listQuotas(null)
                 .map(quotas -> {
                   var users = array(list.users(), user -> withQuota(user(user), quotas));
                   var external =
@@ -198,13 +198,13 @@ public final class AccessResource {
     return change
         .map(set -> env.bus().request(CatalogContract.SET_USER_QUOTA, set))
         .orElseGet(Future::succeededFuture)
-        .compose(_ -> listQuotas())
+        .compose(_ -> listQuotas(user.getString("name")))
         .map(quotas -> withQuota(user, quotas));
   }
 
-  private Future<Map<String, UserQuota>> listQuotas() {
+  private Future<Map<String, UserQuota>> listQuotas(@Nullable String user) {
     return env.bus()
-        .request(CatalogContract.LIST_USER_QUOTAS, new ListUserQuotas())
+        .request(CatalogContract.LIST_USER_QUOTAS, new ListUserQuotas(user))
         .map(UserQuotaList::users);
   }
 

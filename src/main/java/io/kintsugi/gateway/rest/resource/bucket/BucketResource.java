@@ -75,10 +75,9 @@ public final class BucketResource {
   private Future<RestResponse> list() {
     return env.bus()
         .request(CatalogContract.LIST_BUCKETS, new ListBuckets())
-        .map(all -> {
-          var buckets = all.buckets().stream().map(BucketResource::toJson).toList();
-          return RestResponse.data(new JsonObject().put("buckets", buckets));
-        });
+        .compose(
+            all -> env.compute(() -> all.buckets().stream().map(BucketResource::toJson).toList()))
+        .map(buckets -> RestResponse.data(new JsonObject().put("buckets", buckets)));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
@@ -223,15 +222,19 @@ public final class BucketResource {
             .otherwise(Map.of());
     return Future.all(
             report, origins, backlog, samples, space.otherwiseEmpty(), settings.otherwiseEmpty())
-        .map(_ -> {
+        .compose(_ ->
+            env.compute(() -> {
+              var buckets =
+                  report.result().buckets().stream()
+                      .map(bucket -> toJson(bucket, samples.result().get(bucket.bucket())))
+                      .toList();
+              if (space.succeeded() && settings.succeeded()) {
+                addOutlook(buckets, new PoolCapacity(space.result()), settings.result().buckets());
+              }
+              return buckets;
+            }))
+        .map(buckets -> {
           var durability = report.result();
-          var buckets =
-              durability.buckets().stream()
-                  .map(bucket -> toJson(bucket, samples.result().get(bucket.bucket())))
-                  .toList();
-          if (space.succeeded() && settings.succeeded()) {
-            addOutlook(buckets, new PoolCapacity(space.result()), settings.result().buckets());
-          }
           return RestResponse.data(
               new JsonObject()
                   .put("objects", durability.objects())

@@ -12,11 +12,13 @@ import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.BucketAccessLoader;
 import io.kintsugi.gateway.rest.support.RestRequest;
@@ -28,11 +30,11 @@ import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
-import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -98,42 +100,56 @@ public final class CallerRightsResource {
         RestRoute.get("/api/v1/trees/{name}/rights", this::getTreeRights));
   }
 
+  /// Looks up the documents only of trees and of shared buckets.
   private Future<RestResponse> listBuckets(RestRequest request) {
-    AccessPolicy.requireConfirmed(requireNonNull(request.principal()));
-    var buckets =
-        env.bus().request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets());
+    var caller = requireNonNull(request.principal());
+    AccessPolicy.requireConfirmed(caller);
+    var own = listCandidates(AccessPolicy.candidateBuckets(caller));
+    var shared = listCandidates(ListBuckets.of(ListBuckets.Selection.SHARED));
     var trees = env.bus().request(TreeContract.LIST_TREES, new TreeContract.ListTrees());
-    return Future.all(buckets, trees)
-        .map(_ ->
-            Stream.concat(
-                    buckets.result().buckets().stream()
-                        .map(bucket -> new Candidate(bucket.name(), false, bucket.created())),
-                    trees.result().trees().stream()
-                        .map(tree -> new Candidate(tree.name(), true, tree.created())))
+    return Future.all(own, shared, trees)
+        .compose(_ -> {
+          var others = new HashSet<>(shared.result());
+          for (var tree : trees.result().trees()) {
+            others.add(new Candidate(tree.name(), true, tree.created()));
+          }
+          var access = accessLoader.forUnshared(request.http(), caller);
+          var unshared =
+              own.result().stream()
+                  .filter(each -> !others.contains(each) && isUsable(access.apply(each.name())));
+          return Future.all(
+              evaluations.run(caller.user(), () -> env.compute(unshared::toList)),
+              retainUsable(request, List.copyOf(others)));
+        })
+        .map(parts ->
+            parts.<List<Candidate>>list().stream()
+                .flatMap(List::stream)
                 .filter(candidate -> !candidate.name().startsWith("."))
                 .sorted(Comparator.comparing(Candidate::name))
+                .map(CallerRightsResource::toJson)
                 .toList())
-        .compose(all -> retainUsable(request, all))
-        .map(usable ->
-            RestResponse.data(
-                JsonObject.of(
-                    "buckets", usable.stream().map(CallerRightsResource::toJson).toList())));
+        .map(usable -> RestResponse.data(JsonObject.of("buckets", usable)));
+  }
+
+  private Future<List<Candidate>> listCandidates(ListBuckets selection) {
+    return env.bus()
+        .request(CatalogContract.LIST_BUCKETS, selection)
+        .map(list ->
+            list.buckets().stream()
+                .map(bucket -> new Candidate(bucket.name(), false, bucket.created()))
+                .toList());
   }
 
   private Future<List<Candidate>> retainUsable(RestRequest request, List<Candidate> all) {
-    Future<List<Candidate>> usable = Future.succeededFuture(new ArrayList<>());
-    for (var batch : all.stream().gather(Gatherers.windowFixed(BATCH_SIZE)).toList()) {
-      usable =
-          usable.compose(found -> {
-            var checks = batch.stream().map(each -> keepIfUsable(request, each)).toList();
-            return Future.all(checks)
-                .map(_ -> {
-                  checks.forEach(check -> check.result().ifPresent(found::add));
-                  return found;
-                });
-          });
-    }
-    return usable;
+    List<Candidate> usable = new ArrayList<>();
+    return SequentialFutures.forEach(
+            SequentialFutures.partition(all, BATCH_SIZE),
+            batch -> {
+              var checks = batch.stream().map(each -> keepIfUsable(request, each)).toList();
+              return Future.all(checks)
+                  .onSuccess(_ -> checks.forEach(check -> check.result().ifPresent(usable::add)));
+            })
+        .map(usable);
   }
 
   /// A policy that is too costly to evaluate hides its bucket, but not the others. If a policy
@@ -245,9 +261,16 @@ public final class CallerRightsResource {
 
   /// Returns whether the caller may browse or write some part of the bucket.
   private static boolean isUsable(BucketAccess access) {
-    return mayBrowse(access, S3Action.LIST_BUCKET, "")
-        || !findBrowsablePrefixes(access).isEmpty()
-        || mayAllowInFolder(access, S3Action.PUT_OBJECT, "");
+    try {
+      return mayBrowse(access, S3Action.LIST_BUCKET, "")
+          || !findBrowsablePrefixes(access).isEmpty()
+          || mayAllowInFolder(access, S3Action.PUT_OBJECT, "");
+    } catch (KintsugiException e) {
+      if (e.is(FailureCode.FORBIDDEN)) {
+        return false;
+      }
+      throw e;
+    }
   }
 
   private static RestResponse toResponse(

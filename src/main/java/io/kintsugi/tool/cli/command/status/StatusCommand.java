@@ -66,7 +66,10 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     }
     var warnings = new LinkedHashSet<String>();
     for (var bucket : durability.path("buckets")) {
-      if (bucket.hasNonNull("warning")) {
+      if (!bucket.path("unreachable_origins").isEmpty()) {
+        // Advice on layouts must not push this off the list.
+        warnings.addFirst(bucket.path("warning").asText());
+      } else if (bucket.hasNonNull("warning")) {
         warnings.add(bucket.path("warning").asText());
       }
     }
