@@ -804,3 +804,18 @@ tests:
               summary: Component journal is degraded
               description: kintsugi system health shows the cause.
       - {alertname: KintsugiComponentDegraded, eval_time: 100m}
+
+  - interval: 1m
+    input_series:
+      - series: 'kintsugi_alert_input_up{job="kintsugi",instance="a",input="durability"}'
+        values: 0x89 1x30
+    alert_rule_test:
+      - {alertname: KintsugiAlertInputMissing, eval_time: 4m}
+      - alertname: KintsugiAlertInputMissing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi, input: durability}
+            exp_annotations:
+              summary: Alert rules lack the input durability
+              description: The rules that depend on it cannot fire. Read the node's log.
+      - {alertname: KintsugiAlertInputMissing, eval_time: 100m}

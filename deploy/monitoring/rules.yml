@@ -431,3 +431,11 @@ groups:
         annotations:
           summary: Component {{ $labels.part }} is degraded
           description: kintsugi system health shows the cause.
+
+      - alert: KintsugiAlertInputMissing
+        expr: max by (job, input) (kintsugi_alert_input_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Alert rules lack the input {{ $labels.input }}
+          description: The rules that depend on it cannot fire. Read the node's log.

@@ -11,7 +11,9 @@ paths:
       parameters:
         - name: state
           in: query
-          description: By default, firing and resolved alerts are listed
+          description: >-
+            By default, firing and resolved alerts are listed. With firing, built-in alerts about
+            the store and critical alerts come first
           schema: {type: string, enum: [pending, firing, resolved]}
         - {name: severity, in: query, schema: {$ref: "#/components/schemas/AlertSeverity"}}
         - {name: source, in: query, schema: {$ref: "#/components/schemas/AlertSource"}}

@@ -110,7 +110,8 @@ public final class AlertContract {
     }
   }
 
-  /// Selects alerts, newest first. A null filter matches everything.
+  /// Selects alerts, newest first. A null filter matches everything. If only firing alerts are
+  /// selected, those of safety rules and critical ones precede the others.
   ///
   /// @param state null selects firing and resolved alerts
   /// @param after the `nextAfter` of the previous page

@@ -15,6 +15,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.monitoring.alert.rule.Observations;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -32,6 +33,11 @@ final class MetricsObserver {
   private static final int SELECTORS_PER_REQUEST = 25;
 
   private static final long TIMEOUT_MILLIS = 10_000;
+
+  /// User rules are skipped once they have taken this much of an evaluation.
+  private static final Duration MAX_USER_TIME = Duration.ofSeconds(10);
+
+  private static final int MAX_VALUES = 250_000;
 
   private static final Map<String, Integer> WORKING_DATABASE =
       Map.of("database_up", 1, "database_commits_blocked", 0);
@@ -56,27 +62,51 @@ final class MetricsObserver {
 
   /// Fails if the metrics verticle does not respond.
   Future<Observations> query(List<AlertRule> rules) {
-    var values = new HashMap<SeriesSelector, List<SeriesValue>>();
-    var resources = new HashMap<String, List<String>>();
-    var userMetrics = new HashSet<String>();
+    return query(rules, rules);
+  }
+
+  /// Fetches the required rules first. A failure of the others counts as a missing input.
+  private Future<Observations> query(List<AlertRule> rules, List<AlertRule> required) {
+    var seen = new Observations(new HashMap<>(), new HashMap<>(), new HashSet<>());
     var selectors = rules.stream().map(AlertRule::selector).distinct().toList();
+    var first = required.stream().map(AlertRule::selector).distinct().toList();
+    var others = selectors.stream().filter(selector -> !first.contains(selector)).toList();
     return SequentialFutures.forEach(
-            SequentialFutures.partition(selectors, SELECTORS_PER_REQUEST),
-            batch ->
-                env.bus()
-                    .request(
-                        MetricsContract.AGGREGATE_SERIES,
-                        new AggregateSeries(batch),
-                        TIMEOUT_MILLIS)
-                    .onSuccess(response -> {
-                      resources.putAll(response.resources());
-                      userMetrics.addAll(response.userMetrics());
-                      for (int i = 0; i < batch.size(); i++) {
-                        values.put(batch.get(i), response.values().get(i));
-                      }
-                    }))
-        .map(_ -> addDatabaseUp(selectors, new Observations(values, resources, userMetrics)))
+            SequentialFutures.partition(first, SELECTORS_PER_REQUEST), batch -> fetch(batch, seen))
+        .compose(_ -> fetchWithinLimits(others, seen).map(1).otherwise(0))
+        .map(up -> {
+          var input = List.of(new SeriesValue(Map.of("input", "user-rules"), up, false));
+          seen.values()
+              .replaceAll((selector, series) ->
+                  selector.metric().equals("alert_input_up")
+                      ? Stream.concat(series.stream(), select(input, selector).stream()).toList()
+                      : series);
+          return addDatabaseUp(selectors, seen);
+        })
         .compose(observations -> addComponentHealth(selectors, observations));
+  }
+
+  private Future<Void> fetchWithinLimits(List<SeriesSelector> selectors, Observations seen) {
+    long startNanos = env.nanos();
+    return SequentialFutures.forEach(
+        SequentialFutures.partition(selectors, SELECTORS_PER_REQUEST),
+        batch ->
+            env.nanos() - startNanos < MAX_USER_TIME.toNanos()
+                    && seen.values().values().stream().mapToInt(List::size).sum() < MAX_VALUES
+                ? fetch(batch, seen)
+                : Future.failedFuture("The user rules select too much"));
+  }
+
+  private Future<?> fetch(List<SeriesSelector> batch, Observations seen) {
+    return env.bus()
+        .request(MetricsContract.AGGREGATE_SERIES, new AggregateSeries(batch), TIMEOUT_MILLIS)
+        .onSuccess(response -> {
+          seen.resources().putAll(response.resources());
+          seen.userMetrics().addAll(response.userMetrics());
+          for (int i = 0; i < batch.size(); i++) {
+            seen.values().put(batch.get(i), response.values().get(i));
+          }
+        });
   }
 
   /// Takes the health of the components from the survey that also answers the status endpoints.
@@ -117,7 +147,7 @@ final class MetricsObserver {
   /// Like [#query], but after a failure observes only the services that are down: `metrics`, which
   /// cannot report that itself, and those that the nodes report.
   Future<Observations> observe(List<AlertRule> rules) {
-    return query(rules)
+    return query(rules, rules.stream().filter(AlertRule::builtIn).toList())
         .recover(cause -> {
           LOG.debug("Metrics are unavailable to alert rules error={}", cause.getMessage());
           return ServiceSurvey.listFailed(env).map(failed -> observeServices(rules, failed));

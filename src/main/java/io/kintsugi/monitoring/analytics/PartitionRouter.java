@@ -63,7 +63,9 @@ final class PartitionRouter {
     if (size == 0) {
       throw KintsugiException.invalid("The batch has no samples");
     }
-    if (pendingSamples + size > MAX_PENDING_SAMPLES) {
+    // Users cannot fill the room that is reserved for Kintsugi's own history.
+    boolean own = batch.samples().getFirst().key().startsWith(AnalyticsContract.SYSTEM_PREFIX);
+    if (pendingSamples + size > (own ? 2 : 1) * MAX_PENDING_SAMPLES) {
       throw KintsugiException.of(
           FailureCode.QUEUE_FULL, "Too many samples are waiting to be stored");
     }

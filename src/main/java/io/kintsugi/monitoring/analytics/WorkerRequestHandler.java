@@ -161,9 +161,11 @@ final class WorkerRequestHandler {
   private Future<AggregateResult> query(
       List<Integer> partitions, AggregateQuery query, long timeoutMillis) {
     var cancellation = new QueryCancellation();
+    var metric = query.filter().metric();
     var result =
         read(
             partitions,
+            metric != null && metric.startsWith(AnalyticsContract.SYSTEM_PREFIX),
             (database, unconfirmed) ->
                 new AggregateResult(
                     database.aggregate(partitions, query, cancellation), unconfirmed, 1, 1));
@@ -186,6 +188,7 @@ final class WorkerRequestHandler {
   private Future<LatestSamples> latest(QueryLatest request) {
     return read(
         List.of(request.partition()),
+        /* own= */ false,
         (database, unconfirmed) -> {
           var found = database.latest(request.partition(), request.query());
           return new LatestSamples(found.samples(), found.omittedSeries(), !unconfirmed.isEmpty());
@@ -197,8 +200,10 @@ final class WorkerRequestHandler {
   }
 
   /// A replica that cannot confirm that it leads still answers, but its result is incomplete.
-  private <T> Future<T> read(List<Integer> partitions, DatabaseRead<T> read) {
-    if (pendingQueries >= MAX_PENDING_QUERIES) {
+  ///
+  /// @param own whether it reads Kintsugi's own history, for which room is reserved
+  private <T> Future<T> read(List<Integer> partitions, boolean own, DatabaseRead<T> read) {
+    if (pendingQueries >= (own ? 2 : 1) * MAX_PENDING_QUERIES) {
       throw KintsugiException.of(FailureCode.QUEUE_FULL, "Too many analytics queries are waiting");
     }
     var replicas = storage.replicas();

@@ -68,7 +68,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Computes the [ConditionGauge] values. A gauge is omitted while its source does not respond.
+/// Computes the [ConditionGauge] values. A gauge is omitted while its source does not respond,
+/// which [ConditionGauge#ALERT_INPUT_UP] reports.
 ///
 /// Ages derive from timestamps in the catalog, so that a restart does not resolve an alert.
 final class ConditionCollector {
@@ -110,6 +111,7 @@ final class ConditionCollector {
   /// The epoch stands for no failure, which must be distinguishable from missing data.
   private final Map<String, Instant> lastFailureByTaskType = new TreeMap<>();
 
+  private final Map<String, Boolean> inputs = new HashMap<>();
   private Map<String, Boolean> services = Map.of();
   private @Nullable List<OriginState> fileOrigins;
   private @Nullable List<String> unconfiguredIds;
@@ -156,27 +158,27 @@ final class ConditionCollector {
     poll(this::pollServices);
     pollSettings();
     poll(() -> ServiceSurvey.listNodes(env).onSuccess(found -> respondingNodes = found));
-    poll(this::pollScans);
-    poll(notifications::refresh);
-    poll(() -> JobCollector.collect(env).onSuccess(reports -> jobs.update(reports, env.nanos())));
-    poll(() ->
+    poll("scan-history", this::pollScans);
+    poll("notification-targets", notifications::refresh);
+    poll("jobs", () -> JobCollector.collect(env).onSuccess(reports -> jobs.update(reports, env.nanos())));
+    poll("verification", () ->
         request(ScanContract.GET_VERIFICATION_STATUS, new SubsystemStatus.GetStatus())
             .onComplete(result -> verification = result.succeeded() ? result.result() : null));
-    poll(() ->
+    poll("nodes", () ->
         request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows())
             .onComplete(
                 result -> nodes = result.succeeded() ? currentNodes(result.result()) : null));
-    poll(() ->
+    poll("fence", () ->
         request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
             .onComplete(result -> fence = result.succeeded() ? result.result().fence() : null));
-    poll(() ->
+    poll("database", () ->
         request(DatabaseContract.GET_STATUS, new GetDatabaseStatus())
             .onComplete(result -> database = result.succeeded() ? result.result().status() : null));
-    poll(() ->
+    poll("capacity", () ->
         request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace())
             .onComplete(
                 result -> pool = result.succeeded() ? new PoolCapacity(result.result()) : null));
-    poll(this::pollHealRequests);
+    poll("heal-history", this::pollHealRequests);
     poll(this::pollTransfers);
     if (env.bus().isClustered()) {
       poll(() ->
@@ -185,11 +187,16 @@ final class ConditionCollector {
               .otherwise(Survival.UNKNOWN)
               .onSuccess(found -> survival = found));
     }
-    poll(this::pollUnconfiguredOrigins);
-    poll(() ->
+    poll("unconfigured-origins", this::pollUnconfiguredOrigins);
+    poll("file-origins", () ->
         request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
             .onComplete(
                 result -> fileOrigins = result.succeeded() ? result.result().origins() : null));
+  }
+
+  /// Polls a source without which a built-in rule can neither fire nor resolve.
+  private void poll(String input, Supplier<Future<?>> source) {
+    poll(() -> source.get().onComplete(result -> inputs.put(input, result.succeeded())));
   }
 
   private void poll(Supplier<Future<?>> source) {
@@ -344,7 +351,8 @@ final class ConditionCollector {
     }
     var buckets = collector.buckets();
     if (buckets != null) {
-      resources.put("bucket", withQuota(buckets).map(Bucket::name).toList());
+      resources.put(
+          QuotaGauges.LABEL, collector.bucketsWithQuota().stream().map(Bucket::name).toList());
       if (pool != null) {
         resources.put(
             "layout", pool.layouts(buckets).stream().map(room -> room.layout().label()).toList());
@@ -353,24 +361,13 @@ final class ConditionCollector {
     return resources;
   }
 
-  /// Only these buckets have series, because tenants can create any number of others.
-  private static Stream<Bucket> withQuota(List<Bucket> buckets) {
-    return buckets.stream().filter(bucket -> bucket.quota().hasLimit());
-  }
-
-  private static void collectQuota(Bucket bucket, GaugeSink sink) {
-    var labels = Map.of("bucket", bucket.name());
-    var quota = bucket.quota();
-    var usage = bucket.usage();
-    sink.accept(ConditionGauge.BUCKET_QUOTA_USED_RATIO, labels, quota.usedRatio(usage));
-    sink.accept(ConditionGauge.BUCKET_USED_BYTES, labels, (double) usage.bytes());
-    sink.accept(ConditionGauge.BUCKET_USED_OBJECTS, labels, (double) usage.countedObjects());
-    if (quota.maxBytes() != null) {
-      sink.accept(ConditionGauge.BUCKET_QUOTA_BYTES, labels, quota.maxBytes().doubleValue());
-    }
-    if (quota.maxObjects() != null) {
-      sink.accept(ConditionGauge.BUCKET_QUOTA_OBJECTS, labels, quota.maxObjects().doubleValue());
-    }
+  /// A service that no node is configured to run is not missing.
+  private void collectInputs(GaugeSink sink) {
+    var all = new HashMap<>(inputs);
+    all.putAll(collector.sources());
+    settings.sources().forEach((name, up) -> all.put(name, up || !services.containsKey(name)));
+    all.forEach((name, up) ->
+        sink.accept(ConditionGauge.ALERT_INPUT_UP, Map.of("input", name), up ? 1 : 0));
   }
 
   private void collectCapacity(GaugeSink sink) {
@@ -419,8 +416,7 @@ final class ConditionCollector {
         sink.accept(ConditionGauge.ORIGIN_UP, Map.of("origin", id, "node", env.node()), 0);
       }
     }
-    withQuota(requireNonNullElse(collector.buckets(), List.of()))
-        .forEach(bucket -> collectQuota(bucket, sink));
+    collectInputs(sink);
     collectCapacity(sink);
     collectNodes(sink);
     collectDatabaseRepairs(sink);

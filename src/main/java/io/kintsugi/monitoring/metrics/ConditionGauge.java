@@ -26,6 +26,7 @@ enum ConditionGauge {
   BUCKET_USED_BYTES("Size of the versions and uploaded parts in a bucket with a quota"),
   BUCKET_USED_OBJECTS("Object versions in a bucket with a quota"),
   ABANDONED_UPLOAD_BYTES("Size of the multipart uploads that have received no part for a week"),
+  ALERT_INPUT_UP("1 if the latest attempt to read this input of the alert rules succeeded"),
   SERVICE_UP("1 if the service is deployed and has not failed"),
   CLUSTER_SURVIVES_MACHINE_LOSS(
       "1 if the cluster survives the loss of any one machine, 0 if not, -1 if unknown"),

@@ -63,7 +63,7 @@ final class HistoryRecorder {
     var counters = new HashMap<String, Boolean>();
     for (var sample : samples) {
       var key = new SeriesKey(withoutPrefix(sample.name()), sample.labels());
-      if (!isWorthStoring(key.name()) || !hasRoomFor(key)) {
+      if (!isWorthStoring(key.name())) {
         continue;
       }
       if (!counters.computeIfAbsent(key.name(), HistoryRecorder::isCounter)) {
@@ -85,12 +85,6 @@ final class HistoryRecorder {
   /// Leaves out Vert.x's timers and gauges, which would double the size of the history.
   private static boolean isWorthStoring(String name) {
     return !name.startsWith("vertx_") || name.endsWith("_total");
-  }
-
-  private boolean hasRoomFor(SeriesKey key) {
-    return current.containsKey(key)
-        || counterTotals.containsKey(key)
-        || Math.max(current.size(), counterTotals.size()) < SeriesStore.MAX_SERIES;
   }
 
   /// Returns the part of a counter's increase that has not been flushed.

@@ -38,9 +38,11 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,6 +64,12 @@ final class MetricsCollector {
   private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
   private static final int FAILURE_THRESHOLD = 3;
+
+  /// These sources have a row per bucket, and change only through activity, which ends the wait. An
+  /// idle node therefore reads [#BUCKETS_PER_IDLE_POLL] rows per idle interval on average.
+  private static final Set<String> BUCKET_SOURCES = Set.of("buckets", "durability");
+
+  private static final int BUCKETS_PER_IDLE_POLL = 500;
 
   private static final Duration MIN_QUEUE_REFRESH_DELAY = Duration.ofMillis(200);
 
@@ -135,6 +143,10 @@ final class MetricsCollector {
 
   private <Q extends Record, A extends Record> void poll(
       String source, RpcMethod<Q, A> call, Q request, Consumer<A> listener) {
+    int idleIntervals =
+        pacer.isIdle() && BUCKET_SOURCES.contains(source)
+            ? 1 + (lastBuckets.size() / BUCKETS_PER_IDLE_POLL)
+            : 1;
     long startNanos = env.nanos();
     env.bus()
         .request(call, request, TIMEOUT_MILLIS)
@@ -145,7 +157,7 @@ final class MetricsCollector {
           if (consecutiveFailures.getOrDefault(source, 0) >= FAILURE_THRESHOLD) {
             LOG.info("Metrics source recovered source={}", source);
           }
-          consecutiveFailures.remove(source);
+          consecutiveFailures.put(source, 0);
         })
         .onFailure(cause -> {
           if (consecutiveFailures.merge(source, 1, Integer::sum) == FAILURE_THRESHOLD) {
@@ -160,7 +172,10 @@ final class MetricsCollector {
         .onComplete(result -> {
           Runnable again = () -> poll(source, call, request, listener);
           if (result.succeeded()) {
-            pacer.after(nextDelay(pollInterval, env.nanos() - startNanos), again);
+            pacer.after(
+                nextDelay(pollInterval, env.nanos() - startNanos),
+                IdlePacer.IDLE_INTERVAL.multipliedBy(idleIntervals),
+                again);
           } else {
             env.after(retryDelay(), again);
           }
@@ -342,6 +357,19 @@ final class MetricsCollector {
   /// Returns the buckets with their usage, or null while that source is unavailable.
   @Nullable List<Bucket> buckets() {
     return isKnown(MetricDefinition.BUCKETS) ? lastBuckets : null;
+  }
+
+  /// Only these buckets have series, because tenants can create any number of others.
+  List<Bucket> bucketsWithQuota() {
+    return isKnown(MetricDefinition.BUCKETS)
+        ? lastBuckets.stream().filter(bucket -> bucket.quota().hasLimit()).toList()
+        : List.of();
+  }
+
+  /// Returns whether the latest poll of each source succeeded.
+  Map<String, Boolean> sources() {
+    return consecutiveFailures.entrySet().stream()
+        .collect(Collectors.toMap(Map.Entry::getKey, entry -> entry.getValue() == 0));
   }
 
   List<String> unavailableSources() {

@@ -16,7 +16,6 @@ import io.vertx.core.Future;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -122,12 +121,8 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
     if (sampling.isComplete()) {
       sampling =
           prometheus
-              .scrape(Map.of())
-              .compose(text -> env.compute(() -> ExpositionParser.parse(text)))
-              .onSuccess(samples -> {
-                series.record(samples);
-                recorder.record(samples);
-              })
+              .sample(env)
+              .onSuccess(samples -> recorder.record(series.record(samples)))
               .onFailure(cause -> LOG.warn("Metrics not sampled", cause));
     }
   }

@@ -4,6 +4,7 @@ import static io.kintsugi.monitoring.metrics.MetricDefinition.PREFIX;
 
 import io.kintsugi.contract.metrics.NodeSnapshot.GroupState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.monitoring.metrics.collector.HostSampler;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -20,6 +21,7 @@ import io.vertx.core.Vertx;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +60,25 @@ final class PrometheusExporter implements AutoCloseable {
   }
 
   Future<String> scrape(Map<String, Boolean> componentHealth) {
+    var buckets = collector.bucketsWithQuota();
+    return scrapeMeters(componentHealth)
+        .compose(text -> vertx.executeBlocking(() -> text + QuotaGauges.render(buckets), false))
+        .map(Objects::requireNonNull);
+  }
+
+  /// Returns the current value of every series.
+  Future<List<MetricSample>> sample(RuntimeEnvironment env) {
+    var buckets = collector.bucketsWithQuota();
+    return scrapeMeters(Map.of())
+        .compose(text ->
+            env.compute(() -> {
+              List<MetricSample> samples = new ArrayList<>(ExpositionParser.parse(text));
+              samples.addAll(QuotaGauges.sample(buckets));
+              return samples;
+            }));
+  }
+
+  private Future<String> scrapeMeters(Map<String, Boolean> componentHealth) {
     readings.clear();
     samplers.forEach(this::register);
     for (var metric : MetricDefinition.values()) {

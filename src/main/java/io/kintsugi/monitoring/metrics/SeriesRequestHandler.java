@@ -11,27 +11,27 @@ import io.kintsugi.contract.metrics.MetricsContract.Series;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesList;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesSelector;
 import io.kintsugi.contract.metrics.MetricsContract.SeriesValue;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// Records the exported series in a [SeriesStore] and serves the queries over them.
 final class SeriesRequestHandler {
-  private static final Logger LOG = LoggerFactory.getLogger(SeriesRequestHandler.class);
+  private static final Duration MAX_SAMPLE_AGE = Duration.ofMinutes(5);
 
   private final RuntimeEnvironment env;
   private final ConditionCollector conditions;
   private final SeriesStore store;
   private final HistoryQueryHandler history;
   private final UserMetrics userMetrics;
-  private boolean full;
+  private long sampledNanos;
 
   SeriesRequestHandler(
       RuntimeEnvironment env,
@@ -44,6 +44,7 @@ final class SeriesRequestHandler {
     this.userMetrics = userMetrics;
     this.env = env;
     this.conditions = conditions;
+    sampledNanos = env.nanos();
   }
 
   void register() {
@@ -96,6 +97,9 @@ final class SeriesRequestHandler {
   }
 
   private Future<List<SeriesValue>> aggregate(SeriesSelector selector) {
+    if (env.nanos() - sampledNanos > MAX_SAMPLE_AGE.toNanos()) {
+      return Future.failedFuture(KintsugiException.unavailable("Metrics are no longer sampled"));
+    }
     return isUserMetric(selector.metric())
         ? userMetrics.aggregate(selector)
         : Future.succeededFuture(store.aggregate(selector));
@@ -116,15 +120,10 @@ final class SeriesRequestHandler {
     return name -> names.contains(HistoryRecorder.withoutPrefix(name));
   }
 
-  void record(List<MetricSample> samples) {
-    int dropped = store.add(env.clock().millis(), samples);
-    if (dropped > 0 && !full) {
-      LOG.warn(
-          "Series history is full; new series are hidden from rules and charts limit={} dropped={}",
-          SeriesStore.MAX_SERIES,
-          dropped);
-    }
-    full = dropped > 0;
+  /// Returns the samples of the series that have a history.
+  List<MetricSample> record(List<MetricSample> samples) {
+    sampledNanos = env.nanos();
+    return store.add(env.clock().millis(), samples);
   }
 
   /// Includes declared metrics that have no value yet.

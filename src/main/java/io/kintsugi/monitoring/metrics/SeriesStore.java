@@ -23,9 +23,19 @@ import org.jspecify.annotations.Nullable;
 /// Each series has one array that holds two ring buffers: the last 360 samples, and every 30th
 /// sample for the time before those. At one sample per ten seconds they cover an hour and a day, in
 /// 5 KB per series. All series share the timestamps, and NaN marks a missing sample.
+///
+/// The limits apply only to the history. A series beyond them keeps its latest value, so no limit
+/// hides it from a rule.
 @Pure
 final class SeriesStore {
   static final int MAX_SERIES = 10_000;
+
+  /// The limit for each metric of buckets. Those do not count towards [#MAX_SERIES].
+  static final int MAX_BUCKETS = 200;
+
+  /// Every metric may have this many series, whatever the others have taken.
+  private static final int RESERVED_SERIES = 10;
+
   static final Duration RETENTION = Duration.ofHours(24);
   private static final int FINE_SLOTS = 360;
   private static final int COARSE_SLOTS = 290;
@@ -46,12 +56,13 @@ final class SeriesStore {
   }
 
   private final Map<String, Map<Map<String, String>, StoredSeries>> byName = new HashMap<>();
+  private final Map<String, List<MetricSample>> withoutHistory = new HashMap<>();
   private final long[] times = new long[FINE_SLOTS + COARSE_SLOTS];
   private long sampleCount;
   private int seriesCount;
 
-  /// Records one sample of every series, and returns the number of series that did not fit.
-  int add(long nowMillis, List<MetricSample> samples) {
+  /// Records one sample of every series, and returns those of the series that have a history.
+  List<MetricSample> add(long nowMillis, List<MetricSample> samples) {
     long stepMillis = sampleCount == 0 ? 0 : nowMillis - times[fineSlot(sampleCount - 1)];
     if (stepMillis < 0) {
       shiftTimes(stepMillis);
@@ -65,24 +76,26 @@ final class SeriesStore {
     seriesCount = 0;
     for (var family : byName.values()) {
       family.values().removeIf(series -> nowMillis - series.lastSeenMillis > RETENTION.toMillis());
-      seriesCount += family.size();
       for (var series : family.values()) {
+        seriesCount += series.labels.containsKey(QuotaGauges.LABEL) ? 0 : 1;
         series.values[fine] = Double.NaN;
         series.values[coarse] = Double.NaN;
       }
     }
-    int dropped = 0;
+    withoutHistory.clear();
+    var stored = new ArrayList<MetricSample>();
     for (var sample : samples) {
       var series = findOrCreate(sample, nowMillis);
       if (series == null) {
-        dropped++;
+        withoutHistory.computeIfAbsent(sample.name(), _ -> new ArrayList<>()).add(sample);
         continue;
       }
+      stored.add(sample);
       series.values[fine] = sample.value();
       series.values[coarse] = sample.value();
       series.lastSeenMillis = nowMillis;
     }
-    return dropped;
+    return stored;
   }
 
   /// Moves the history along with a clock that went back, so that windows keep their length.
@@ -97,11 +110,14 @@ final class SeriesStore {
   }
 
   private @Nullable StoredSeries findOrCreate(MetricSample sample, long nowMillis) {
-    var series = byName.getOrDefault(sample.name(), Map.of()).get(sample.labels());
-    if (series == null && seriesCount < MAX_SERIES) {
+    var family = byName.computeIfAbsent(sample.name(), _ -> new LinkedHashMap<>());
+    var series = family.get(sample.labels());
+    boolean ofBucket = sample.labels().containsKey(QuotaGauges.LABEL);
+    boolean hasRoom = ofBucket ? family.size() < MAX_BUCKETS : seriesCount < MAX_SERIES;
+    if (series == null && (hasRoom || family.size() < RESERVED_SERIES)) {
       series = new StoredSeries(sample.labels(), nowMillis);
-      byName.computeIfAbsent(sample.name(), _ -> new LinkedHashMap<>()).put(series.labels, series);
-      seriesCount++;
+      family.put(series.labels, series);
+      seriesCount += ofBucket ? 0 : 1;
     }
     return series;
   }
@@ -119,11 +135,13 @@ final class SeriesStore {
     return byName.keySet().stream().map(HistoryRecorder::withoutPrefix).toList();
   }
 
+  private String exportedName(String metric) {
+    var prefixed = MetricDefinition.PREFIX + metric;
+    return byName.containsKey(prefixed) ? prefixed : metric;
+  }
+
   private List<StoredSeries> select(String metric, Map<String, String> labels) {
-    var family =
-        byName.getOrDefault(
-            MetricDefinition.PREFIX + metric, byName.getOrDefault(metric, Map.of()));
-    return family.values().stream()
+    return byName.getOrDefault(exportedName(metric), Map.of()).values().stream()
         .filter(series -> series.labels.entrySet().containsAll(labels.entrySet()))
         .toList();
   }
@@ -156,9 +174,8 @@ final class SeriesStore {
     int latest = fineSlot(sampleCount - 1);
     long startMillis = times[latest] - selector.windowMillis();
     var aggregation = selector.aggregation();
-    int[] slots =
-        slotsSince(
-            startMillis, aggregation == Aggregation.INCREASE || aggregation == Aggregation.RATE);
+    boolean ofCounter = aggregation == Aggregation.INCREASE || aggregation == Aggregation.RATE;
+    int[] slots = slotsSince(startMillis, ofCounter);
     for (var series : select(selector.metric(), selector.labels())) {
       double value =
           switch (aggregation) {
@@ -171,6 +188,11 @@ final class SeriesStore {
           };
       if (!Double.isNaN(series.values[latest]) && Double.isFinite(value)) {
         result.add(new SeriesValue(series.labels, value, series.firstSeenMillis > startMillis));
+      }
+    }
+    for (var sample : withoutHistory.getOrDefault(exportedName(selector.metric()), List.of())) {
+      if (!ofCounter && sample.labels().entrySet().containsAll(selector.labels().entrySet())) {
+        result.add(new SeriesValue(sample.labels(), sample.value(), false));
       }
     }
     return result;

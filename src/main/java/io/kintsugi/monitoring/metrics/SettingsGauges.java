@@ -54,8 +54,9 @@ final class SettingsGauges {
   }
 
   private Future<?> countExpiring(CredentialKind kind) {
+    var horizon = env.clock().instant().plus(EXPIRY_NOTICE);
     return env.bus()
-        .request(AccessContract.LIST_CREDENTIALS, new ListCredentials(kind, null))
+        .request(AccessContract.LIST_CREDENTIALS, new ListCredentials(kind, null, horizon))
         .map(list -> list.credentials().stream().filter(this::isExpiring).count())
         .onComplete(count -> expiring.put(kind, count), _ -> expiring.remove(kind));
   }
@@ -67,6 +68,15 @@ final class SettingsGauges {
         && expires.isAfter(credential.created().plus(LONG_LIFETIME))
         && expires.isAfter(now)
         && expires.isBefore(now.plus(EXPIRY_NOTICE));
+  }
+
+  /// Returns whether each service has answered.
+  Map<String, Boolean> sources() {
+    return Map.of(
+        "alert", channels != null,
+        "backup", keyCopyConfirmed != null,
+        "settings", policies != null,
+        "access", expiring.size() == CredentialKind.values().length);
   }
 
   /// Returns null while the channels are unknown.

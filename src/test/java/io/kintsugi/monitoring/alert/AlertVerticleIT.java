@@ -135,7 +135,8 @@ class AlertVerticleIT {
 
   private Future<AggregatedSeries> aggregate(AggregateSeries request) {
     evaluations.incrementAndGet();
-    if (metricsDown) {
+    if (metricsDown
+        || request.selectors().stream().anyMatch(each -> each.labels().containsKey("fails"))) {
       return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "down"));
     }
     var series =
@@ -381,6 +382,34 @@ class AlertVerticleIT {
     webhook.status = 200;
     deploy("node-1");
     webhook.awaitAccepted(FIRING);
+  }
+
+  @Test
+  void safetyAlertOvertakesOthersInTheOutboxAndInTheList() {
+    webhook.failing = body -> body.contains("Jam");
+    client.request(AlertContract.CREATE_ALERT, manualAlert("Jam 1"));
+    await().atMost(TIMEOUT).until(() -> !webhook.requests.isEmpty());
+    originUp = 0;
+    webhook.awaitAccepted(FIRING);
+
+    client.request(AlertContract.CREATE_ALERT, manualAlert("Jam 2"));
+    var first = alerts("'state':'firing'").getFirst();
+    assertThat(first.rule()).isEqualTo("OriginDown");
+    assertThat(alerts("'state':'firing','after':'" + first.id() + "'"))
+        .extracting(Alert::title)
+        .containsExactly("Jam 2", "Jam 1");
+  }
+
+  @Test
+  void userRuleThatCannotBeFetchedIsReportedAndStopsNoBuiltInRule() {
+    updateRule("{'name':'AlertInputMissing','forMillis':0}");
+    client.request(
+        AlertContract.CREATE_RULE,
+        ruleChange("{'name':'Own','metric':'origin_up','threshold':0,'labels':{'fails':'yes'}}"));
+    var missing = "firing: Alert rules lack their input: user-rules";
+    webhook.awaitAccepted(missing);
+    originUp = 0;
+    webhook.awaitAccepted(missing, FIRING);
   }
 
   @Test

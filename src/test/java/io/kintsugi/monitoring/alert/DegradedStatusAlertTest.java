@@ -326,8 +326,9 @@ class DegradedStatusAlertTest {
   }
 
   private Observations observe() {
-    // The fake features have no periodic jobs.
-    var rules = RULES.stream().filter(rule -> !rule.name().equals("JobFailing")).toList();
+    // The fake features have no periodic jobs, and lack some inputs.
+    var omitted = List.of("JobFailing", "AlertInputMissing");
+    var rules = RULES.stream().filter(rule -> !omitted.contains(rule.name())).toList();
     return client.runOnContext(() -> new MetricsObserver(client.env()).query(rules));
   }
 

@@ -501,6 +501,24 @@ class MetricsVerticleTest {
   }
 
   @Test
+  void reportsWhichInputsOfTheRulesAreMissing() {
+    registerFakeSources();
+    catalogDown = true;
+    deploy();
+    String[] expected = {
+      "kintsugi_alert_input_up{input=\"durability\"} 0",
+      "kintsugi_alert_input_up{input=\"capacity\"} 0",
+      "kintsugi_alert_input_up{input=\"origins\"} 1",
+      // No node is configured to run this service.
+      "kintsugi_alert_input_up{input=\"backup\"} 1"
+    };
+    assertThat(scrapeUntil(expected)).contains(expected);
+    catalogDown = false;
+    var recovered = "kintsugi_alert_input_up{input=\"durability\"} 1";
+    assertThat(scrapeUntil(recovered)).contains(recovered);
+  }
+
+  @Test
   void stalledOriginFiresAndResolvesItsAlert() {
     registerFakeSources();
     origins = List.of(origin("disk-1", MarkerState.OURS, 100, 40, OriginState.STALLED));

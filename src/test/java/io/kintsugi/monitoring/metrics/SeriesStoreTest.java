@@ -76,14 +76,33 @@ class SeriesStoreTest {
   }
 
   @Test
-  void dropsSeriesBeyondLimitUntilOldOnesExpire() {
+  void seriesBeyondLimitHaveOnlyTheirLatestValueUntilOldOnesExpire() {
     var samples =
         IntStream.range(0, SeriesStore.MAX_SERIES + 3)
             .mapToObj(i -> new MetricSample("y", Map.of("i", "" + i), 1))
             .toList();
-    assertThat(store.add(0, samples)).isEqualTo(3);
+    assertThat(store.add(0, samples)).hasSize(SeriesStore.MAX_SERIES);
+    assertThat(store.aggregate(new SeriesSelector("y", Map.of(), Aggregation.LAST, 0)))
+        .hasSameSizeAs(samples);
+    assertThat(store.add(0, List.of(new MetricSample("z", Map.of(), 1)))).hasSize(1);
     assertThat(store.add(86_400_001, samples.subList(SeriesStore.MAX_SERIES, samples.size())))
-        .isZero();
+        .hasSize(3);
+  }
+
+  @Test
+  void bucketsTakeNoRoomFromOtherSeriesAndAllReachTheRules() {
+    assertThat(store.add(0, series("bucket"))).hasSize(SeriesStore.MAX_BUCKETS);
+    var last = Map.of("bucket", "9999");
+    assertThat(store.aggregate(new SeriesSelector("bucket", last, Aggregation.LAST, 0)))
+        .containsExactly(new SeriesValue(last, 9_999, false));
+    assertThat(store.add(STEP_MILLIS, series("origin"))).hasSize(SeriesStore.MAX_SERIES);
+    assertThat(store.aggregate(new SeriesSelector("bucket", last, Aggregation.LAST, 0))).isEmpty();
+  }
+
+  private static List<MetricSample> series(String label) {
+    return IntStream.range(0, SeriesStore.MAX_SERIES)
+        .mapToObj(i -> new MetricSample("kintsugi_" + label, Map.of(label, "" + i), i))
+        .toList();
   }
 
   @Test

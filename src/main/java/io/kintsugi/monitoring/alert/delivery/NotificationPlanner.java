@@ -8,6 +8,7 @@ import io.kintsugi.contract.alert.ChannelType;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.Schedules;
 import io.kintsugi.monitoring.alert.rule.AlertLabels;
+import io.kintsugi.monitoring.alert.rule.BuiltInRules;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -30,13 +31,15 @@ public final class NotificationPlanner {
 
   private static final int MAX_ALERTS_PER_MESSAGE = 100;
 
-  /// Beyond this backlog, changes accumulate and are notified together once it has shrunk.
+  /// Beyond this backlog, changes accumulate and are notified together once it has shrunk. Safety
+  /// rules have as much room again.
   private static final int MAX_BACKLOG = 10_000;
 
   /// A notification and all alerts that it accounts for, including truncated ones.
   public record PlannedNotification(Notification notification, List<Alert> alerts) {}
 
   private final Map<Map<String, String>, List<Alert>> groups = new LinkedHashMap<>();
+  private final Map<String, AlertRule> rules;
   private final Duration repeatInterval;
   private final Instant now;
   private final Supplier<String> ids;
@@ -50,6 +53,7 @@ public final class NotificationPlanner {
       Duration repeatInterval,
       Instant now,
       Supplier<String> ids) {
+    this.rules = rules;
     this.repeatInterval = repeatInterval;
     this.now = now;
     this.ids = ids;
@@ -83,10 +87,15 @@ public final class NotificationPlanner {
   public List<PlannedNotification> plan(
       ChannelSettings channel, Map<String, Instant> notified, long backlog) {
     var planned = new ArrayList<PlannedNotification>();
-    if (!channel.enabled() || backlog >= MAX_BACKLOG) {
+    if (!channel.enabled()) {
       return planned;
     }
     groups.forEach((labels, group) -> {
+      var rule = rules.get(labels.get(AlertLabels.NAME));
+      boolean safety = rule != null && BuiltInRules.isSafetyRule(rule);
+      if (backlog + planned.size() >= (safety ? 2L : 1L) * MAX_BACKLOG) {
+        return;
+      }
       var alerts = group.stream().filter(alert -> isReportable(channel, alert, notified)).toList();
       boolean changed = alerts.stream().anyMatch(alert -> isChange(alert, notified));
       if (changed

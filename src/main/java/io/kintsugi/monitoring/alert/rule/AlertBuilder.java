@@ -1,5 +1,7 @@
 package io.kintsugi.monitoring.alert.rule;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract.CreateAlert;
 import io.kintsugi.contract.alert.AlertRule;
@@ -117,6 +119,11 @@ public final class AlertBuilder {
     title = AlertTemplate.render(rule.title(), fields, series.value());
     message = AlertTemplate.render(rule.message(), fields, series.value());
     action = AlertTemplate.render(rule.action(), fields, series.value());
+    if (original.labels().equals(AlertLabels.OVERFLOW)) {
+      title = "Rule " + rule.name() + " has more alerts than can be listed";
+      message = requireNonNullElse(series.reason(), "");
+      action = "Remove the causes of its other alerts, or change its threshold.";
+    }
     value = series.value();
     noData = false;
     clearSince = null;

@@ -17,6 +17,10 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public final class AlertLabels {
   public static final String NAME = "alertname";
+
+  /// Marks the alert that stands for all series of a rule that have no room for their own.
+  static final Map<String, String> OVERFLOW = Map.of("alert_overflow", "true");
+
   private static final Set<String> RESERVED = Set.of(NAME, "severity", "source", "alert_id");
 
   private AlertLabels() {}
@@ -45,9 +49,10 @@ public final class AlertLabels {
 
   /// Returns the id of a silence that applies to the alert now, or null.
   public static @Nullable String findSilence(Alert alert, List<Silence> silences, Instant now) {
+    var labels = of(alert).entrySet();
     return silences.stream()
         .filter(silence -> !now.isBefore(silence.startsAt()) && now.isBefore(silence.endsAt()))
-        .filter(silence -> matches(alert, silence.matchers()))
+        .filter(silence -> labels.containsAll(silence.matchers().entrySet()))
         .map(Silence::id)
         .findFirst()
         .orElse(null);

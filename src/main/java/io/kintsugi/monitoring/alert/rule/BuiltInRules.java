@@ -24,6 +24,12 @@ public final class BuiltInRules {
 
   private BuiltInRules() {}
 
+  /// Returns whether the rule watches the store itself, and therefore goes before those whose
+  /// alerts tenants and users can multiply.
+  public static boolean isSafetyRule(AlertRule rule) {
+    return rule.builtIn() && !rule.selector().metric().startsWith("bucket_");
+  }
+
   /// Reads the definitions. Blocks.
   public static List<AlertRule> load() {
     try (var input = requireNonNull(BuiltInRules.class.getResourceAsStream("/alert-rules.toml"))) {

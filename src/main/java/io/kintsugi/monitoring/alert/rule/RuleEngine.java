@@ -19,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -34,6 +35,8 @@ public final class RuleEngine {
 
   /// Keeps one rule from using up [#MAX_ACTIVE_ALERTS].
   static final int MAX_ALERTS_PER_RULE = 1_000;
+
+  private static final int MAX_OVERFLOW_EXAMPLES = 10;
 
   /// A pending alert without data is kept this long past its due time, which spans a restart.
   private static final Duration PENDING_NO_DATA_LIMIT = Duration.ofHours(1);
@@ -93,17 +96,47 @@ public final class RuleEngine {
     var next = new ArrayList<Alert>();
     var known = active.stream().map(alert -> identity(alert.labels())).collect(Collectors.toSet());
     var seriesOfActive = new HashMap<Map<String, String>, SeriesValue>();
+    var omitted = new ArrayList<SeriesValue>();
     for (var series : observations.values().getOrDefault(rule.selector(), List.of())) {
       if (!known.isEmpty() && known.contains(identity(series.labels()))) {
         seriesOfActive.put(identity(series.labels()), series);
       } else if (isBreaching(rule, series) && hasRoom(rule, active.size() + next.size())) {
         next.add(AlertBuilder.pending(ids.get(), rule, series, now).build());
         activeCount++;
+      } else if (isBreaching(rule, series)) {
+        omitted.add(series);
       }
     }
-    active.forEach(alert ->
-        advance(rule, alert, seriesOfActive.get(identity(alert.labels()))).ifPresent(next::add));
+    if (!omitted.isEmpty()) {
+      var overflow = summarize(rule, omitted);
+      seriesOfActive.put(AlertLabels.OVERFLOW, overflow);
+      if (!known.contains(AlertLabels.OVERFLOW)) {
+        next.add(AlertBuilder.pending(ids.get(), rule, overflow, now).build());
+      }
+    }
+    // Missing data freezes the overflow alert along with the others.
+    boolean overflowEnded = omitted.isEmpty() && (!seriesOfActive.isEmpty() || active.size() == 1);
+    for (var alert : active) {
+      var successor =
+          overflowEnded && isOverflow(alert)
+              ? end(alert, now)
+              : advance(rule, alert, seriesOfActive.get(identity(alert.labels())));
+      successor.ifPresent(next::add);
+    }
     return next;
+  }
+
+  private static SeriesValue summarize(AlertRule rule, List<SeriesValue> omitted) {
+    var examples =
+        omitted.stream().limit(MAX_OVERFLOW_EXAMPLES).map(each -> new TreeMap<>(each.labels()));
+    var reason =
+        "Further series of %s that breach the rule: %s, such as %s"
+            .formatted(rule.selector().metric(), omitted.size(), examples.toList());
+    return new SeriesValue(AlertLabels.OVERFLOW, omitted.getFirst().value(), false, reason);
+  }
+
+  private static boolean isOverflow(Alert alert) {
+    return alert.labels().equals(AlertLabels.OVERFLOW);
   }
 
   /// Returns the labels that identify a series. An origin stays the same on another node.
@@ -116,10 +149,11 @@ public final class RuleEngine {
     return identity;
   }
 
-  /// User rules cannot crowd out the built-in ones.
+  /// User rules cannot crowd out the built-in ones, and safety rules have no limit.
   private boolean hasRoom(AlertRule rule, int alertsOfRule) {
-    return alertsOfRule < MAX_ALERTS_PER_RULE
-        && (rule.builtIn() || activeCount < MAX_ACTIVE_ALERTS);
+    return BuiltInRules.isSafetyRule(rule)
+        || (alertsOfRule < MAX_ALERTS_PER_RULE
+            && (rule.builtIn() || activeCount < MAX_ACTIVE_ALERTS));
   }
 
   private Optional<Alert> advance(AlertRule rule, Alert alert, @Nullable SeriesValue series) {
@@ -182,7 +216,8 @@ public final class RuleEngine {
   }
 
   private static boolean inhibitsOthers(Alert alert) {
-    return alert.state() == AlertState.FIRING || isPendingAndBreaching(alert);
+    return !isOverflow(alert)
+        && (alert.state() == AlertState.FIRING || isPendingAndBreaching(alert));
   }
 
   private static boolean isPendingAndBreaching(Alert alert) {
@@ -194,7 +229,8 @@ public final class RuleEngine {
       return alert;
     }
     var rule = rules.get(alert.rule());
-    var inhibitor = rule == null ? null : findInhibitor(rule, alert, inhibitors);
+    var inhibitor =
+        rule == null || isOverflow(alert) ? null : findInhibitor(rule, alert, inhibitors);
     var next =
         new AlertBuilder(alert)
             .suppress(
@@ -222,9 +258,12 @@ public final class RuleEngine {
   }
 
   private static boolean agreeOnSharedLabels(Map<String, String> a, Map<String, String> b) {
-    return a.entrySet().stream()
-        .allMatch(
-            label -> label.getValue().equals(b.getOrDefault(label.getKey(), label.getValue())));
+    for (var label : a.entrySet()) {
+      if (!label.getValue().equals(b.getOrDefault(label.getKey(), label.getValue()))) {
+        return false;
+      }
+    }
+    return true;
   }
 
   private boolean hasElapsed(Instant since, long millis) {

@@ -53,10 +53,14 @@ public final class AlertRepository {
          AND (resource_type = #{resourceType} OR #{resourceType}::text IS NULL)
          AND (resource_id = #{resourceId} OR #{resourceId}::text IS NULL)
          AND (#{after}::uuid IS NULL
-              OR (created_at, id) < (SELECT created_at, id FROM alert WHERE id = #{after}))
-       ORDER BY created_at DESC, id DESC
+              OR ($order, id) < (SELECT $order, id FROM alert WHERE id = #{after}))
+       ORDER BY $order DESC, id DESC
        LIMIT #{limit}
       """;
+
+  /// The order of firing alerts, in which no number of others pushes an urgent one off the page.
+  private static final String URGENCY =
+      "ROW((rule = ANY (#{safetyRules})) IS TRUE, severity = 'critical', created_at)";
 
   private static final String PURGE =
       """
@@ -76,9 +80,11 @@ public final class AlertRepository {
           .formatted(FROM_EXPIRED, ExpireHistory.BATCH_SIZE);
 
   private final SqlClient client;
+  private final List<String> safetyRules;
 
-  AlertRepository(SqlClient client) {
+  AlertRepository(SqlClient client, List<String> safetyRules) {
     this.client = client;
+    this.safetyRules = safetyRules;
   }
 
   /// Fails with NOT_FOUND.
@@ -103,7 +109,9 @@ public final class AlertRepository {
     parameters.put("resourceId", filter.resourceId());
     parameters.put("after", filter.after() == null ? null : AlertRows.uuid(filter.after()));
     parameters.put("limit", filter.limit() + 1L);
-    return query(LIST, parameters)
+    parameters.put("safetyRules", safetyRules.toArray(String[]::new));
+    var order = filter.state() == AlertState.FIRING ? URGENCY : "created_at";
+    return query(LIST.replace("$order", order), parameters)
         .map(alerts ->
             alerts.size() > filter.limit()
                 ? new AlertPage(

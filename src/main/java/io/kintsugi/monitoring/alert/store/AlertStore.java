@@ -3,6 +3,7 @@ package io.kintsugi.monitoring.alert.store;
 import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.contract.alert.AlertRule;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.monitoring.alert.rule.BuiltInRules;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlClient;
 import java.util.List;
@@ -29,12 +30,15 @@ public final class AlertStore {
 
   private final FeatureDatabase database;
   private final List<AlertRule> builtInRules;
+  private final List<String> safetyRules;
   private final KeyRing keys;
 
   public AlertStore(FeatureDatabase database, List<AlertRule> builtInRules, KeyRing keys) {
     this.database = database;
     this.builtInRules = builtInRules;
     this.keys = keys;
+    safetyRules =
+        builtInRules.stream().filter(BuiltInRules::isSafetyRule).map(AlertRule::name).toList();
   }
 
   public <T> Future<T> inTransaction(Function<Repositories, Future<T>> work) {
@@ -50,10 +54,10 @@ public final class AlertStore {
 
   private Repositories bind(SqlClient client) {
     return new Repositories(
-        new AlertRepository(client),
+        new AlertRepository(client, safetyRules),
         new RuleRepository(client, builtInRules),
         new SilenceRepository(client),
         new ChannelRepository(client, keys),
-        new OutboxRepository(client));
+        new OutboxRepository(client, safetyRules));
   }
 }

@@ -4,6 +4,7 @@ import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.monitoring.alert.delivery.Notification;
 import io.kintsugi.monitoring.alert.delivery.NotificationPlanner.PlannedNotification;
+import io.kintsugi.monitoring.alert.rule.AlertLabels;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlClient;
 import java.time.Duration;
@@ -18,7 +19,10 @@ import org.jspecify.annotations.Nullable;
 
 /// Stores the queue of notifications, and which alerts each channel has been notified of.
 public final class OutboxRepository {
-  /// Only the oldest notification of a channel is eligible, so a resolution cannot overtake the
+  /// Added to the id of a notification that is not from a safety rule, which puts it behind those.
+  private static final long LOW_PRIORITY_OFFSET = 1L << 62;
+
+  /// Only the lowest id of a channel is eligible, so a resolution cannot overtake the
   /// notification that it resolves. No retry or claim lasts ten minutes unless the clock went back.
   private static final String CLAIM =
       """
@@ -53,9 +57,11 @@ public final class OutboxRepository {
   private record NotifiedRow(String channel, String alertId, Instant notifiedAt) {}
 
   private final SqlClient client;
+  private final List<String> safetyRules;
 
-  OutboxRepository(SqlClient client) {
+  OutboxRepository(SqlClient client, List<String> safetyRules) {
     this.client = client;
+    this.safetyRules = safetyRules;
   }
 
   /// Queues a channel's notifications and records that it knows their alerts.
@@ -69,17 +75,23 @@ public final class OutboxRepository {
     return AlertRows.batch(
         client,
         """
-        INSERT INTO outbox (idempotency_key, channel, notification)
-        SELECT #{key}, name, #{notification} FROM channel WHERE name = #{channel}
+        INSERT INTO outbox (id, idempotency_key, channel, notification)
+        SELECT nextval('outbox_id_seq') + #{offset}, #{key}, name, #{notification}
+          FROM channel WHERE name = #{channel}
         ON CONFLICT (idempotency_key) DO NOTHING
         """,
         notifications.stream()
             .map(notification ->
                 Map.<String, Object>of(
+                    "offset", isFromSafetyRule(notification) ? 0L : LOW_PRIORITY_OFFSET,
                     "key", AlertRows.uuid(notification.idempotencyKey()),
                     "channel", notification.channel(),
                     "notification", AlertRows.document(notification)))
             .toList());
+  }
+
+  private boolean isFromSafetyRule(Notification notification) {
+    return safetyRules.contains(notification.groupLabels().getOrDefault(AlertLabels.NAME, ""));
   }
 
   /// Records that the channel knows the current state of these alerts.

@@ -210,16 +210,17 @@ public final class PartitionTables {
     var added = new HashMap<String, Integer>();
     int total = seriesIds.size();
     for (var series : batch.series()) {
-      if (seriesIds.containsKey(series.fingerprint())) {
+      var key = series.key();
+      // No limit may end Kintsugi's own history, on which the forecasts depend.
+      if (seriesIds.containsKey(series.fingerprint())
+          || key.startsWith(AnalyticsContract.SYSTEM_PREFIX)) {
         continue;
       }
-      var key = series.key();
       if (seriesCounts.getOrDefault(key, 0) + added.merge(key, 1, Integer::sum)
           > MAX_SERIES_PER_KEY) {
         throw tooManySeries(key, "it would have more than " + MAX_SERIES_PER_KEY);
       }
-      // Users must not be able to crowd out Kintsugi's own history.
-      if (++total > MAX_SERIES && !key.startsWith(AnalyticsContract.SYSTEM_PREFIX)) {
+      if (++total > MAX_SERIES) {
         throw tooManySeries(key, "its partition would have more than " + MAX_SERIES);
       }
     }

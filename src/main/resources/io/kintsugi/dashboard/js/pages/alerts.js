@@ -27,7 +27,7 @@ function AlertActions({ alert, brief }) {
 function AlertItem({ alert, brief }) {
   const open = alert.state !== 'resolved';
   const firing = open && !alert.clear_since;
-  const [advice, ...remedies] = firing ? (ALERT_ADVICE.get(alert.rule) ?? [alert.action]) : [];
+  const [advice, ...remedies] = firing ? ((!alert.labels?.alert_overflow && ALERT_ADVICE.get(alert.rule)) || [alert.action]) : [];
   return html`
     <li class="tone-${firing ? toneOf(alert.severity) : 'secondary'}">
       <div>

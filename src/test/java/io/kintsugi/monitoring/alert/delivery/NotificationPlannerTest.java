@@ -2,12 +2,14 @@ package io.kintsugi.monitoring.alert.delivery;
 
 import static io.kintsugi.monitoring.alert.AlertFixtures.channelChange;
 import static io.kintsugi.monitoring.alert.AlertFixtures.rule;
+import static io.kintsugi.monitoring.alert.AlertFixtures.ruleChange;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertContract.ChannelSettings;
 import io.kintsugi.contract.alert.AlertRule;
 import io.kintsugi.monitoring.alert.rule.AlertBuilder;
+import io.kintsugi.monitoring.alert.rule.RuleEditor;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -101,5 +103,13 @@ class NotificationPlannerTest {
   @Test
   void remindsIfTheLastNotificationIsInTheFuture() {
     assertThat(plan(Map.of("a", NOW.plus(Duration.ofDays(3650))), List.of(firing("a")))).hasSize(1);
+  }
+
+  @Test
+  void fullBacklogStillTakesSafetyRules() {
+    backlog = 10_000;
+    assertThat(plan(Map.of(), List.of(firing("a")))).isEmpty();
+    rule = RuleEditor.create(ruleChange("{'name':'Down','metric':'up','threshold':0}"), true);
+    assertThat(plan(Map.of(), List.of(firing("a")))).hasSize(1);
   }
 }

@@ -270,12 +270,37 @@ class RuleEngineTest {
   }
 
   @Test
-  void alertsPerRuleAreBounded() {
+  void safetyRuleHasNoLimit() {
     for (int i = 0; i < 1_500; i++) {
       set("origin_up", Map.of("origin", "disk-" + i), 0);
     }
     run(60);
-    assertThat(active).hasSize(RuleEngine.MAX_ALERTS_PER_RULE);
+    assertThat(active).hasSize(1_500);
+  }
+
+  @Test
+  void alertsBeyondTheLimitAreCountedInOneMore() {
+    for (int i = 0; i < RuleEngine.MAX_ALERTS_PER_RULE; i++) {
+      set("bucket_quota_used_ratio", Map.of("bucket", "b" + i), 0.9);
+    }
+    run(30);
+    history.clear();
+    set("bucket_quota_used_ratio", Map.of("bucket", "late"), 0.9);
+    run(60);
+    assertThat(active)
+        .filteredOn(alert -> alert.labels().equals(AlertLabels.OVERFLOW))
+        .singleElement()
+        .matches(alert -> alert.message().endsWith("1, such as [{bucket=late}]"));
+
+    var values = Map.copyOf(series);
+    series.clear();
+    run(60);
+    assertThat(history).hasSize(1);
+    series.putAll(values);
+    set("bucket_quota_used_ratio", Map.of("bucket", "late"), 0);
+    run(30);
+    var title = "Rule BucketQuotaWarning has more alerts than can be listed";
+    assertThat(history).containsExactly("firing: " + title, "resolved: " + title);
   }
 
   @Test

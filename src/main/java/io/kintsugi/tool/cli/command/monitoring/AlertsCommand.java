@@ -74,7 +74,7 @@ public final class AlertsCommand extends CollectionCommand {
     return list(new AlertFilter());
   }
 
-  @Command(description = "Lists alerts, newest first (the default).")
+  @Command(description = "Lists alerts, urgent and new ones first (the default).")
   int list(@Mixin AlertFilter filter) {
     var data = api().get(path() + filter.toQuery());
     if (data.path("alerts").isEmpty()) {
