@@ -203,9 +203,13 @@ final class ConditionCollector {
     source.get().onComplete(_ -> pacer.after(pollInterval, () -> poll(source)));
   }
 
+  /// Retries early, because some services start after this one.
   private void pollSettings() {
     var interval = pollInterval.multipliedBy(POLLS_PER_SETTINGS_POLL);
-    settings.refresh().onComplete(_ -> env.after(interval, this::pollSettings));
+    settings
+        .refresh()
+        .onSuccess(_ -> env.after(interval, this::pollSettings))
+        .onFailure(_ -> pacer.after(pollInterval, interval, this::pollSettings));
   }
 
   private <Q extends Record, A extends Record> Future<A> request(
@@ -359,6 +363,11 @@ final class ConditionCollector {
       }
     }
     return resources;
+  }
+
+  void onForecast(FillForecast.Subject subject, boolean available) {
+    boolean configured = services.containsKey("control") && services.containsKey("worker");
+    inputs.put(subject.metric(), available || !configured);
   }
 
   /// A service that no node is configured to run is not missing.

@@ -9,6 +9,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
+import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,6 +61,7 @@ final class FillForecast {
   private final RuntimeEnvironment env;
   private final Subject subject;
   private final MultiGauge gauge;
+  private int consecutiveFailures;
 
   FillForecast(RuntimeEnvironment env, MeterRegistry registry, Subject subject) {
     this.subject = subject;
@@ -71,8 +73,8 @@ final class FillForecast {
             .register(registry);
   }
 
-  /// Without complete history, there is no forecast.
-  void refresh() {
+  /// Without complete history, there is no forecast. Returns false if that happens repeatedly.
+  Future<Boolean> refresh() {
     long now = env.clock().millis();
     var filter =
         SampleFilter.of(
@@ -80,13 +82,17 @@ final class FillForecast {
             now - PERIOD_MILLIS,
             now,
             Map.of());
-    env.bus()
+    return env.bus()
         .request(
             AnalyticsContract.AGGREGATE,
             new AggregateQuery(filter, List.of(subject.label), HOUR_MILLIS, HOUR_MILLIS, false))
+        .andThen(result -> {
+          boolean complete = result.succeeded() && !result.result().partial();
+          consecutiveFailures = complete ? 0 : consecutiveFailures + 1;
+        })
         .map(result -> result.partial() ? List.<GroupSummary>of() : result.aggregates().groups())
         .otherwise(List.of())
-        .onSuccess(groups -> {
+        .map(groups -> {
           var rows = new ArrayList<MultiGauge.Row<?>>();
           for (var group : groups) {
             var hours = group.windows();
@@ -98,6 +104,7 @@ final class FillForecast {
             }
           }
           gauge.register(rows, true);
+          return consecutiveFailures < 2;
         });
   }
 

@@ -86,7 +86,9 @@ public final class MetricsVerticle extends FeatureVerticle<MetricsVerticle.Setti
         .start();
     for (var subject : FillForecast.Subject.values()) {
       var forecast = new FillForecast(env, prometheus.registry(), subject);
-      env.every(historyInterval.multipliedBy(5), forecast::refresh);
+      env.every(
+          historyInterval.multipliedBy(5),
+          () -> forecast.refresh().onSuccess(known -> conditions.onForecast(subject, known)));
     }
     var store = new SeriesStore();
     var history = new HistoryQueryHandler(env, store, historyInterval);

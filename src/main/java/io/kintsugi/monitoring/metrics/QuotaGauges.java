@@ -10,7 +10,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Derives the gauges of the buckets that have a quota. There can be tens of thousands, so they
-/// bypass the meter registry, where each would take a kilobyte.
+/// bypass the meter registry, in which every scrape would register them again.
 @Pure
 final class QuotaGauges {
   static final String LABEL = "bucket";
