@@ -120,6 +120,11 @@ public record MemoryBudgets(long heapBytes) {
     return Math.min(heapBytes / 4, 2048 * MIB);
   }
 
+  /// The shared buffers of the embedded PostgreSQL, given the memory of the machine or container.
+  public long offHeapDatabaseBytes(long machineBytes) {
+    return isSmallHeap() ? 64 * MIB : Math.clamp(machineBytes / 8, 64 * MIB, heapBytes / 2);
+  }
+
   /// DuckDB's limit.
   public long offHeapAnalyticsBytes() {
     return heapBytes / 2;

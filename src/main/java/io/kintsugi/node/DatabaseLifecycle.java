@@ -6,6 +6,7 @@ import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.SecretFile;
 import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.sql.DataDirectoryLock;
+import io.kintsugi.common.sql.DatabaseIntegrityCheck.Depth;
 import io.kintsugi.common.sql.DatabaseRequirements;
 import io.kintsugi.common.sql.DatabaseSetupException;
 import io.kintsugi.common.sql.PgConnectionConfig;
@@ -62,10 +63,13 @@ final class DatabaseLifecycle {
     }
   }
 
-  /// Reads the whole embedded database. Only an offline node refuses to start on a damaged one.
+  /// Checks the embedded database, and leaves its large tables to the catalog. Only an offline node
+  /// reads them here, and refuses to start on a damaged database.
   void checkIntegrity(boolean offline, Future<Void> cancelled) {
     if (embedded != null) {
-      StartupPrerequisites.runUnlessCancelled(embedded::checkIntegrity, cancelled);
+      var server = embedded;
+      var depth = offline ? Depth.PAGES : Depth.STARTUP;
+      StartupPrerequisites.runUnlessCancelled(() -> server.checkIntegrity(depth), cancelled);
       if (offline && embedded.damage() != null) {
         throw new StartupException("The database is damaged");
       }

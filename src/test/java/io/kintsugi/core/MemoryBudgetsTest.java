@@ -33,6 +33,13 @@ class MemoryBudgetsTest {
   }
 
   @Test
+  void databaseBuffersFollowTheMachine() {
+    assertThat(new MemoryBudgets(307 * MIB).offHeapDatabaseBytes(1_024 * MIB)).isEqualTo(64 * MIB);
+    assertThat(new MemoryBudgets(2_457 * MIB).offHeapDatabaseBytes(8_192 * MIB))
+        .isEqualTo(1_024 * MIB);
+  }
+
+  @Test
   void defaultMetadataCacheIs100MbOnTheLargestAutomaticHeap() {
     assertThat(new MemoryBudgets(4_096 * MIB).treeMetadataBytes()).isEqualTo(100_000_000);
   }

@@ -23,11 +23,16 @@ public final class DatabaseIntegrityCheck {
   public enum Depth {
     /// Like [#PAGES], for only the tables that tell whether a bucket or a key exists.
     KEYS,
+    /// Like [#PAGES], for the smallest tables, up to [DatabaseIntegrityCheck#STARTUP_BYTES] in all.
+    STARTUP,
     /// Reads all pages, and examines the structure of small or suspicious tables.
     PAGES,
     /// Also examines every row and index entry.
     COMPLETE
   }
+
+  /// How much is read before a node starts. That covers the settings and users of a large store.
+  public static final long STARTUP_BYTES = 128 << 20;
 
   /// One statement checks a whole table, which can take hours.
   private static final int TABLE_TIMEOUT_SECONDS = 86_400;
@@ -38,6 +43,16 @@ public final class DatabaseIntegrityCheck {
 
   private static final String KEY_TABLES =
       TABLES + " AND oid IN (to_regclass('bucket'), to_regclass('object'))";
+
+  private static final String SMALLEST_FIRST = " ORDER BY pg_total_relation_size(oid), oid";
+
+  private static final String STARTUP_TABLES =
+      """
+      SELECT oid FROM (
+        SELECT oid, sum(pg_relation_size(oid) + pg_indexes_size(oid)) OVER (%s) AS bytes FROM (%s) t
+      ) sized WHERE bytes <= %d
+      """
+          .formatted(SMALLEST_FIRST, TABLES, STARTUP_BYTES);
 
   private DatabaseIntegrityCheck() {}
 
@@ -74,7 +89,13 @@ public final class DatabaseIntegrityCheck {
         var statement = connection.createStatement()) {
       statement.execute(new String(requireNonNull(script).readAllBytes(), UTF_8));
       var tables = new ArrayList<Long>();
-      try (var rows = statement.executeQuery(depth == Depth.KEYS ? KEY_TABLES : TABLES)) {
+      var query =
+          switch (depth) {
+            case KEYS -> KEY_TABLES;
+            case STARTUP -> STARTUP_TABLES;
+            case PAGES, COMPLETE -> TABLES + SMALLEST_FIRST;
+          };
+      try (var rows = statement.executeQuery(query)) {
         while (rows.next()) {
           tables.add(rows.getLong(1));
         }

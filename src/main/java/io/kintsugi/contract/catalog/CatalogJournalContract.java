@@ -235,7 +235,14 @@ public final class CatalogJournalContract {
   ///
   /// @param acceptGap tolerates missing sequence numbers, which otherwise fail with CONFLICT
   ///   (`what=journal-gap`)
-  public record ReplayChanges(List<Change> changes, boolean acceptGap, long epoch) {
+  /// @param lastSeq where the replay into an emptied catalog will end, or null. Changes long before
+  ///   it are not kept in the change log
+  public record ReplayChanges(
+      List<Change> changes, boolean acceptGap, long epoch, @Nullable Long lastSeq) {
+    public ReplayChanges(List<Change> changes, boolean acceptGap, long epoch) {
+      this(changes, acceptGap, epoch, null);
+    }
+
     public ReplayChanges(List<Change> changes, boolean acceptGap) {
       this(changes, acceptGap, NO_EPOCH);
     }

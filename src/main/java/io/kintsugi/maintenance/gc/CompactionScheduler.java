@@ -24,6 +24,9 @@ final class CompactionScheduler {
   /// The threshold under pressure. The live data of such a pack fits into the default reserve.
   private static final int PRESSURE_LIVE_PERCENT = 80;
 
+  /// How many of an origin's packs a periodic survey examines. Each has thousands of rows.
+  private static final int SURVEY_PACKS = 128;
+
   private final RuntimeEnvironment env;
   private final int recordsPerSecond;
   private final IntSupplier livePercent;
@@ -35,6 +38,7 @@ final class CompactionScheduler {
   private long lastRunNanos;
   private boolean hasRun;
   private boolean examineAll;
+  private boolean surveyDue;
   private boolean underPressure;
 
   /// @param livePercent packs with less live data than this are compacted; 0 disables compaction
@@ -71,8 +75,9 @@ final class CompactionScheduler {
     long now = env.nanos();
     boolean pressureBegan = pressure && !underPressure;
     underPressure = pressure;
-    examineAll = manual || pressureBegan || !hasRun || now - lastRunNanos >= period.toNanos();
-    if (examineAll) {
+    examineAll = manual || pressureBegan;
+    surveyDue = examineAll || !hasRun || now - lastRunNanos >= period.toNanos();
+    if (surveyDue) {
       lastRunNanos = now;
       hasRun = true;
     }
@@ -91,11 +96,11 @@ final class CompactionScheduler {
 
   /// Never fails, so that a compaction error does not fail the GC pass.
   void run(String originId, GcTaskContext context) {
-    run(originId, context, examineAll);
+    run(originId, context, surveyDue);
   }
 
-  /// @param allPacks whether to examine all packs, whatever is due for other origins
-  void run(String originId, GcTaskContext context, boolean allPacks) {
+  /// @param survey whether to examine more than the candidates, whatever is due for other origins
+  void run(String originId, GcTaskContext context, boolean survey) {
     int percent = livePercent.getAsInt();
     if (percent == 0) {
       return;
@@ -105,7 +110,8 @@ final class CompactionScheduler {
     }
     int threshold = underPressure ? Math.max(percent, PRESSURE_LIVE_PERCENT) : percent;
     try {
-      compactor(originId).run(context, threshold, allPacks);
+      int surveySize = examineAll ? Integer.MAX_VALUE : SURVEY_PACKS;
+      compactor(originId).run(context, threshold, survey ? surveySize : 0);
     } catch (RuntimeException e) {
       var error = KintsugiException.from(e).text();
       passError = originId + ": " + error;

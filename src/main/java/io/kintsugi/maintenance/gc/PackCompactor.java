@@ -75,8 +75,8 @@ final class PackCompactor {
   private final WriteSessionManager sessions;
   private final String originId;
 
-  /// Packs that have lost records or are known to be sparse. The first pass after a restart
-  /// examines all packs, so the set is not stored.
+  /// Packs that have lost records or are known to be sparse. The set is not stored, because
+  /// the surveys find these packs again.
   private final Set<String> candidates = new HashSet<>();
 
   private long sparsePacks;
@@ -103,14 +103,15 @@ final class PackCompactor {
   }
 
   /// @param livePercent packs with less live data than this are compacted
-  /// @param examineAll whether to examine all sealed packs in addition to the candidates
-  void run(GcTaskContext context, int livePercent, boolean examineAll) {
-    if (!examineAll && candidates.isEmpty()) {
+  /// @param surveySize how many sealed packs, chosen at random, to examine in addition
+  ///   to the candidates
+  void run(GcTaskContext context, int livePercent, int surveySize) {
+    if (surveySize == 0 && candidates.isEmpty()) {
       return;
     }
     long before = movedRecords;
     try {
-      compactPacks(context, selectPacks(context, livePercent, examineAll));
+      compactPacks(context, selectPacks(context, livePercent, surveySize));
     } finally {
       currentPack = null;
       if (movedRecords > before) {
@@ -121,14 +122,16 @@ final class PackCompactor {
 
   /// Returns the packs to compact, and seals the open pack if it is sparse. Those with the least
   /// live data come first, because they need the least free space.
-  private List<SparsePack> selectPacks(GcTaskContext context, int livePercent, boolean examineAll) {
+  private List<SparsePack> selectPacks(GcTaskContext context, int livePercent, int surveySize) {
     var incarnation = context.incarnation();
     var packs =
         context.call(OriginContract.LIST_PACKS.at(originId), new ListPacks(incarnation)).packs();
     var open = packs.stream().filter(Pack::open).map(Pack::name).toList();
     var examined =
         packs.stream()
-            .filter(pack -> candidates.contains(pack.name()) || (examineAll && !pack.open()))
+            .filter(pack ->
+                candidates.contains(pack.name())
+                    || (!pack.open() && env.random().nextInt(packs.size()) < surveySize))
             .map(pack -> new SealedPack(pack.name(), pack.sizeBytes()))
             .toList();
     var sparse = new ArrayList<SparsePack>();

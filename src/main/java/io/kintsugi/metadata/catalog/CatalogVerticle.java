@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.kintsugi.common.capacity.DatabaseSpaceGuard;
+import io.kintsugi.common.sql.ListingIndexUpgrade;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.PgPoolFactory;
 import io.kintsugi.common.sql.SchemaMigrator;
@@ -279,11 +280,11 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
             env,
             embedded ? connectionConfig : null,
             embedded || journalEnabled ? countDb : null);
-    integrity.start();
     var dispatcher =
         new CatalogDispatcher(
             env,
             fence,
+            integrity,
             changeLog,
             new DatabaseSpaceGuard(env),
             new MetadataRateLimiter(lookupDb, env));
@@ -325,6 +326,20 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     // On a busy machine, loading the code above can outlast the timeout of the first connection.
     return RetryPolicy.run(env, RetryPolicy.DELAYS, origins::initializeCluster)
         .onSuccess(_ -> ExtraEntryRecount.start(databases, env))
+        .compose(_ -> startUpkeep(db, integrity))
         .compose(_ -> env.bus().registered());
+  }
+
+  /// Starts what a large database has kept out of the node's start.
+  private Future<?> startUpkeep(Database db, CatalogIntegrityMonitor integrity) {
+    return db.query("SELECT pg_database_size(current_database()), " + ListingIndexUpgrade.IS_DUE)
+        .map(rows -> rows.iterator().next())
+        .onSuccess(row -> {
+          integrity.start(
+              row.getLong(0), () -> db.query("TABLE rebuild").map(rows -> rows.size() > 0));
+          if (row.getBoolean(1)) {
+            ListingIndexUpgrade.start(settings().database());
+          }
+        });
   }
 }

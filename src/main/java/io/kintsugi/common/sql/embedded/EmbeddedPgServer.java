@@ -125,12 +125,11 @@ public final class EmbeddedPgServer {
     return adopted;
   }
 
-  /// Reads the whole database. The result is reported by [#damage].
-  public void checkIntegrity() {
+  /// Looks for damage. The result is reported by [#damage].
+  public void checkIntegrity(DatabaseIntegrityCheck.Depth depth) {
     LOG.info("Checking the database for damage");
     try {
-      recordDamage(
-          DatabaseIntegrityCheck.findDamage(address, DatabaseIntegrityCheck.Depth.PAGES, false));
+      recordDamage(DatabaseIntegrityCheck.findDamage(address, depth, false));
     } catch (SQLException failure) {
       // The check uses nothing but the system catalogs.
       if (isDamageAtLogin(failure)) {

@@ -1,6 +1,9 @@
 package io.kintsugi.common.sql.embedded;
 
+import com.sun.management.OperatingSystemMXBean;
+import io.kintsugi.core.MemoryBudgets;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -13,8 +16,7 @@ import java.util.stream.Collectors;
 
 /// Required settings of the embedded server, which are applied and verified on every start.
 final class PgSettings {
-  /// Passed on the command line, so configuration files cannot override them. Resource limits are
-  /// low because the server shares the host with the node.
+  /// Passed on the command line, so configuration files cannot override them.
   private static final Map<String, String> STARTUP_SETTINGS = startupSettings();
 
   /// These spare the disk of an idle node, whose heartbeats would otherwise be flushed one by one
@@ -40,7 +42,6 @@ final class PgSettings {
     settings.put("unix_socket_directories", "");
     settings.put("password_encryption", "scram-sha-256");
     settings.put("max_connections", "150");
-    settings.put("shared_buffers", "64MB");
     settings.put("jit", "off");
     settings.put("log_checkpoints", "off");
     settings.put("log_line_prefix", PgLogDiagnosis.LINE_PREFIX);
@@ -57,10 +58,20 @@ final class PgSettings {
                 " ",
                 "",
                 TUNING
+                    + memoryOptions()
                     + " -c "
                     + SHARED_MEMORY
                     + " -c TimeZone=UTC -c log_timezone=UTC -c port="
                     + port));
+  }
+
+  /// Not verified either, so that a running server is adopted after the machine's size has changed.
+  private static String memoryOptions() {
+    var system = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
+    long megabytes = MemoryBudgets.PROCESS.offHeapDatabaseBytes(system.getTotalMemorySize()) >> 20;
+    return " -c shared_buffers=%sMB -c work_mem=%sMB -c maintenance_work_mem=%sMB"
+        .formatted(
+            megabytes, Math.clamp(megabytes / 64, 4, 64), Math.clamp(megabytes / 4, 32, 1024));
   }
 
   /// Describes every setting that differs from its required value.

@@ -22,6 +22,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.BucketChanges.BucketDeleted;
 import io.kintsugi.core.changelog.BucketChanges.BucketSaved;
 import io.kintsugi.core.changelog.BucketChanges.StoredQuota;
@@ -268,8 +269,15 @@ public final class BucketRepository {
   /// Deletes an empty bucket. The row lock waits for running commits, so the emptiness check cannot
   /// race with them.
   public Future<EmptyResponse> delete(DeleteBucket request) {
+    var name = requireStorableName(request.name());
+    return SequentialFutures.repeat(
+            () -> db.inTransaction(tx -> MultipartUploadRepository.abortExcess(tx, name)))
+        .compose(_ -> lockAndDelete(request));
+  }
+
+  private Future<EmptyResponse> lockAndDelete(DeleteBucket request) {
     return db.inTransaction(tx -> {
-      AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
+      AdvisoryLocks.lockExclusive(tx, request.name());
       return Database.run(
               tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", request.name())
           .compose(rows -> {
@@ -281,13 +289,15 @@ public final class BucketRepository {
     });
   }
 
-  /// Open multipart uploads do not prevent deletion; they are aborted.
+  /// Open multipart uploads do not prevent deletion; they are aborted. The usage counters still
+  /// know of objects that a damaged page hides.
   private static Future<EmptyResponse> deleteIfEmpty(
       SqlConnection tx, int bucketId, DeleteBucket request) {
     return Database.run(
             tx,
             "DELETE FROM bucket b WHERE b.bucket_id = $1"
                 + " AND NOT EXISTS (SELECT FROM object o WHERE o.bucket_id = b.bucket_id)"
+                + " AND NOT EXISTS (SELECT FROM bucket_usage WHERE bucket_id = $1 AND objects > 0)"
                 + " RETURNING owner, (SELECT part_bytes FROM bucket_usage WHERE bucket_id = $1)",
             bucketId)
         .compose(rows -> {

@@ -11,7 +11,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.counter.SegmentPlacement;
-import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
+import io.kintsugi.metadata.catalog.counter.VerificationRefresh;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -42,12 +42,13 @@ final class DurabilityCalculation {
 
   private static final String BUCKETS =
       """
-      SELECT bucket_id, name, k, m, nullif(o.verified, 'infinity'), %s
+      SELECT bucket_id, name, k, m, nullif(o.verified, 'infinity'),
+             EXISTS (SELECT FROM (%s) s WHERE live AND created < o.verified)
         FROM bucket b LEFT JOIN LATERAL (
-          SELECT owner_id, verified FROM counted_owner WHERE bucket_id = b.bucket_id
+          SELECT owner_id, verified, oldest_segment FROM counted_owner WHERE bucket_id = b.bucket_id
            ORDER BY verified LIMIT 1) o ON true
       """
-          .formatted(VerifiedShareQuery.IS_VERIFIED);
+          .formatted(VerificationRefresh.OLDEST_SEGMENT);
 
   /// A page ends after `$2` placements, but never within a group of versions.
   private static final String GROUPS =

@@ -61,14 +61,15 @@ public final class CounterUpdater {
   private static final String LOCK =
       "SELECT recount_after FROM counter_state WHERE NOT EXISTS (SELECT FROM rebuild) FOR UPDATE";
 
-  /// Takes about `$2` ids from the entries up to number `$1`.
+  /// Takes about `$2` ids from the entries up to number `$1`, and from those that were put back.
   private static final String DEQUEUE =
       """
       DELETE FROM recount_queue WHERE number = ANY(ARRAY(
         SELECT number FROM (
           SELECT number, sum(cardinality(ids)) OVER (ORDER BY number ROWS UNBOUNDED PRECEDING)
                            - cardinality(ids) AS before
-            FROM recount_queue WHERE number <= $1 ORDER BY number LIMIT $2) entry
+            FROM recount_queue WHERE number <= greatest($1::bigint, 0)
+           ORDER BY number LIMIT $2) entry
          WHERE before < $2))
       RETURNING ids
       """;
@@ -199,7 +200,8 @@ public final class CounterUpdater {
         .compose(entries -> {
           var ids = new ArrayList<UUID>();
           entries.forEach(entry -> ids.addAll(List.of(entry.getArrayOfUUIDs(0))));
-          return RecountStatement.run(tx, ids).map(ids.size() >= IDS_PER_BATCH);
+          return RecountStatement.run(tx, ids, /* firstPass= */ false)
+              .map(putBack -> putBack || ids.size() >= IDS_PER_BATCH);
         });
   }
 
@@ -215,7 +217,7 @@ public final class CounterUpdater {
         .compose(rows -> {
           var ids = SqlRows.map(rows, row -> row.getUUID(0));
           var position = ids.size() < IDS_PER_BATCH ? null : ids.getLast();
-          return RecountStatement.run(tx, ids)
+          return RecountStatement.run(tx, ids, /* firstPass= */ true)
               .compose(
                   _ -> Database.run(tx, "UPDATE counter_state SET recount_after = $1", position));
         })

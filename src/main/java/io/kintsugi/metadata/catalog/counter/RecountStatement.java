@@ -13,6 +13,9 @@ import java.util.UUID;
 /// `version_count`. The statement subtracts that and adds what the tables hold now, so counting an
 /// owner twice does no harm and it need not know what has changed. Garbage is counted under the id
 /// of its segment.
+///
+/// One owner can have 10,000 segments. The owners beyond about 10,000 further segments go back to
+/// the head of the queue, where every report that is waiting still finds them.
 final class RecountStatement {
   /// Yields the segments of `o.owner_id`, in two parts so that each can use an index.
   static final String OWNED_SEGMENTS =
@@ -22,13 +25,28 @@ final class RecountStatement {
       SELECT * FROM segment WHERE owner_id = o.owner_id AND owner_id <> write_id\
       """;
 
+  /// Yields the highest ordinal among the segments of `o.owner_id`.
+  static final String LAST_ORDINAL =
+      """
+      coalesce((SELECT ordinal FROM segment WHERE owner_id = o.owner_id AND owner_id <> write_id
+                 ORDER BY ordinal DESC LIMIT 1), 0)\
+      """;
+
   /// Joins only by index lookups, because the planner cannot estimate the intermediate results.
   /// [SegmentPlacement] describes the text of a placement.
   private static final String SQL =
       """
-      WITH owner AS MATERIALIZED (
-        SELECT DISTINCT owner_id FROM (SELECT DISTINCT unnest($1::uuid[])) changed(id), LATERAL (
-          SELECT id UNION ALL SELECT owner_id FROM segment WHERE write_id = id) o(owner_id)
+      WITH weighed AS MATERIALIZED (
+        SELECT owner_id, %3$s AS weight FROM (
+          SELECT DISTINCT owner_id FROM (SELECT DISTINCT unnest($1::uuid[])) changed(id), LATERAL (
+            SELECT id UNION ALL SELECT owner_id FROM segment WHERE write_id = id AND owner_id <> id
+               AND NOT ($2 AND EXISTS (SELECT FROM version WHERE version_id = owner_id OFFSET 0))
+          ) found(owner_id)) o
+      ), ranked AS MATERIALIZED (
+        SELECT owner_id, sum(weight) OVER (ORDER BY weight, owner_id) - weight < 10000 AS due
+          FROM weighed
+      ), owner AS MATERIALIZED (
+        SELECT owner_id FROM ranked WHERE due
       ), placed AS (
         SELECT o.owner_id, s.live, s.created, coalesce(l.length, 0) AS shard_bytes,
                concat_ws(' ', CASE WHEN s.live THEN s.k::text ELSE 'dead' END, l.shards,
@@ -124,22 +142,28 @@ final class RecountStatement {
       ), removed_groups AS (
         DELETE FROM version_count WHERE group_id = ANY (ARRAY(
           SELECT group_id FROM version_total WHERE versions = 0))
+      ), saved_groups AS (
+        INSERT INTO version_count (group_id, bucket_id, placement_ids, versions, size_bytes)
+        SELECT * FROM version_total WHERE versions <> 0
+        ON CONFLICT (group_id) DO UPDATE SET versions = excluded.versions,
+          size_bytes = excluded.size_bytes
       )
-      INSERT INTO version_count (group_id, bucket_id, placement_ids, versions, size_bytes)
-      SELECT * FROM version_total WHERE versions <> 0
-      ON CONFLICT (group_id) DO UPDATE SET versions = excluded.versions,
-        size_bytes = excluded.size_bytes
+      INSERT INTO recount_queue (number, ids) OVERRIDING SYSTEM VALUE
+      SELECT (SELECT least(min(number), 0) - 1 FROM recount_queue), array_agg(owner_id)
+        FROM ranked WHERE NOT due HAVING count(*) > 0
       """
-          .formatted(UploadTasks.IS_DEFERRED, OWNED_SEGMENTS);
+          .formatted(UploadTasks.IS_DEFERRED, OWNED_SEGMENTS, LAST_ORDINAL);
 
   private RecountStatement() {}
 
-  /// The transaction must hold the lock on `counter_state`.
+  /// Returns whether owners were put back. The transaction must hold the lock on `counter_state`.
   ///
   /// @param ids of versions, parts or segments; they may repeat and need not exist
-  static Future<?> run(SqlConnection tx, List<UUID> ids) {
+  /// @param firstPass whether each version gets its own turn, so that its segments need not count it
+  static Future<Boolean> run(SqlConnection tx, List<UUID> ids, boolean firstPass) {
     return ids.isEmpty()
-        ? Future.succeededFuture()
-        : Database.run(tx, SQL, (Object) ids.toArray(UUID[]::new));
+        ? Future.succeededFuture(false)
+        : Database.run(tx, SQL, ids.toArray(UUID[]::new), firstPass)
+            .map(rows -> rows.rowCount() > 0);
   }
 }

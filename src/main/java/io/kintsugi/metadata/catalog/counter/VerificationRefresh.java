@@ -14,13 +14,16 @@ import org.jspecify.annotations.Nullable;
 /// A scan verifies thousands of versions by writing one row of `coverage`, so the stored times are
 /// only lower bounds. Reports need just the minimum of each bucket, which is exact as soon as the
 /// lowest stored time is. The others are left alone until they become the lowest.
+///
+/// A time stays exact for as long as the segment that determined it still has it. The other
+/// segments of a version are read only once that has changed.
 public final class VerificationRefresh {
   /// Yields a row for each shard of the given segments: when it was written, and when a deep scan
   /// or a heal has last read it since, if ever. A partition scan covers shard files, but not packed
   /// shards.
-  private static final String SHARD_TIMES_OF =
+  static final String SHARD_TIMES_OF =
       """
-      SELECT s.created, greatest(s.verified, l.covered) AS verified
+      SELECT s.write_id, s.created, greatest(s.verified, l.covered) AS verified
         FROM (%s) s LEFT JOIN LATERAL (
           SELECT CASE WHEN l.container IS NULL THEN (
                    SELECT at FROM coverage c
@@ -34,8 +37,9 @@ public final class VerificationRefresh {
        WHERE s.live
       """;
 
-  /// The same for the segments of `o.owner_id`.
-  static final String SHARD_TIMES = SHARD_TIMES_OF.formatted(RecountStatement.OWNED_SEGMENTS);
+  /// Yields the segment that determined the time of `o`, a row of `counted_owner`.
+  public static final String OLDEST_SEGMENT =
+      "SELECT * FROM segment WHERE write_id = coalesce(o.oldest_segment, o.owner_id)";
 
   /// Skips locked rows, so that it neither waits for nor deadlocks with a heal or delete.
   private static final String COPY_TO_SEGMENTS =
@@ -50,26 +54,40 @@ public final class VerificationRefresh {
       """
           .formatted(SHARD_TIMES_OF.formatted("SELECT g.*"));
 
-  /// Updates the `$2` lowest times in each of the buckets `$1`, and returns the buckets in which
-  /// all of them have overtaken the next one.
+  /// Updates the `$2` lowest times in each of the buckets `$1`, as far as about 5,000 segments
+  /// allow. Returns the buckets in which all that were updated have overtaken the next one.
   private static final String SQL =
       """
-      WITH lowest AS MATERIALIZED (
-        SELECT b.bucket_id, o.owner_id, o.verified AS stored, (
-                 SELECT coalesce(min(greatest(created, verified)), 'infinity') FROM (%s) shard
-               ) AS actual
+      WITH probed AS MATERIALIZED (
+        SELECT b.bucket_id, o.owner_id, o.oldest_segment, o.verified AS stored,
+               (SELECT coalesce(sum(n), 0) FROM unnest(o.segments) n) AS weight,
+               (SELECT min(greatest(created, verified)) FROM (%1$s) shard) AS probe
           FROM bucket b, LATERAL (
-            SELECT owner_id, verified FROM counted_owner WHERE bucket_id = b.bucket_id
-             ORDER BY verified LIMIT $2) o
+            SELECT * FROM counted_owner WHERE bucket_id = b.bucket_id ORDER BY verified LIMIT $2) o
          WHERE $1::int[] IS NULL OR b.bucket_id = ANY($1)
+      ), lowest AS MATERIALIZED (
+        SELECT bucket_id, owner_id, stored, probe AS actual, oldest_segment, probe <> stored AS changed
+          FROM probed WHERE %3$s
+        UNION ALL
+        SELECT bucket_id, owner_id, stored, CASE WHEN due THEN coalesce(oldest.at, 'infinity') END,
+               nullif(oldest.write_id, owner_id), due
+          FROM (SELECT *, sum(weight) OVER (ORDER BY stored, owner_id) - weight < 5000 AS due
+                  FROM probed WHERE NOT %3$s) o
+          LEFT JOIN LATERAL (
+            SELECT write_id, greatest(created, verified) AS at FROM (%2$s) shard
+             WHERE due ORDER BY 2 LIMIT 1) oldest ON true
       ), raised AS (
-        UPDATE counted_owner c SET verified = l.actual FROM lowest l
-         WHERE c.owner_id = l.owner_id AND l.actual <> l.stored
+        UPDATE counted_owner c SET verified = l.actual, oldest_segment = l.oldest_segment
+          FROM lowest l WHERE c.owner_id = l.owner_id AND l.changed
       )
       SELECT bucket_id FROM lowest GROUP BY bucket_id
-      HAVING count(*) = $2 AND min(actual) > max(stored)
+      HAVING coalesce(min(actual), 'infinity') > coalesce(
+        min(stored) FILTER (WHERE actual IS NULL), CASE WHEN count(*) = $2 THEN max(stored) END)
       """
-          .formatted(SHARD_TIMES);
+          .formatted(
+              SHARD_TIMES_OF.formatted(OLDEST_SEGMENT),
+              SHARD_TIMES_OF.formatted(RecountStatement.OWNED_SEGMENTS),
+              "(probe IS NOT NULL AND (probe = stored OR weight = 1))");
 
   private static final int VERSIONS_PER_STEP = 2_000;
 

@@ -9,24 +9,32 @@ import java.util.HashMap;
 /// Finds the share of each bucket's versions that a deep scan or a heal has read in full.
 ///
 /// No counter can follow that share, because a scan verifies thousands of versions by writing one
-/// row. Large buckets are therefore sampled.
+/// row. Large buckets and large versions are therefore sampled.
 public final class VerifiedShareQuery {
-  /// Whether every shard of `o.owner_id` has been verified.
-  public static final String IS_VERIFIED =
-      "(SELECT count(verified) = count(*) FROM (" + VerificationRefresh.SHARD_TIMES + ") shard)";
+  /// Four evenly spaced segments of `o.owner_id`, and the one that was last found to be the oldest.
+  private static final String SEGMENTS =
+      """
+      SELECT * FROM segment WHERE write_id = ANY(ARRAY[o.owner_id, o.oldest_segment])
+      UNION ALL
+      SELECT * FROM segment WHERE owner_id = o.owner_id AND owner_id <> write_id
+         AND ordinal = ANY(ARRAY[0, o.last / 3, o.last * 2 / 3, o.last])
+      """;
 
-  /// Examines 400 versions of each bucket, and as few as 20 if there are many buckets.
+  /// Examines 400 versions of each bucket, and as few as one if thousands of buckets have any.
   private static final String SQL =
       """
       SELECT name, count(*)::int, (count(*) FILTER (WHERE verified))::int FROM (
-        SELECT b.name, %s AS verified
+        SELECT b.name, NOT EXISTS (SELECT FROM (%s) shard WHERE verified IS NULL) AS verified
           FROM bucket b, LATERAL (
-            SELECT owner_id FROM counted_owner WHERE bucket_id = b.bucket_id
-             ORDER BY uuid_hash(owner_id)
-             LIMIT (SELECT least(400, 20 + 2000 / greatest(1, count(*))) FROM bucket)) o) sample
+            SELECT owner_id, oldest_segment, %s AS last
+              FROM counted_owner o WHERE bucket_id = b.bucket_id ORDER BY uuid_hash(owner_id)
+             LIMIT (SELECT least(400, 20 + 2000 / n, 1 + 5000 / n) FROM (
+               SELECT greatest(1, count(*)) AS n FROM bucket_usage WHERE objects > 0) used)) o) sample
        GROUP BY name
       """
-          .formatted(IS_VERIFIED);
+          .formatted(
+              VerificationRefresh.SHARD_TIMES_OF.formatted(SEGMENTS),
+              RecountStatement.LAST_ORDINAL);
 
   private VerifiedShareQuery() {}
 

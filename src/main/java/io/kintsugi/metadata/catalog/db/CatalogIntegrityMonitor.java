@@ -17,10 +17,14 @@ import io.vertx.core.Future;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Runs the [DatabaseIntegrityCheck] and the [MissingRowQuery] in the background, and before the
 /// steps that would make the loss of rows permanent: journal snapshots and the removal of orphans.
+///
+/// A node starts before the pages of a large database have been read. Their first check begins at
+/// once, and until it has passed, no background work acts on the absence of a row.
 public final class CatalogIntegrityMonitor {
   private static final Duration MIN_PAUSE = Duration.ofMinutes(1);
   private static final Duration IDLE_PAUSE = Duration.ofHours(1);
@@ -40,6 +44,17 @@ public final class CatalogIntegrityMonitor {
   /// The pause after a costly comparison of the tables, as a multiple of its duration.
   private static final int COMPARISON_PAUSE_FACTOR = 10;
 
+  /// The listing index answers for vacuumed pages without reading them, so it still has a key whose
+  /// row is lost.
+  private static final String FIND_LOST_KEY =
+      """
+      SELECT FROM object
+       WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND key = $2 AND NOT marker
+         AND NOT EXISTS (SELECT FROM version WHERE key = $2 AND version_id = (
+           SELECT version_id FROM object
+            WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND key = $2))
+      """;
+
   private final Context context;
   private final RuntimeEnvironment env;
   private final @Nullable PgConnectionConfig embedded;
@@ -50,6 +65,7 @@ public final class CatalogIntegrityMonitor {
   private long nextCompleteNanos;
   private long nextKeyCheckNanos;
   private boolean checkingKeys;
+  private boolean hasUncheckedPages;
   private Duration comparisonDuration = Duration.ZERO;
   private long nextComparisonNanos;
   private long comparedHorizon;
@@ -65,20 +81,33 @@ public final class CatalogIntegrityMonitor {
     this.context = context;
     this.env = env;
     this.embedded = embedded;
+    hasUncheckedPages = embedded != null;
     nextCompleteNanos = env.nanos() + Duration.ofHours(1).toNanos();
     nextKeyCheckNanos = env.nanos();
   }
 
-  public void start() {
-    new PeriodicJob(env, TaskKind.DATABASE_CHECK, this::checkInBackground)
-        .firstAfter(MIN_PAUSE)
-        .pausing(() -> MIN_PAUSE.plus(lastDuration.multipliedBy(PAUSE_FACTOR)))
-        .whenIdle(IDLE_PAUSE)
-        .stalledAfter(COMPLETE_INTERVAL)
-        .start();
+  /// Starts the background checks.
+  ///
+  /// @param rebuilding tells whether to leave the tables to a rebuild, which may truncate them
+  public void start(long databaseBytes, Supplier<Future<Boolean>> rebuilding) {
+    hasUncheckedPages &= databaseBytes > DatabaseIntegrityCheck.STARTUP_BYTES;
+    var job =
+        new PeriodicJob(
+                env, TaskKind.DATABASE_CHECK, () -> rebuilding.get().compose(this::checkUnless))
+            .firstAfter(MIN_PAUSE)
+            .pausing(() -> MIN_PAUSE.plus(lastDuration.multipliedBy(PAUSE_FACTOR)))
+            .whenIdle(() -> hasUncheckedPages ? MIN_PAUSE : IDLE_PAUSE)
+            .stalledAfter(COMPLETE_INTERVAL)
+            .start();
+    if (hasUncheckedPages) {
+      job.runNow();
+    }
   }
 
-  private Future<?> checkInBackground() {
+  private Future<Void> checkUnless(boolean rebuilding) {
+    if (rebuilding) {
+      return PeriodicJob.defer("the catalog is being rebuilt");
+    }
     boolean complete = env.nanos() - nextCompleteNanos >= 0;
     if (complete) {
       nextCompleteNanos = env.nanos() + COMPLETE_INTERVAL.toNanos();
@@ -86,16 +115,39 @@ public final class CatalogIntegrityMonitor {
     return checks.submit(() ->
         complete
             ? check(Depth.COMPLETE, true).compose(_ -> compareTables())
-            : check(Depth.PAGES, true));
+            : check(Depth.PAGES, !hasUncheckedPages));
+  }
+
+  /// Throws UNAVAILABLE until all pages have been checked since the start.
+  public void requirePagesChecked() {
+    if (hasUncheckedPages) {
+      throw KintsugiException.unavailable(
+          "The database is still being checked for damage after the start", FailureReason.CATALOG);
+    }
+  }
+
+  /// Passes on the failure of a lookup, unless an unchecked page has lost the key.
+  public <T> Future<T> onLookupFailed(Database db, String bucket, String key, Throwable cause) {
+    if (!KintsugiException.from(cause).is(FailureCode.NOT_FOUND)) {
+      return Future.failedFuture(cause);
+    }
+    if (!hasUncheckedPages) {
+      checkKeys();
+    } else if (SqlIds.isStorable(bucket) && SqlIds.isStorable(key)) {
+      return db.query(FIND_LOST_KEY, bucket, key)
+          .compose(lost ->
+              lost.size() > 0
+                  ? db.<T>reportDamage("the catalog has lost rows of objects")
+                  : Future.<T>failedFuture(cause));
+    }
+    return Future.failedFuture(cause);
   }
 
   /// Starts a check of the keys if a lookup has found nothing, unless there was one recently.
   /// PostgreSQL reports no error for an index entry that points into a page of zeros.
-  public void onLookupFailed(Throwable cause) {
+  private void checkKeys() {
     long startNanos = env.nanos();
-    if (checkingKeys
-        || startNanos - nextKeyCheckNanos < 0
-        || KintsugiException.from(cause).code() != FailureCode.NOT_FOUND) {
+    if (checkingKeys || startNanos - nextKeyCheckNanos < 0) {
       return;
     }
     checkingKeys = true;
@@ -194,6 +246,7 @@ public final class CatalogIntegrityMonitor {
         .onSuccess(_ -> {
           if (depth != Depth.KEYS) {
             lastPassedNanos = env.nanos();
+            hasUncheckedPages = false;
           }
           if (depth == Depth.PAGES) {
             lastDuration = Duration.ofNanos(lastPassedNanos - startNanos);

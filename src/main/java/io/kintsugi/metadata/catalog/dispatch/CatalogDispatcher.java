@@ -3,12 +3,16 @@ package io.kintsugi.metadata.catalog.dispatch;
 import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
+import io.kintsugi.contract.metadata.KeyRingContract;
+import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.changelog.ChangeLogRepository;
+import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.metadata.catalog.quota.MetadataRateLimiter;
 import io.vertx.core.Future;
 import java.util.Set;
@@ -19,6 +23,7 @@ import java.util.function.Function;
 public record CatalogDispatcher(
     RuntimeEnvironment env,
     CatalogFence fence,
+    CatalogIntegrityMonitor integrity,
     ChangeLogRepository changeLog,
     DatabaseSpaceGuard space,
     MetadataRateLimiter metadataRate) {
@@ -29,15 +34,30 @@ public record CatalogDispatcher(
           CatalogContract.CREATE_BUCKET.address(),
           CatalogMultipartContract.CREATE_UPLOAD.address());
 
+  /// The calls by which lost rows would lead to the deletion of data, or of a key that it needs.
+  private static final Set<String> NEED_CHECKED_PAGES =
+      Set.of(
+          CatalogGcContract.RETIRE_SEGMENTS.address(),
+          CatalogGcContract.CLASSIFY_ORPHANS.address(),
+          CatalogGcContract.FIND_SPARSE_PACKS.address(),
+          RetentionContract.EXPIRE_PAGE.address(),
+          RetentionContract.EXPIRE_IDLE_UPLOADS.address(),
+          KeyRingContract.LIST_DATA_KEYS.address(),
+          KeyRingContract.ENQUEUE_REWRITES.address());
+
   public <Q extends Record, A extends Record> void handle(
       RpcMethod<Q, A> method, FenceMode mode, Function<Q, Future<A>> handler) {
     boolean needsRoom = NEED_ROOM.contains(method.address());
+    boolean needsCheckedPages = NEED_CHECKED_PAGES.contains(method.address());
     env.bus()
         .handle(
             method,
             request -> {
               if (mode != FenceMode.IGNORE_FENCE) {
                 fence.requireUnfenced();
+              }
+              if (needsCheckedPages) {
+                integrity.requirePagesChecked();
               }
               var response =
                   needsRoom ? space.ifRoom(() -> handler.apply(request)) : handler.apply(request);

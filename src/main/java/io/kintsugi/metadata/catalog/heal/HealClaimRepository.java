@@ -45,6 +45,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Leases heal tasks to workers, lowest redundancy first, and renews and releases those claims.
@@ -168,10 +170,21 @@ public final class HealClaimRepository {
           + SegmentSql.JOIN_OWNERS
           + " WHERE ($2::text IS NULL OR t.status = $2)";
 
+  /// Claims are not indexed, but are made at the head of one of these three queues.
+  private static final String IS_CLAIMED =
+      Stream.of(UploadTasks.IS_REPAIR, UploadTasks.IS_UPLOAD, "requested")
+          .map(queue ->
+              "(SELECT task_id, owner FROM heal_task WHERE completed IS NULL AND due <= now() AND "
+                  + queue
+                  + " ORDER BY redundancy, priority DESC, created, task_id LIMIT 10000)")
+          .collect(
+              Collectors.joining(
+                  " UNION ALL ",
+                  " AND t.task_id = ANY(ARRAY(SELECT task_id FROM (",
+                  ") head WHERE owner IS NOT NULL))"));
+
   private static final String LIST_ACTIVE =
-      LIST
-          + " AND t.state = 'open' AND t.owner IS NOT NULL AND t.lease_until >= now()"
-          + " ORDER BY t.claimed, t.task_id LIMIT $1";
+      LIST + IS_CLAIMED + " AND t.status = 'Running' ORDER BY t.claimed, t.task_id LIMIT $1";
 
   private static final String LIST_AUTOMATIC =
       LIST + " AND t.cause <> 'request' ORDER BY t.task_id DESC LIMIT $1";

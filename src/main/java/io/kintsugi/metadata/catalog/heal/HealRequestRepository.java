@@ -33,7 +33,7 @@ public final class HealRequestRepository {
   private static final int MAX_PAGE_SIZE = 1000;
 
   /// Parameters: `$1` request id, `$2` status, `$3` cursor, `$4` limit. Also computes the queue
-  /// position and the mean duration of the last 100 tasks.
+  /// position and the mean duration of the last 100 tasks. Only the first 10,000 have a position.
   private static final String READ =
       """
       WITH selected AS (
@@ -48,7 +48,8 @@ public final class HealRequestRepository {
         SELECT task_id, row_number() OVER (
                  ORDER BY due > now(), redundancy, priority DESC, created, task_id)
                    AS queue_position
-          FROM heal_task
+          FROM (SELECT * FROM heal_task WHERE completed IS NULL
+                 ORDER BY redundancy, priority DESC, created, task_id LIMIT 10000) head
          WHERE state = 'open' AND (owner IS NULL OR lease_until < now())
            AND EXISTS (SELECT FROM selected WHERE status IS NULL)
       ), mean_duration AS (

@@ -184,9 +184,11 @@ public final class ShardLocationUpdater {
   /// Applies a journaled move without checking the session, the claim or other copies.
   public static Future<?> replay(SqlConnection tx, LocationsMoved moved) {
     var writeId = SqlIds.uuid(moved.writeId());
+    Database.useGenericPlans(tx);
     return applyMoves(
             tx, writeId, moved.moves().stream().map(StoredObjectMapper::fromStored).toList(), true)
-        .compose(_ -> Database.run(tx, REFRESH_PACKED, writeId));
+        .compose(_ -> Database.run(tx, REFRESH_PACKED, writeId))
+        .andThen(_ -> Database.useCustomPlans(tx));
   }
 
   /// Applies moves that replace no copy, and returns the indexes that have their new location.

@@ -83,15 +83,24 @@ public final class CatalogObjectHandlers {
       CatalogDatabases databases,
       CatalogIntegrityMonitor integrity,
       RetentionCap retentionCap) {
-    var objects = new ObjectRepository(databases.lookups());
+    var db = databases.lookups();
+    var objects = new ObjectRepository(db);
     dispatcher.handle(
         CatalogContract.FIND_OBJECT,
         CHECK_FENCE,
-        request -> objects.find(request).onFailure(integrity::onLookupFailed));
+        request ->
+            objects
+                .find(request)
+                .recover(
+                    cause -> integrity.onLookupFailed(db, request.bucket(), request.key(), cause)));
     dispatcher.handle(
         CatalogContract.HEAD_OBJECT,
         CHECK_FENCE,
-        request -> objects.head(request).onFailure(integrity::onLookupFailed));
+        request ->
+            objects
+                .head(request)
+                .recover(
+                    cause -> integrity.onLookupFailed(db, request.bucket(), request.key(), cause)));
     dispatcher.handle(
         CatalogContract.DELETE_OBJECTS,
         JOURNAL_SYNC,

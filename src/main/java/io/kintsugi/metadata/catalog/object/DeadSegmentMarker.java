@@ -31,9 +31,9 @@ final class DeadSegmentMarker {
     var locked =
         Database.run(
             tx,
-            "SELECT write_id FROM segment WHERE live AND "
+            "SELECT count(*) FROM (SELECT FROM segment WHERE live AND "
                 + OWNED_BY
-                + " ORDER BY write_id FOR NO KEY UPDATE",
+                + " ORDER BY write_id FOR NO KEY UPDATE) locked",
             ids);
     var marked =
         Database.run(

@@ -60,6 +60,7 @@ public final class DeletePlan {
   private final List<DeletedKey> results = new ArrayList<>();
   private final Predicate<BucketUsage> admitMarker;
   private final ChangeSequencer sequencer = new ChangeSequencer();
+  private long deletedBytes;
 
   /// Starts an empty plan.
   ///
@@ -195,6 +196,7 @@ public final class DeletePlan {
               sourceIds.get(id)));
       sequencer.deleteVersion(id);
       deleted.add(id);
+      deletedBytes += target.sizeBytes();
       if (target.etag() == null) {
         markerId =
             VersioningMode.formatId(
@@ -255,6 +257,10 @@ public final class DeletePlan {
 
   ChangeSequencer sequencer() {
     return sequencer;
+  }
+
+  long deletedBytes() {
+    return deletedBytes;
   }
 
   List<UUID> deletedVersions() {

@@ -73,7 +73,7 @@ public final class MultipartUploadRepository {
           + shortValuesOf("attributes")
           + " FROM bucket b, LATERAL (SELECT * FROM upload u WHERE u.bucket_id = b.bucket_id"
           + " AND u.state = 'open' AND u.key >= $2 AND (u.key < $3 OR $3 = '')"
-          + " AND (u.key > $4 OR (u.key = $4 AND u.upload_id > $5::uuid))"
+          + " AND u.key >= $4 AND (u.key > $4 OR u.upload_id > $5::uuid)"
           + " ORDER BY u.key, u.upload_id LIMIT $6) u"
           + " WHERE b.name BETWEEN $1 AND $7 ORDER BY u.key, u.upload_id LIMIT $6";
 
@@ -399,6 +399,25 @@ public final class MultipartUploadRepository {
   /// Aborts those of the uploads that are still open, and returns their ids.
   public static Future<List<UUID>> abortIfOpen(SqlConnection tx, List<UUID> ids) {
     return abortWhere(tx, "upload_id = ANY($1::uuid[])", (Object) ids.toArray(UUID[]::new));
+  }
+
+  /// Aborts uploads with about 10,000 parts if a bucket has no objects, but more uploads and parts
+  /// than [#abortAll] should take at once. Returns whether it has.
+  public static Future<Boolean> abortExcess(SqlConnection tx, String bucket) {
+    var first =
+        """
+        upload_id = ANY(ARRAY(SELECT upload_id FROM (
+          SELECT upload_id, sum(parts) OVER (ORDER BY upload_id) - parts AS before FROM (
+            SELECT upload_id, (SELECT coalesce(max(number), 0) FROM part
+                                WHERE upload_id = o.upload_id) AS parts
+              FROM upload o WHERE state = 'open' AND bucket_id = (
+                SELECT bucket_id FROM bucket JOIN bucket_usage USING (bucket_id)
+                 WHERE name = $1 AND objects + markers = 0 AND uploads + parts > 10000)
+             LIMIT 1000) page) summed WHERE before < 10000))
+        """;
+    return ObjectRowMapper.lockBucket(tx, bucket)
+        .compose(_ -> abortWhere(tx, first, bucket))
+        .map(aborted -> !aborted.isEmpty());
   }
 
   /// Aborts the uploads to a tree, which are staged under its name in internal buckets.

@@ -5,10 +5,12 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
 import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -22,14 +24,20 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
 
 /// Deletes objects and versions, or adds delete markers, by locking the keys and executing a
 /// [DeletePlan].
 public final class ObjectDeleter {
+  /// How much data one transaction deletes, unless a single version is larger. Each 5 MiB can be a
+  /// segment, whose row must be updated.
+  public static final long MAX_TRANSACTION_BYTES = 100L << 30;
+
   private static final int MAX_KEYS = 1000;
 
   /// Shorter than the timeouts of the bus and of S3 clients. A caller that has given up may write
@@ -48,9 +56,14 @@ public final class ObjectDeleter {
           + ObjectRowMapper.IMPORTED_ID
           + " = u.id OFFSET 0) v";
 
+  /// Omits tags and ACLs, which can have 32 KiB for each version.
   private static final String FIND_ATTRIBUTES =
-      "SELECT version_id, attributes FROM version WHERE version_id = ANY($1::uuid[])"
-          + " AND attributes <> '{}'";
+      """
+      SELECT version_id, jsonb_object_agg(a.key, a.value) FROM version, jsonb_each(attributes) a
+       WHERE version_id = ANY($1::uuid[]) AND (starts_with(a.key, '%s') OR a.key = '%s')
+       GROUP BY version_id
+      """
+          .formatted(VersionAttributes.LOCK_PREFIX, ImportAttributes.ID);
 
   /// Makes the newest remaining version of each key current, or deletes the key if none remains.
   public static final String PROMOTE =
@@ -125,7 +138,7 @@ public final class ObjectDeleter {
   private DeleteResult requireInTime(DeleteResult result, long receivedNanos) {
     if (!isInTime(receivedNanos)) {
       throw KintsugiException.unavailable(
-          "The delete waited too long for the catalog and was not applied. Retry the request.");
+          "The delete waited too long for the catalog and was not applied in full. Retry it.");
     }
     return result;
   }
@@ -139,21 +152,45 @@ public final class ObjectDeleter {
                   if (bucket == null) {
                     throw CatalogErrors.bucketNotFound(request.bucket());
                   }
-                  return planAndExecute(tx, bucket, request, /* expiry= */ false)
-                      .map(result -> requireInTime(result, receivedNanos));
+                  return plan(tx, bucket, request, /* expiry= */ false)
+                      .compose(plan ->
+                          request.keys().size() > 1 && plan.deletedBytes() > MAX_TRANSACTION_BYTES
+                              ? Future.succeededFuture(Optional.<DeleteResult>empty())
+                              : execute(tx, bucket, plan)
+                                  .map(done -> Optional.of(requireInTime(done, receivedNanos))));
                 }))
         .onSuccess(_ -> CrashPoint.DELETE_COMMITTED.hit())
         // Another transaction took the room. The next plan refuses only the markers that need it.
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.QUOTA_EXCEEDED) && isInTime(receivedNanos)
-                ? runTransaction(request, receivedNanos)
-                : Future.failedFuture(cause));
+                ? runTransaction(request, receivedNanos).map(Optional::of)
+                : Future.failedFuture(cause))
+        .compose(result ->
+            result.isPresent()
+                ? Future.succeededFuture(result.get())
+                : runInHalves(request, receivedNanos));
+  }
+
+  /// What is deleted before the deadline stays deleted, so that each retry gets further.
+  private Future<DeleteResult> runInHalves(DeleteObjects request, long receivedNanos) {
+    var deleted = new ArrayList<DeletedKey>();
+    return SequentialFutures.forEach(
+            SequentialFutures.partition(request.keys(), Math.ceilDiv(request.keys().size(), 2)),
+            keys ->
+                runTransaction(new DeleteObjects(request.bucket(), keys), receivedNanos)
+                    .map(half -> deleted.addAll(half.keys())))
+        .map(_ -> new DeleteResult(deleted));
   }
 
   /// Locks the keys first, because their versions are stable only under those locks.
   ///
   /// @param expiry whether a lifecycle rule deletes the keys
   public Future<DeleteResult> planAndExecute(
+      SqlConnection tx, LockedBucket bucket, DeleteObjects request, boolean expiry) {
+    return plan(tx, bucket, request, expiry).compose(plan -> execute(tx, bucket, plan));
+  }
+
+  private Future<DeletePlan> plan(
       SqlConnection tx, LockedBucket bucket, DeleteObjects request, boolean expiry) {
     var heads = ObjectRowMapper.lockHeads(tx, keys(request));
     var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys(request));
@@ -194,9 +231,9 @@ public final class ObjectDeleter {
             }
           }
           return loadLocks(tx, bucket, request, plan)
-              .compose(_ -> {
+              .map(_ -> {
                 request.keys().forEach(plan::delete);
-                return execute(tx, bucket, plan);
+                return plan;
               });
         });
   }

@@ -13,6 +13,7 @@ import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BiFunction;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Looks up object versions and their segments for reads.
@@ -58,7 +60,13 @@ public final class ObjectRepository {
   /// A longer range can span dozens of parts, and up to 80,000 shards.
   private static final long WIDE_RANGE_BYTES = 128L << 20;
 
+  /// The segments of a longer range can take 40 MB while they are loaded, so such loads take turns.
+  private static final long HUGE_RANGE_BYTES = 2L << 30;
+
   private record Span(long first, long last) {
+    Span within(long sizeBytes) {
+      return new Span(Math.max(first, -1), Math.min(last, sizeBytes));
+    }
 
     boolean overlaps(Segment segment) {
       return segment.offset() + segment.sizeBytes() > first && segment.offset() <= last;
@@ -66,6 +74,7 @@ public final class ObjectRepository {
   }
 
   private final Database db;
+  private final KeyedSerialExecutor hugeLoads = new KeyedSerialExecutor();
   private final RequestBatcher<String, List<Row>> currentVersions;
 
   /// Concurrent reads of a large version share one query, so that they take one connection.
@@ -86,7 +95,7 @@ public final class ObjectRepository {
           .submit(bucket, key)
           .compose(rows -> {
             var row = requireVersion(rows, bucket, key, null);
-            return toEntry(request, row, CurrentVersionQuery.toSegment(row));
+            return toEntry(request, row, SegmentRowMapper.fromArrays(row));
           });
     }
     return findVersion(bucket, key, request.versionId())
@@ -115,15 +124,18 @@ public final class ObjectRepository {
   private Future<List<Segment>> findSegments(Row row, ObjectInfo info, @Nullable ByteRange range) {
     var owner = row.getUUID("version_id");
     var span = storedSpan(row, info, range);
+    boolean large = info.sizeBytes() > WIDE_RANGE_BYTES;
     return Math.min(span.last(), info.sizeBytes()) - span.first() > WIDE_RANGE_BYTES
-        ? wideSpans.submit(owner.toString(), span)
-        : SegmentRowMapper.findByOwner(db, owner, span.first(), span.last());
+        ? wideSpans.submit(owner.toString(), span.within(EncryptionMetadata.storedBytes(info)))
+        : SegmentRowMapper.findByOwner(db, owner, span.first(), span.last(), large);
   }
 
   private Future<List<List<Segment>>> findSpans(String owner, List<Span> spans) {
     long first = spans.stream().mapToLong(Span::first).min().orElseThrow();
     long last = spans.stream().mapToLong(Span::last).max().orElseThrow();
-    return SegmentRowMapper.findByOwner(db, UUID.fromString(owner), first, last)
+    Supplier<Future<List<Segment>>> load =
+        () -> SegmentRowMapper.findByOwner(db, UUID.fromString(owner), first, last, true);
+    return (last - first > HUGE_RANGE_BYTES ? hugeLoads.submit(load) : load.get())
         .map(all ->
             spans.stream().map(span -> all.stream().filter(span::overlaps).toList()).toList());
   }

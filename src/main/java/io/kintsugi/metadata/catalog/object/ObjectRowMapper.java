@@ -37,9 +37,11 @@ import org.jspecify.annotations.Nullable;
 /// Shared statements and row mapping for the `version` and `object` tables. A *head* is a row of
 /// `object`, which points to the current version of a key.
 public final class ObjectRowMapper {
-  static final String VERSION_COLUMNS =
+  static final String COLUMNS_WITHOUT_PARTS =
       "v.version_id, v.seq, v.size_bytes, v.etag, v.content_type, v.headers, v.metadata,"
-          + " v.created, v.part_sizes, v.key, v.marker, v.null_version, v.attributes";
+          + " v.created, v.key, v.marker, v.null_version, v.attributes";
+
+  static final String VERSION_COLUMNS = COLUMNS_WITHOUT_PARTS + ", v.part_sizes";
 
   /// The id that version `v` had at its source. Null versions are not indexed by it, so a lookup
   /// must continue with the comparison.

@@ -12,6 +12,7 @@ import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.shard.PackLocation;
 import io.kintsugi.contract.model.shard.Segment;
 import io.kintsugi.contract.model.shard.ShardLocation;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -23,6 +24,7 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlClient;
 import java.time.OffsetDateTime;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -44,17 +46,32 @@ public final class SegmentRowMapper {
           + " l.origin_id, l.origin_incarnation, l.state = 'durable' AS durable, l.container,"
           + " l.at_offset AS pack_offset, l.length AS pack_bytes";
 
+  /// Adds all locations of segment `s` to its row, as the arrays `l.*`.
+  static final String JOIN_LOCATION_ARRAYS =
+      """
+      CROSS JOIN LATERAL (
+        SELECT array_agg(shard_index) AS shard_indexes, array_agg(attempt_id) AS attempt_ids,
+               array_agg(origin_id) AS origin_ids, array_agg(origin_incarnation) AS incarnations,
+               array_agg(state = 'durable') AS durable, array_agg(container) AS packs,
+               array_agg(at_offset) AS offsets, array_agg(length) AS lengths
+          FROM location WHERE write_id = s.write_id) l
+      """;
+
   /// Selects the segments of version or part `$1` that overlap bytes `$2` to `$3`. The first
-  /// segment shares its owner's id.
+  /// segment shares its owner's id. With `$4`, the others are searched for instead of filtered.
   private static final String FIND_BY_OWNER =
-      "SELECT "
-          + COLUMNS
-          + " FROM (SELECT * FROM segment WHERE write_id = $1 AND owner_id = $1 AND NOT restriped"
-          + " UNION ALL SELECT * FROM segment WHERE owner_id = $1 AND owner_id <> write_id"
-          + " AND NOT restriped) s"
-          + " CROSS JOIN LATERAL (SELECT * FROM location WHERE write_id = s.write_id OFFSET 0) l"
-          + " WHERE s.at_offset + s.size_bytes > $2 AND s.at_offset <= $3"
-          + " ORDER BY s.ordinal, l.shard_index";
+      """
+      SELECT %s, l.* FROM (
+        SELECT * FROM segment WHERE write_id = $1 AND owner_id = $1
+        UNION ALL
+        SELECT * FROM segment WHERE owner_id = $1 AND owner_id <> write_id
+           AND ordinal >= (SELECT CASE WHEN $4 THEN segment_ordinal_at($1, $2) ELSE 0 END)
+           AND ordinal <= (SELECT CASE WHEN $4 THEN segment_ordinal_at($1, $3) ELSE 2147483647 END)
+      ) s %s
+       WHERE NOT s.restriped AND s.at_offset + s.size_bytes > $2 AND s.at_offset <= $3
+       ORDER BY s.ordinal
+      """
+          .formatted(SEGMENT_COLUMNS, JOIN_LOCATION_ARRAYS);
 
   private static final String INSERT_SEGMENTS =
       """
@@ -141,9 +158,53 @@ public final class SegmentRowMapper {
   }
 
   /// Returns the segments of a version or part that overlap the inclusive byte range.
-  static Future<List<Segment>> findByOwner(Database db, UUID owner, long first, long last) {
-    return db.query(FIND_BY_OWNER, owner, first, last)
-        .map(rows -> List.copyOf(toSegments(rows).values()));
+  ///
+  /// @param large whether the owner may have so many segments that a binary search pays
+  static Future<List<Segment>> findByOwner(
+      Database db, UUID owner, long first, long last, boolean large) {
+    return db.query(FIND_BY_OWNER, owner, first, last, large)
+        .map(rows -> {
+          var found = new ArrayList<Segment>();
+          for (var row : rows) {
+            var segment = fromArrays(row);
+            // A reader would take the data after a lost row for the data that is missing.
+            if (segment == null
+                || (!found.isEmpty() && segment.ordinal() > found.getLast().ordinal() + 1)) {
+              throw KintsugiException.unavailable(
+                  "The catalog lacks a segment of version " + SqlIds.hex(owner));
+            }
+            found.add(segment);
+          }
+          return List.copyOf(found);
+        });
+  }
+
+  /// Maps a row with [#JOIN_LOCATION_ARRAYS], or returns null if it has no location.
+  static @Nullable Segment fromArrays(Row row) {
+    var indexes = row.getArrayOfShorts("shard_indexes");
+    if (indexes == null) {
+      return null;
+    }
+    var attemptIds = row.getArrayOfUUIDs("attempt_ids");
+    var originIds = row.getArrayOfStrings("origin_ids");
+    var incarnations = row.getArrayOfStrings("incarnations");
+    var durable = row.getArrayOfBooleans("durable");
+    var packs = row.getArrayOfStrings("packs");
+    var offsets = row.getArrayOfLongs("offsets");
+    var lengths = row.getArrayOfLongs("lengths");
+    var locations = new ArrayList<ShardLocation>();
+    for (int i = 0; i < indexes.length; i++) {
+      locations.add(
+          new ShardLocation(
+              indexes[i],
+              SqlIds.hex(attemptIds[i]),
+              originIds[i],
+              incarnations[i],
+              durable[i],
+              packs[i] == null ? null : new PackLocation(packs[i], offsets[i], lengths[i])));
+    }
+    locations.sort(Comparator.comparingInt(ShardLocation::index));
+    return toSegment(row, locations);
   }
 
   /// Groups rows of [#COLUMNS] into segments by write id, preserving their order.
@@ -169,7 +230,7 @@ public final class SegmentRowMapper {
     return Integer.parseInt(StoragePaths.partition(WriteId.parse(writeId)), 16);
   }
 
-  static Segment toSegment(Row row, List<ShardLocation> locations) {
+  private static Segment toSegment(Row row, List<ShardLocation> locations) {
     var digests = row.getBuffer("shard_sha256").getBytes();
     var shardSha256 = new ArrayList<String>();
     for (int offset = 0; offset < digests.length; offset += SHA256_BYTES) {

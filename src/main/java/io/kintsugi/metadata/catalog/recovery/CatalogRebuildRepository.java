@@ -48,6 +48,9 @@ import java.util.function.Function;
 /// transaction and the change sequence number records the progress, so an interrupted rebuild can
 /// resume.
 public final class CatalogRebuildRepository {
+  /// Earlier changes would be trimmed from the change log right after the rebuild.
+  private static final int LOGGED_CHANGES = 16_384;
+
   static final String RESET_BUCKET_SEQUENCE =
       "SELECT setval(pg_get_serial_sequence('bucket', 'bucket_id'), greatest("
           + "(SELECT coalesce(max(bucket_id), 0) FROM bucket),"
@@ -227,9 +230,14 @@ public final class CatalogRebuildRepository {
                   return unapplied.isEmpty()
                       ? Future.succeededFuture(new ReplayResult(lastSeq))
                       : new ChangeReplayer(tx)
-                          .apply(unapplied)
+                          .apply(unapplied, isRecent(request))
                           .map(_ -> new ReplayResult(unapplied.getLast().seq()));
                 }));
+  }
+
+  private static boolean isRecent(ReplayChanges request) {
+    var lastSeq = request.lastSeq();
+    return lastSeq == null || lastSeq - request.changes().getLast().seq() < LOGGED_CHANGES;
   }
 
   private static void requireNoGap(long lastSeq, List<Change> changes, boolean acceptGap) {
@@ -258,6 +266,7 @@ public final class CatalogRebuildRepository {
                 .compose(_ -> Database.run(tx, RetentionPolicyRepository.DELETE_ORPHANED))
                 .compose(_ -> Database.run(tx, OriginDefinitionRepository.DELETE_ORPHANED))
                 .compose(_ -> EventCollector.resumeAfterRebuild(tx))
+                .compose(_ -> Database.run(tx, UnjournaledVersionImporter.CREATE_INDEX))
                 .map(new EmptyResponse()));
   }
 
@@ -303,6 +312,7 @@ public final class CatalogRebuildRepository {
   public Future<CatalogContents> finish(FinishRebuild request) {
     fence.requireFenced();
     return db.query("ANALYZE version, object, segment, location")
+        .compose(_ -> db.query(UnjournaledVersionImporter.DROP_INDEX))
         .compose(_ ->
             inRebuildTransaction(
                 db,

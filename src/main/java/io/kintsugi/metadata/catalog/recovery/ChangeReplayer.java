@@ -5,7 +5,6 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
-import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -17,9 +16,6 @@ import io.kintsugi.core.changelog.BucketChanges.StoredQuota;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
 import io.kintsugi.core.changelog.ObjectChanges.DataKeysRewrapped;
-import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
-import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
-import io.kintsugi.core.changelog.ObjectChanges.SessionAdvanced;
 import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCreated;
@@ -46,10 +42,8 @@ import io.kintsugi.metadata.catalog.heal.ShardLocationUpdater;
 import io.kintsugi.metadata.catalog.object.CommitTransaction;
 import io.kintsugi.metadata.catalog.object.KeyRepository;
 import io.kintsugi.metadata.catalog.object.VersionAttributeUpdater;
-import io.kintsugi.metadata.catalog.object.WriteSessionRepository;
 import io.kintsugi.metadata.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.metadata.catalog.origin.OriginOutageRepository;
-import io.kintsugi.metadata.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.kintsugi.metadata.catalog.tree.TreeObjectRepository;
 import io.kintsugi.metadata.catalog.tree.TreeRepository;
 import io.kintsugi.metadata.catalog.tree.WriteIntentRepository;
@@ -60,11 +54,10 @@ import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
-import java.util.ArrayList;
+import java.util.ArrayDeque;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.function.Supplier;
+import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /// Replays journaled changes in order within one transaction, reproducing the original rows
@@ -91,6 +84,7 @@ public final class ChangeReplayer {
           + " AND EXISTS (SELECT FROM replaced)";
 
   private final SqlConnection tx;
+  private ReplayBatch batch = new ReplayBatch();
 
   ChangeReplayer(SqlConnection tx) {
     this.tx = tx;
@@ -98,33 +92,40 @@ public final class ChangeReplayer {
 
   /// Applies changes, which must be ascending and newer than the catalog's last change.
   Future<Void> apply(List<Change> changes) {
-    var steps = new ArrayList<Supplier<Future<?>>>();
-    VersionChangeBatch batch = null;
-    boolean dataWritten = false;
-    for (var change : changes) {
-      var kind = ChangeKind.of(change.kind());
-      dataWritten |= kind == ChangeKind.OBJECT_COMMITTED || kind == ChangeKind.PART_COMMITTED;
-      if (batch == null || !batch.tryAdd(change)) {
-        batch = startBatch(change);
-        steps.add(batch == null ? () -> applyOne(change) : batch::apply);
-      }
-    }
-    boolean anyDataWritten = dataWritten;
-    return SequentialFutures.forEach(steps, Supplier::get)
-        .compose(_ -> appendToLog(changes, anyDataWritten))
+    return apply(changes, true);
+  }
+
+  /// Like [#apply(List)]. Unless `keepLog` is set, only the last change remains in the change log.
+  Future<Void> apply(List<Change> changes, boolean keepLog) {
+    boolean dataWritten =
+        changes.stream()
+            .map(change -> ChangeKind.of(change.kind()))
+            .anyMatch(
+                kind -> kind == ChangeKind.OBJECT_COMMITTED || kind == ChangeKind.PART_COMMITTED);
+    var remaining = new ArrayDeque<>(changes);
+    return SequentialFutures.repeat(() -> applyNext(remaining))
+        .compose(_ -> keepLog ? Future.succeededFuture() : run("DELETE FROM change"))
+        .compose(_ -> appendToLog(keepLog ? changes : List.of(changes.getLast()), dataWritten))
         .mapEmpty();
   }
 
-  /// Returns a batch that contains the change, or null if its kind is replayed one at a time.
-  private @Nullable VersionChangeBatch startBatch(Change change) {
-    var kind = ChangeKind.of(change.kind());
-    VersionChangeBatch batch = null;
-    if (kind == ChangeKind.OBJECT_COMMITTED) {
-      batch = new ObjectCommitReplayer(tx);
-    } else if (kind == ChangeKind.OBJECT_DELETED) {
-      batch = new VersionDeletionReplayer(tx);
+  /// Starts one step, and decodes the next batch while the database works on it. Returns whether
+  /// more is left.
+  private Future<Boolean> applyNext(Queue<Change> remaining) {
+    fillBatch(remaining);
+    Future<?> applied = batch.isEmpty() ? applyOne(remaining.remove()) : batch.apply(tx);
+    batch = new ReplayBatch();
+    // The step must end before a failure to decode gives up the connection.
+    var filled = Future.succeededFuture(remaining).map(this::fillBatch);
+    return applied.compose(_ -> filled);
+  }
+
+  /// Returns whether any change has yet to be applied.
+  private boolean fillBatch(Queue<Change> remaining) {
+    while (!remaining.isEmpty() && batch.tryAdd(remaining.element())) {
+      remaining.remove();
     }
-    return batch != null && batch.tryAdd(change) ? batch : null;
+    return !batch.isEmpty() || !remaining.isEmpty();
   }
 
   private Future<?> appendToLog(List<Change> changes, boolean dataWritten) {
@@ -157,17 +158,13 @@ public final class ChangeReplayer {
       case BUCKET_CREATED -> createBucket(decode(change, BucketSaved.class));
       case BUCKET_UPDATED -> updateBucket(decode(change, BucketSaved.class));
       case BUCKET_DELETED -> deleteBucket(decode(change, BucketDeleted.class).name());
-      case DELETE_MARKER_ADDED -> addDeleteMarker(change, decode(change, DeleteMarkerAdded.class));
       case UPLOAD_CREATED -> createUpload(decode(change, UploadCreated.class));
-      case PART_COMMITTED ->
-          new UploadReplayer(tx, change).commitPart(decode(change, PartCommitted.class));
       case UPLOAD_COMPLETED ->
           new UploadReplayer(tx, change).complete(decode(change, UploadCompleted.class));
       case UPLOAD_ABORTED ->
           new UploadReplayer(tx, change).abort(decode(change, UploadAborted.class));
       case WRITES_REJECTED ->
           CommitTransaction.recordRejected(tx, decode(change, WritesRejected.class).versionIds());
-      case SESSION_ADVANCED -> advanceSession(change, decode(change, SessionAdvanced.class));
       case SHARDS_MOVED -> ShardLocationUpdater.replay(tx, decode(change, LocationsMoved.class));
       case SHARDS_TRIMMED ->
           ExcessReplicaRepository.replay(tx, decode(change, CopiesTrimmed.class));
@@ -191,7 +188,11 @@ public final class ChangeReplayer {
       case DATA_KEYS_REWRAPPED -> KeyRepository.apply(tx, decode(change, DataKeysRewrapped.class));
       case VERSION_ATTRIBUTES_SET ->
           VersionAttributeUpdater.apply(tx, decode(change, AttributesSet.class));
-      case OBJECT_COMMITTED, OBJECT_DELETED ->
+      case OBJECT_COMMITTED,
+          OBJECT_DELETED,
+          DELETE_MARKER_ADDED,
+          PART_COMMITTED,
+          SESSION_ADVANCED ->
           throw new IllegalStateException("Replayed in batches");
       case ROW_CHANGED -> changeRow(decode(change, RowChanged.class));
       case UNKNOWN ->
@@ -206,7 +207,7 @@ public final class ChangeReplayer {
     };
   }
 
-  private static <T> T decode(Change change, Class<T> type) {
+  static <T> T decode(Change change, Class<T> type) {
     return JsonCodec.decode(change.bodyJson(), type);
   }
 
@@ -253,25 +254,6 @@ public final class ChangeReplayer {
         ChangeSequencer.toSortedJson(bucket.settings()));
   }
 
-  private Future<?> addDeleteMarker(Change change, DeleteMarkerAdded marker) {
-    var attributes = Objects.requireNonNullElse(marker.attributes(), Map.<String, String>of());
-    var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), marker.created(), attributes);
-    return new VersionReplayer()
-        .add(
-            change,
-            new ReplayedVersion(
-                marker.bucket(),
-                marker.key(),
-                marker.versionId(),
-                info,
-                0,
-                List.of(),
-                true,
-                marker.nullVersion(),
-                marker.deletedVersionIds()))
-        .apply(tx);
-  }
-
   private Future<?> createUpload(UploadCreated upload) {
     return run(
         "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers, metadata, created,"
@@ -286,25 +268,6 @@ public final class ChangeReplayer {
         ChangeSequencer.toSortedJson(upload.info().metadata()),
         upload.created().atOffset(ZoneOffset.UTC),
         ChangeSequencer.toSortedJson(upload.info().attributes()));
-  }
-
-  private Future<?> advanceSession(Change change, SessionAdvanced session) {
-    return run(
-            "INSERT INTO write_session (session_id, holder, low_watermark, lease_until, closed)"
-                + " VALUES ($1, 'before the rebuild', $2, $3::timestamptz,"
-                + " CASE WHEN $4::bool THEN $3::timestamptz END)"
-                + " ON CONFLICT (session_id) DO UPDATE SET"
-                + " low_watermark = greatest(write_session.low_watermark, excluded.low_watermark),"
-                + " closed = coalesce(write_session.closed, excluded.closed)",
-            session.sessionId(),
-            session.lowWatermark(),
-            timeOf(change),
-            session.closed())
-        .compose(_ ->
-            run(
-                WriteSessionRepository.PURGE_REJECTED_WRITES,
-                session.sessionId(),
-                session.lowWatermark()));
   }
 
   private Future<?> saveOrigin(Change change, OriginSaved origin) {

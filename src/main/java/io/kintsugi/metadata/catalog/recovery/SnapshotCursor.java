@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog.recovery;
 
-import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotCreated;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
@@ -29,10 +28,8 @@ final class SnapshotCursor {
   /// Longer than an append to an origin may take.
   static final Duration IDLE_TIMEOUT = Duration.ofSeconds(30);
 
-  private static final int ROWS_PER_FETCH = 250;
-
-  /// For the tables in which a tenant's document can make a row as large as a megabyte.
-  private static final int DOCUMENTS_PER_FETCH = 8;
+  /// Limited by size, because a document or a list of parts can make a row as large as a megabyte.
+  private static final String FETCH = "SELECT * FROM fetch_bytes('snapshot', 256 << 10)";
 
   /// The locks precede the first query, because a table that is truncated or rewritten looks empty
   /// to an older snapshot. The server's timeout is for a node that has stopped running.
@@ -168,18 +165,14 @@ final class SnapshotCursor {
     if (table == null || fetched.size() >= request.max() || fetchedChars >= request.maxBytes()) {
       return Future.succeededFuture(false);
     }
-    int count =
-        table.equals("bucket_document") || table.equals(CatalogJournalContract.JOURNALED_ROW_TABLE)
-            ? DOCUMENTS_PER_FETCH
-            : ROWS_PER_FETCH;
-    return execute("FETCH " + count + " FROM snapshot")
+    return execute(FETCH)
         .compose(rows -> {
           for (var row : rows) {
             var json = row.getString(0);
             fetched.add(new SnapshotRow(table, json));
             fetchedChars += json.length();
           }
-          return rows.size() == count ? Future.succeededFuture() : startNextTable();
+          return rows.size() > 0 ? Future.succeededFuture() : startNextTable();
         })
         .map(true);
   }

@@ -26,6 +26,13 @@ import org.jspecify.annotations.Nullable;
 /// Imports a version that is complete on the origins but missing from the journal. The commit is
 /// dated at the start of the write, so that later versions of the key can still be imported.
 final class UnjournaledVersionImporter {
+  /// Only a rebuild looks up deleted versions by key. Each import would otherwise read all versions.
+  static final String CREATE_INDEX =
+      "CREATE INDEX IF NOT EXISTS version_deleted ON version (bucket_id, key)"
+          + " WHERE deleted_seq IS NOT NULL";
+
+  static final String DROP_INDEX = "DROP INDEX IF EXISTS version_deleted";
+
   /// Checks whether bucket `$1` was created or key `$2` was changed after `$3`. Restriping a
   /// segment does not count as a change. Nor does a time in the future: it dates from when the
   /// clock was ahead, unless `$3` is in the future too, because the clock is now behind.
@@ -35,10 +42,16 @@ final class UnjournaledVersionImporter {
         SELECT tstzrange($3, CASE WHEN $3 <= now() THEN now() + interval '1 hour' END, '()') AS times)
       SELECT 1 FROM later, bucket WHERE bucket_id = $1 AND created <@ times
       UNION ALL
-      SELECT 1 FROM later, version v LEFT JOIN segment s
-          ON (s.write_id = v.version_id OR s.owner_id = v.version_id)
-       WHERE v.bucket_id = $1 AND v.key = $2
-         AND (v.created <@ times
+      SELECT 1 FROM later, (
+          SELECT * FROM version
+           WHERE version_id = (SELECT version_id FROM object WHERE bucket_id = $1 AND key = $2)
+          UNION ALL SELECT * FROM version WHERE bucket_id = $1 AND key = $2 AND noncurrent
+          UNION ALL SELECT * FROM version WHERE bucket_id = $1 AND key = $2 AND deleted_seq IS NOT NULL
+        ) v LEFT JOIN LATERAL (
+          SELECT * FROM segment WHERE write_id = v.version_id
+          UNION ALL SELECT * FROM segment WHERE owner_id = v.version_id AND owner_id <> write_id
+        ) s ON true
+       WHERE (v.created <@ times
            OR (s.deleted_at <@ times AND NOT s.restriped)
            OR (s.created <@ times AND NOT EXISTS (
                 SELECT FROM segment r

@@ -8,10 +8,8 @@ import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
-import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -19,7 +17,6 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.object.MultipartCompleter;
 import io.kintsugi.metadata.catalog.object.MultipartPartValidator;
-import io.kintsugi.metadata.catalog.object.SegmentRowMapper;
 import io.kintsugi.metadata.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -31,15 +28,10 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Replays the journaled part commits, completion or abort of a multipart upload.
+/// Replays the journaled completion or abort of a multipart upload.
 final class UploadReplayer {
   private static final String PARTS =
       "SELECT number, part_id, size_bytes, etag, segments, checksum FROM part WHERE upload_id = $1";
-
-  private static final String DELETE_REPLACED_PART =
-      "WITH removed AS (DELETE FROM part WHERE upload_id = $1 AND number = $2 RETURNING part_id),"
-          + " deleted AS (SELECT part_id AS id, $3::timestamptz AS at FROM removed)"
-          + ChangeReplayer.MARK_SEGMENTS_DEAD;
 
   /// Deletes all part rows, and marks dead the segments of parts that are not in `$2`.
   private static final String DELETE_PARTS =
@@ -61,28 +53,6 @@ final class UploadReplayer {
 
   private Future<RowSet<Row>> run(String sql, @Nullable Object... values) {
     return Database.run(tx, sql, values);
-  }
-
-  Future<?> commitPart(PartCommitted part) {
-    var uploadId = SqlIds.uuid(part.uploadId());
-    var partId = SqlIds.uuid(part.segments().getFirst().writeId());
-    var at = ChangeReplayer.timeOf(change);
-    var segments = new SegmentRowMapper();
-    segments.add(partId, StoredObjectMapper.fromStored(part.segments()), at);
-    return run(DELETE_REPLACED_PART, uploadId, part.number(), at)
-        .compose(_ ->
-            run(
-                "INSERT INTO part (upload_id, number, part_id, size_bytes, etag, segments,"
-                    + " created, checksum) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
-                uploadId,
-                part.number(),
-                partId,
-                part.sizeBytes(),
-                part.etag(),
-                part.segments().size(),
-                at,
-                BodyChecksum.encode(StoredObjectMapper.fromStored(part.checksum()))))
-        .compose(_ -> segments.insert(tx));
   }
 
   Future<?> abort(UploadAborted body) {

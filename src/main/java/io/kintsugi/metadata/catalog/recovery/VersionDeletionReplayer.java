@@ -6,9 +6,7 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
-import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.SequentialFutures;
-import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.VersionDeleted;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -16,12 +14,10 @@ import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.object.ObjectDeleter;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.HashSet;
-import java.util.Set;
 
 /// Replays a batch of journaled deletions with distinct keys. Where the deleted version was
 /// current, the newest remaining version of its key is promoted.
-final class VersionDeletionReplayer implements VersionChangeBatch {
+final class VersionDeletionReplayer {
   private static final String MARK_DELETED =
       """
       WITH deleted AS (
@@ -44,32 +40,19 @@ final class VersionDeletionReplayer implements VersionChangeBatch {
        WHERE o.version_id = u.id GROUP BY b.bucket_id
       """;
 
-  private final SqlConnection tx;
-  private final Set<String> keys = new HashSet<>();
   private final UnnestParameters deletions = new UnnestParameters(ID, LONG, TIME);
   private final UnnestParameters versions = new UnnestParameters(TEXT, TEXT, ID);
 
-  VersionDeletionReplayer(SqlConnection tx) {
-    this.tx = tx;
-  }
-
-  @Override
-  public boolean tryAdd(Change change) {
-    if (ChangeKind.of(change.kind()) != ChangeKind.OBJECT_DELETED) {
-      return false;
-    }
-    var entry = JsonCodec.decode(change.bodyJson(), VersionDeleted.class);
-    if (!keys.add(entry.bucket() + "/" + entry.key())) {
-      return false;
-    }
+  void add(Change change, VersionDeleted entry) {
     var id = SqlIds.uuid(entry.versionId());
     deletions.add(id, change.seq(), ChangeReplayer.timeOf(change));
     versions.add(entry.bucket(), entry.key(), id);
-    return true;
   }
 
-  @Override
-  public Future<?> apply() {
+  Future<?> apply(SqlConnection tx) {
+    if (deletions.isEmpty()) {
+      return Future.succeededFuture();
+    }
     return Database.run(tx, MARK_DELETED, deletions.values())
         .compose(_ -> Database.run(tx, FIND_CURRENT, versions.values()))
         .compose(buckets ->

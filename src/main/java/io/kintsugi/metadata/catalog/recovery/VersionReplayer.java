@@ -29,7 +29,8 @@ final class VersionReplayer {
         SELECT o.version_id
           FROM unnest($1::text[], $2::text[]) AS u(bucket, key)
           JOIN bucket b ON b.name = u.bucket
-          JOIN object o ON o.bucket_id = b.bucket_id AND o.key = u.key
+         CROSS JOIN LATERAL (
+           SELECT version_id FROM object WHERE bucket_id = b.bucket_id AND key = u.key OFFSET 0) o
       ), removed AS (
         SELECT * FROM unnest($3::uuid[], $4::bigint[], $5::timestamptz[]) AS u(version_id, seq, at)
       ), superseded AS (
@@ -115,7 +116,10 @@ final class VersionReplayer {
   }
 
   Future<?> apply(SqlConnection tx) {
-    return Database.run(tx, SUPERSEDE_PREVIOUS, deletedVersions.values(keys.values()))
-        .compose(_ -> Database.run(tx, INSERT_VERSIONS, newVersions.values()));
+    return keys.isEmpty()
+        ? Future.succeededFuture()
+        : Future.all(
+            Database.run(tx, SUPERSEDE_PREVIOUS, deletedVersions.values(keys.values())),
+            Database.run(tx, INSERT_VERSIONS, newVersions.values()));
   }
 }

@@ -21,7 +21,8 @@ final class ExpiryPageQuery {
   // limit.
 
   /// A version became noncurrent when its successor was created. If that has been deleted, the next
-  /// one counts, which can only delay the expiry.
+  /// one counts, which can only delay the expiry. The cursor's key has a search of its own, which
+  /// does not read past its earlier versions.
   private static final String NONCURRENT =
       """
       SELECT 'NONCURRENT_VERSIONS', v.key, v.version_id, v.seq::text, v.size_bytes,
@@ -31,11 +32,15 @@ final class ExpiryPageQuery {
                       now()),
              (SELECT count(*) FROM (SELECT FROM version n WHERE n.bucket_id = $1 AND n.key = v.key
                                        AND n.noncurrent AND n.seq > v.seq LIMIT %d) newer),
-             v.attributes
-        FROM version v
-       WHERE v.bucket_id = $1 AND v.noncurrent AND v.key >= $2 AND (v.key < $3 OR $3 = '')
-         AND v.key >= $4 AND (v.key > $4 OR v.seq < $5::text::bigint)
-       ORDER BY v.key, v.seq DESC LIMIT $6
+             v.attributes - 'acl'
+        FROM (SELECT * FROM (
+          (SELECT * FROM version WHERE bucket_id = $1 AND noncurrent AND key = $4
+              AND seq < $5::text::bigint ORDER BY seq DESC LIMIT $6)
+          UNION ALL
+          (SELECT * FROM version WHERE bucket_id = $1 AND noncurrent AND key > $4
+              AND key >= $2 AND (key < $3 OR $3 = '') ORDER BY key, seq DESC LIMIT $6)
+        ) found ORDER BY key, seq DESC LIMIT $6) v
+       ORDER BY v.key, v.seq DESC
       """
           .formatted(RetentionRule.MAX_KEEP_NONCURRENT);
 
@@ -54,7 +59,7 @@ final class ExpiryPageQuery {
   /// Costs one more index lookup per row.
   private static final String CURRENT_WITH_ATTRIBUTES =
       CURRENT.replace(
-          "'{}'::jsonb", "(SELECT v.attributes FROM version v WHERE v.version_id = o.version_id)");
+          "'{}'::jsonb", "(SELECT attributes - 'acl' FROM version WHERE version_id = o.version_id)");
 
   private static final String UPLOADS =
       """

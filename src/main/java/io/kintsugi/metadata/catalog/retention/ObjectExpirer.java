@@ -92,18 +92,33 @@ public final class ObjectExpirer {
   private Future<ExpiredPage> expire(
       SqlConnection tx, LockedBucket bucket, ExpirePage request, List<RetentionRule> rules) {
     return ExpiryPageQuery.read(tx, bucket.id(), request, rules)
-        .compose(page -> {
-          var next =
-              page.size() < ExpiryPageQuery.PAGE_SIZE
-                  ? null
-                  : new SweepCursor(page.getLast().key(), page.getLast().position());
-          return findExpired(request.bucket(), bucket, page, rules)
-              .compose(expired ->
-                  expired.isEmpty() || request.dryRunRules() != null
-                      ? Future.succeededFuture(expired)
-                      : delete(tx, bucket, request, rules, expired))
-              .map(items -> new ExpiredPage(page.size(), items, next));
-        });
+        .compose(page ->
+            findExpired(request.bucket(), bucket, page, rules)
+                .compose(expired -> {
+                  var due = limitBytes(expired);
+                  var ids = page.stream().map(row -> SqlIds.hex(row.id())).toList();
+                  boolean cut = due.size() < expired.size();
+                  var seen = cut ? page.subList(0, ids.indexOf(due.getLast().id()) + 1) : page;
+                  var next =
+                      cut || page.size() == ExpiryPageQuery.PAGE_SIZE
+                          ? new SweepCursor(seen.getLast().key(), seen.getLast().position())
+                          : null;
+                  var deleted =
+                      due.isEmpty() || request.dryRunRules() != null
+                          ? Future.succeededFuture(due)
+                          : delete(tx, bucket, request, rules, due);
+                  return deleted.map(items -> new ExpiredPage(seen.size(), items, next));
+                }));
+  }
+
+  /// Returns the first items that fill a transaction. The page ends with them.
+  private static List<ExpiredItem> limitBytes(List<ExpiredItem> items) {
+    int count = 0;
+    long bytes = 0;
+    while (count < items.size() && bytes < ObjectDeleter.MAX_TRANSACTION_BYTES) {
+      bytes += items.get(count++).sizeBytes();
+    }
+    return items.subList(0, count);
   }
 
   /// Each of 500 rows may have to be compared with 1,000 rules.

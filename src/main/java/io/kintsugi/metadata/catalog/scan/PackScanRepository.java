@@ -75,15 +75,11 @@ public final class PackScanRepository {
           + IN_PACKS
           + """
            GROUP BY l.container
-          ), pending AS MATERIALIZED (
-            SELECT p.part_id FROM part p JOIN upload u USING (upload_id)
-              WHERE u.state <> 'completed'
           ), first AS MATERIALIZED (
             SELECT l.container, count(*) FILTER (WHERE s.ordinal = 0
-              AND p.part_id IS NULL) AS objects,
+              AND NOT EXISTS (SELECT FROM part WHERE part_id = s.owner_id)) AS objects,
                    sum(s.size_bytes)::bigint AS bytes
               FROM location l JOIN segment s USING (write_id)
-              LEFT JOIN pending p ON p.part_id = s.owner_id
              WHERE l.shard_index = 0 AND s.live AND
           """
           + IN_PACKS

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Lists the shards on one origin that the catalog may not know, without reading their contents.
 final class ShardNameLister {
-  private static final int REQUEST_BATCH_SIZE = 1_000;
+  private static final int REQUEST_BATCH_SIZE = 64;
   private static final String END_MARK = "\"end\":true";
 
   /// A shard found on an origin.

@@ -16,6 +16,7 @@ import io.kintsugi.common.sql.DatabaseSetupException.Code;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.sql.TestPostgres;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -297,7 +298,7 @@ class EmbeddedPgServerIT {
     var first = start(withCopiedInstallation());
     write(first, "kept");
     Files.move(temp.resolve("installation"), temp.resolve("moved"));
-    first.checkIntegrity();
+    first.checkIntegrity(Depth.STARTUP);
     assertThat(first.damage()).isNull();
     first.stop();
 
@@ -484,10 +485,25 @@ class EmbeddedPgServerIT {
       // As after a crash.
       Files.delete(home().resolve("shutdown-seal"));
       server = start();
-      server.checkIntegrity();
+      server.checkIntegrity(Depth.STARTUP);
       assertThat(server.damage()).contains("numbers has lost rows");
       server.stop();
     }
+  }
+
+  @Test
+  void checkAtStartupSkipsLargeTables() throws Exception {
+    var server = start();
+    query(server, "CREATE TABLE large (n int)");
+    var path = query(server, "SELECT pg_relation_filepath('large')").getFirst();
+    try (var file = new RandomAccessFile(directory().resolve(path).toFile(), "rw")) {
+      file.writeBytes("rot");
+      file.setLength(DatabaseIntegrityCheck.STARTUP_BYTES);
+    }
+
+    assertThat(DatabaseIntegrityCheck.findDamage(server.address(), Depth.STARTUP, false)).isNull();
+    assertThat(DatabaseIntegrityCheck.findDamage(server.address(), Depth.PAGES, false))
+        .contains("invalid page");
   }
 
   /// Starts from a copy of the template, because `initdb` is slow.
