@@ -1,10 +1,21 @@
 package io.kintsugi.metadata.catalog;
 
+import static io.kintsugi.contract.catalog.CatalogJournalContract.BEGIN_REBUILD;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.REPLAY_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
+import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.metadata.catalog.CatalogRebuildIT.RandomWorkload;
 import io.kintsugi.metadata.catalog.heal.HealClaimRepository;
 import io.kintsugi.metadata.catalog.healqueue.HealClaimReleaser;
 import io.kintsugi.metadata.catalog.scan.PartitionScanRepository;
@@ -29,6 +40,26 @@ class CatalogScalabilityIT {
       long all = plans.rowsTouched(PartitionScanRepository.TOTALS, "bigint", "1000");
       long few = plans.rowsTouched(PartitionScanRepository.TOTALS, "bigint", "5");
       assertThat(all - few).as("objects and segments left uncounted").isGreaterThanOrEqualTo(90);
+    }
+  }
+
+  @Test
+  void longReplayLogsOnlyItsEnd() {
+    try (var source = new CatalogFixture();
+        var target = new CatalogFixture()) {
+      new RandomWorkload(source, 1).run(20);
+      var changes = source.call(READ_CHANGES, new ReadChanges(0, 10_000, 1 << 28)).changes();
+      long lastSeq = changes.getLast().seq();
+      target.call(SET_FENCE, new SetFence(FenceCode.REBUILDING, "test", null));
+      target.call(BEGIN_REBUILD, new BeginRebuild(true));
+
+      for (int end : new int[] {5, 10}) {
+        target.call(REPLAY_CHANGES, new ReplayChanges(changes.subList(0, end), false, 0, 99_999L));
+      }
+      target.call(REPLAY_CHANGES, new ReplayChanges(changes, false, 0, lastSeq));
+
+      assertThat(target.sql("SELECT min(seq) FROM change")).isEqualTo(10);
+      assertThat(target.sql("SELECT count(*) FROM change")).isEqualTo(lastSeq - 9);
     }
   }
 

@@ -51,6 +51,10 @@ public final class CatalogRebuildRepository {
   /// Earlier changes would be trimmed from the change log right after the rebuild.
   private static final int LOGGED_CHANGES = 16_384;
 
+  /// Also tells whether bucket notifications are being read from the change log.
+  private static final String LOCK_SEQUENCE =
+      "SELECT seq, EXISTS (SELECT FROM notification_cursor) FROM change_sequence FOR UPDATE";
+
   static final String RESET_BUCKET_SEQUENCE =
       "SELECT setval(pg_get_serial_sequence('bucket', 'bucket_id'), greatest("
           + "(SELECT coalesce(max(bucket_id), 0) FROM bucket),"
@@ -221,23 +225,25 @@ public final class CatalogRebuildRepository {
         db,
         request.epoch(),
         tx ->
-            Database.run(tx, "SELECT seq FROM change_sequence FOR UPDATE")
+            Database.run(tx, LOCK_SEQUENCE)
                 .compose(rows -> {
                   long lastSeq = rows.iterator().next().getLong(0);
+                  boolean keepLog = rows.iterator().next().getBoolean(1) || isRecent(request);
                   var unapplied =
                       request.changes().stream().filter(c -> c.seq() > lastSeq).toList();
                   requireNoGap(lastSeq, unapplied, request.acceptGap());
                   return unapplied.isEmpty()
                       ? Future.succeededFuture(new ReplayResult(lastSeq))
                       : new ChangeReplayer(tx)
-                          .apply(unapplied, isRecent(request))
+                          .apply(unapplied, keepLog)
                           .map(_ -> new ReplayResult(unapplied.getLast().seq()));
                 }));
   }
 
   private static boolean isRecent(ReplayChanges request) {
     var lastSeq = request.lastSeq();
-    return lastSeq == null || lastSeq - request.changes().getLast().seq() < LOGGED_CHANGES;
+    return lastSeq == null
+        || request.changes().stream().anyMatch(change -> lastSeq - change.seq() < LOGGED_CHANGES);
   }
 
   private static void requireNoGap(long lastSeq, List<Change> changes, boolean acceptGap) {

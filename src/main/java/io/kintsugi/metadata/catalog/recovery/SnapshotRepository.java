@@ -13,6 +13,7 @@ import io.kintsugi.metadata.catalog.changelog.CatalogFence;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.tree.TreeRepository;
 import io.vertx.core.Future;
+import io.vertx.pgclient.PgException;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -45,6 +46,7 @@ public final class SnapshotRepository {
           "gc_stats");
 
   private static final int MAX_PAGE_SIZE = 10_000;
+  private static final String UNIQUE_VIOLATION = "23505";
 
 
   /// Lists the columns of the snapshot row `$2`: all of them, and those that table `$1` lacks.
@@ -135,13 +137,19 @@ public final class SnapshotRepository {
                         + " Use the Kintsugi version that wrote it, or a newer one.")
                     .formatted(table, unknown));
           }
-          return Database.run(
-              tx,
+          var insert =
               ("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM unnest($1::text[])"
-                      + " AS u(row_json), jsonb_populate_record(null::%s, u.row_json::jsonb)"
-                      + " ON CONFLICT DO NOTHING")
-                  .formatted(table, columns, columns, table),
-              (Object) rows.toArray(String[]::new));
+                      + " AS u(row_json), json_populate_record(null::%s, u.row_json::json)")
+                  .formatted(table, columns, columns, table);
+          Object values = rows.toArray(String[]::new);
+          // Rows rarely exist already, and expecting that makes the insert a quarter slower.
+          return Database.run(tx, "SAVEPOINT page")
+              .compose(_ -> Database.run(tx, insert, values))
+              .recover(cause ->
+                  cause instanceof PgException pg && UNIQUE_VIOLATION.equals(pg.getSqlState())
+                      ? Database.run(tx, "ROLLBACK TO page")
+                          .compose(_ -> Database.run(tx, insert + " ON CONFLICT DO NOTHING", values))
+                      : Future.failedFuture(cause));
         });
   }
 

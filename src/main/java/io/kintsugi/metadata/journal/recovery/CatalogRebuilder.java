@@ -455,13 +455,14 @@ public final class CatalogRebuilder {
   }
 
   private Future<Void> replay(List<Change> changes) {
+    Long lastSeq = request.fromEmpty() || fromSeq == 0 ? (Long) chosenPlan.lastSeq() : null;
     return SequentialFutures.forEach(
         SequentialFutures.partition(changes, REPLAY_BATCH_SIZE),
         batch ->
             env.bus()
                 .request(
                     CatalogJournalContract.REPLAY_CHANGES,
-                    new ReplayChanges(batch, request.acceptGap(), env.epoch()))
+                    new ReplayChanges(batch, request.acceptGap(), env.epoch(), lastSeq))
                 .map(replayed -> seq = replayed.seq()));
   }
 
