@@ -1,6 +1,6 @@
 package io.kintsugi.metadata.catalog;
 
-import static io.kintsugi.metadata.catalog.CatalogGenerator.BUCKET;
+import static io.kintsugi.testing.generator.GeneratedWrites.BUCKET;
 
 import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.common.sql.PgConnectionConfig;
@@ -51,6 +51,9 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.ObjectCommitted;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.testing.generator.CatalogGenerator;
+import io.kintsugi.testing.generator.GeneratedWrites;
+import io.kintsugi.testing.generator.StoreShape;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -92,6 +95,26 @@ public final class CatalogScalingBenchmark {
          AND relkind = 'r' ORDER BY 1
       """;
 
+  private static final String POOL =
+      """
+      INSERT INTO origin SELECT 'o' || n, 'local', '/o' || n, 'ready', '%s'
+        FROM generate_series(0, %d) n;
+      INSERT INTO bucket (name, k, m, class, strategy) VALUES ('%s', 6, 3, 'standard', 'RoundRobin')
+      """
+          .formatted(CatalogFixture.ORIGIN_INCARNATION, GeneratedWrites.ORIGINS - 1, BUCKET);
+
+  /// Gives one in a hundred objects a damaged shard and a heal task.
+  private static final String DAMAGE =
+      """
+      WITH task AS (
+        INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
+        SELECT write_id, 'scan', 1, 'Background', 2 FROM segment TABLESAMPLE BERNOULLI (1)
+        RETURNING task_id, write_id)
+      INSERT INTO heal_damage
+      SELECT t.task_id, 0, l.attempt_id, l.origin_id, 'MISSING', false, 'generated', 0
+        FROM task t JOIN location l ON l.write_id = t.write_id AND l.shard_index = 0
+      """;
+
   private final CatalogFixture catalog;
   private final Path directory;
   private final int objects;
@@ -102,7 +125,7 @@ public final class CatalogScalingBenchmark {
     this.catalog = catalog;
     this.objects = objects;
     session = catalog.openSession();
-    for (int origin = 0; origin < CatalogGenerator.ORIGINS; origin++) {
+    for (int origin = 0; origin < GeneratedWrites.ORIGINS; origin++) {
       catalog.nodes.put("o" + origin, "n" + origin % 3);
     }
   }
@@ -159,8 +182,13 @@ public final class CatalogScalingBenchmark {
     withServer(
         directory,
         address -> {
-          try (var connection = connectWithoutTimeout(address)) {
-            new CatalogGenerator(connection, objects).generate();
+          try (var connection = connectWithoutTimeout(address);
+              var statement = connection.createStatement()) {
+            statement.execute(POOL);
+            var writes = new GeneratedWrites(StoreShape.ofObjects(objects), connection);
+            new CatalogGenerator(connection, writes).generate();
+            statement.execute(DAMAGE);
+            statement.execute("VACUUM ANALYZE heal_task, heal_damage, origin, bucket");
           }
           execute(address, "ALTER SYSTEM RESET ALL");
         });
@@ -382,7 +410,7 @@ public final class CatalogScalingBenchmark {
     System.out.println("One disk is down:");
     measureReports();
     var candidates =
-        IntStream.range(0, CatalogGenerator.ORIGINS)
+        IntStream.range(0, GeneratedWrites.ORIGINS)
             .mapToObj(origin -> new CandidateOrigin("o" + origin, "o" + origin, origin > 0))
             .toList();
     measurePlanning(candidates);
@@ -503,7 +531,7 @@ public final class CatalogScalingBenchmark {
   }
 
   private String randomKey() {
-    return CatalogGenerator.key(random(objects));
+    return GeneratedWrites.objectKey(random(objects));
   }
 
   private static int random(int bound) {
