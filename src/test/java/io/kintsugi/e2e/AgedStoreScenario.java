@@ -74,7 +74,8 @@ class AgedStoreScenario {
       double emptySeconds = measureEmptyNode(store, shape);
       store.generate();
       print("generated; journal: %,d bytes per copy".formatted(store.journalBytes(/* snapshots= */ false)));
-      checkStart(store, "first start", emptySeconds);
+      // It has no limit, because it also journals all generated users and keys.
+      print("first start: %.1f s".formatted(toSeconds(store.start())));
       store.awaitCounted();
       print("counted");
       checkSize(store, shape);

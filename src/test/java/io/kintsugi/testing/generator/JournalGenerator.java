@@ -66,13 +66,13 @@ final class JournalGenerator {
     this.key = key;
   }
 
-  /// The copies are hard links, which saves time and space.
-  void writeFiles(List<Path> origins) throws IOException {
+  /// Returns the number of files per copy. The copies are hard links, which saves time and space.
+  int writeFiles(List<Path> origins) throws IOException {
+    int files = 0;
     for (int session = 0; session < writes.sessions(); session++) {
       long instanceId = writes.firstOf(session).id().session();
       int end = writes.lastOf(session).number + 1;
       var content = new ByteArrayOutputStream();
-      int files = 0;
       for (int from = writes.firstOf(session).number; from < end; from += BATCH_SIZE) {
         changes(session, from, Math.min(end, from + BATCH_SIZE))
             .parallel()
@@ -88,6 +88,7 @@ final class JournalGenerator {
         }
       }
     }
+    return files;
   }
 
   /// Puts the end of the journal in the catalog's change log, which must have no gap.

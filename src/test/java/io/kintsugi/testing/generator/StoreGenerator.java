@@ -62,11 +62,7 @@ public final class StoreGenerator {
       var writes = new GeneratedWrites(shape, catalog);
       var clusterId = query(catalog, "SELECT cluster_id FROM cluster").getFirst();
       var journal = new JournalGenerator(writes, clusterId, keys.current());
-      var files =
-          threads.submit(() -> {
-            journal.writeFiles(journalOrigins(data));
-            return null;
-          });
+      var files = threads.submit(() -> journal.writeFiles(journalOrigins(data)));
       new CatalogGenerator(catalog, writes).generate();
       journal.writeChangeLog(catalog);
       insertTenants(catalog, keys, shape.tenants());
@@ -75,7 +71,7 @@ public final class StoreGenerator {
       if (shape.days() > 0 && Files.exists(samples)) {
         HistoryGenerator.addSamples(samples, shape.days());
       }
-      files.get();
+      System.out.printf("Wrote %,d journal files per copy%n", files.get());
       // The server has only a limited time to stop.
       execute(catalog, "CHECKPOINT");
     } finally {
