@@ -22,6 +22,7 @@ cloudnativepg:
   instances: 3
   # By default, the operator's.
   imageName: ""
+  # 8 GB, plus 5 GB for each million objects, versions and parts.
   size: 20Gi
   storageClass: ""
   resources:
