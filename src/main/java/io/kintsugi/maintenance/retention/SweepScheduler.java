@@ -40,8 +40,13 @@ final class SweepScheduler {
           if (request.dryRun()) {
             return async(() -> RetentionSweep.listAbandonedUploads(term));
           }
-          cancelSweep();
-          return startNow(true);
+          // A refusal must reach the operator, because no later sweep makes up for this one.
+          var firstPage = new RetentionContract.AbandonedPage(null, true);
+          return bus.request(RetentionContract.EXPIRE_ABANDONED_PAGE, firstPage)
+              .compose(_ -> {
+                cancelSweep();
+                return startNow(true);
+              });
         });
     bus.handle(
         RetentionContract.CANCEL_SWEEP,

@@ -224,6 +224,6 @@ class RetentionVerticleTest {
     bus.request(RetentionContract.ABORT_UPLOADS, new RetentionContract.AbortUploads(true)).await();
     bus.request(RetentionContract.ABORT_UPLOADS, new RetentionContract.AbortUploads(false)).await();
 
-    await().until(() -> abandonedDryRuns.equals(List.of(true, true, false, true)));
+    await().until(() -> abandonedDryRuns.equals(List.of(true, true, true, false, true)));
   }
 }

@@ -40,6 +40,7 @@ import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.JournalSynced;
 import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.format.StoragePaths;
@@ -59,6 +60,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// A page of zeros hides rows without an error. The catalog must not act on their absence.
 class CatalogDamageIT {
   private static final FindObject FIND = new FindObject("files", "key", null);
+  private static final DeleteObjects DELETE =
+      new DeleteObjects("files", List.of(new DeleteKey("key", null, WritePrecondition.NONE)));
 
   private String shardPath = "";
   private String versionId = "";
@@ -107,6 +110,11 @@ class CatalogDamageIT {
           .isEqualTo(FailureCode.NOT_FOUND);
       assertThat(catalog.expectFailure(RETIRE_SEGMENTS, retire))
           .hasMessageContaining("still being checked");
+      var abort = new RetentionContract.AbandonedPage(null, false);
+      assertThat(catalog.expectFailure(RetentionContract.EXPIRE_ABANDONED_PAGE, abort))
+          .hasMessageContaining("still being checked");
+      catalog.put(catalog.openSession(), "files", "key");
+      catalog.call(DELETE_OBJECTS, DELETE);
 
       blocker.rollback();
       await()
@@ -123,7 +131,13 @@ class CatalogDamageIT {
         var catalog = startUnchecked(first, blocker)) {
       assertThat(catalog.expectFailure(DELETE_BUCKET, new DeleteBucket("files")))
           .hasMessageContaining("not empty");
+      var overwrite =
+          catalog.commitRequest(catalog.openSession(), "files", "key", WritePrecondition.NONE);
       assertDamaged(catalog.expectFailure(FIND_OBJECT, FIND));
+      unfence(catalog);
+      assertDamaged(catalog.expectFailure(DELETE_OBJECTS, DELETE));
+      unfence(catalog);
+      assertDamaged(catalog.expectFailure(COMMIT_OBJECT, overwrite));
     }
   }
 

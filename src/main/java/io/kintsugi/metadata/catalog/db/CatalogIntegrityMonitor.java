@@ -16,6 +16,7 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -48,11 +49,12 @@ public final class CatalogIntegrityMonitor {
   /// row is lost.
   private static final String FIND_LOST_KEY =
       """
-      SELECT FROM object
-       WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND key = $2 AND NOT marker
-         AND NOT EXISTS (SELECT FROM version WHERE key = $2 AND version_id = (
-           SELECT version_id FROM object
-            WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1) AND key = $2))
+      SELECT FROM bucket b, unnest($2::text[]) AS u(key), LATERAL (
+        SELECT FROM object WHERE bucket_id = b.bucket_id AND key = u.key AND NOT marker
+           AND NOT EXISTS (SELECT FROM version WHERE key = u.key AND version_id = (
+             SELECT version_id FROM object WHERE bucket_id = b.bucket_id AND key = u.key))
+        OFFSET 0) lost
+       WHERE b.name = $1
       """;
 
   private final Context context;
@@ -133,14 +135,22 @@ public final class CatalogIntegrityMonitor {
     }
     if (!hasUncheckedPages) {
       checkKeys();
-    } else if (SqlIds.isStorable(bucket) && SqlIds.isStorable(key)) {
-      return db.query(FIND_LOST_KEY, bucket, key)
-          .compose(lost ->
-              lost.size() > 0
-                  ? db.<T>reportDamage("the catalog has lost rows of objects")
-                  : Future.<T>failedFuture(cause));
     }
-    return Future.failedFuture(cause);
+    return requireNoLostKey(db, bucket, List.of(key)).compose(_ -> Future.failedFuture(cause));
+  }
+
+  /// Fences the catalog if an unchecked page has lost one of the keys. A write that took it for
+  /// absent would not journal the end of its version, which a rebuild would then bring back.
+  public Future<Void> requireNoLostKey(Database db, String bucket, List<String> keys) {
+    if (!hasUncheckedPages || !SqlIds.isStorable(bucket)) {
+      return Future.succeededFuture();
+    }
+    var storable = keys.stream().filter(SqlIds::isStorable).toArray(String[]::new);
+    return db.query(FIND_LOST_KEY, bucket, storable)
+        .compose(lost ->
+            lost.size() > 0
+                ? db.reportDamage("the catalog has lost rows of objects")
+                : Future.succeededFuture());
   }
 
   /// Starts a check of the keys if a lookup has found nothing, unless there was one recently.

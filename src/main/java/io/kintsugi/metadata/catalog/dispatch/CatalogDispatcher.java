@@ -42,6 +42,7 @@ public record CatalogDispatcher(
           CatalogGcContract.FIND_SPARSE_PACKS.address(),
           RetentionContract.EXPIRE_PAGE.address(),
           RetentionContract.EXPIRE_IDLE_UPLOADS.address(),
+          RetentionContract.EXPIRE_ABANDONED_PAGE.address(),
           KeyRingContract.LIST_DATA_KEYS.address(),
           KeyRingContract.ENQUEUE_REWRITES.address());
 

@@ -15,8 +15,10 @@ import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
+import io.kintsugi.metadata.catalog.db.RequestBatcher;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.quota.GarbageQuota;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /// Registers the methods for write sessions, objects and multipart uploads.
@@ -72,10 +74,17 @@ public final class CatalogObjectHandlers {
         CHECK_FENCE,
         request -> GarbageQuota.addFailedWrite(databases.general(), request));
     var commits = new CommitBatcher(databases.commits(), commitQueue, env, cap);
+    var keyChecks =
+        new RequestBatcher<String, String>((bucket, keys) ->
+            dispatcher.integrity().requireNoLostKey(databases.lookups(), bucket, keys).map(keys));
     dispatcher.handle(
         CatalogContract.COMMIT_OBJECT,
         JOURNAL_ASYNC,
-        request -> commits.commit(request).recover(dispatcher.changeLog()::failAfterJournal));
+        request ->
+            keyChecks
+                .submit(request.bucket(), request.key())
+                .compose(_ ->
+                    commits.commit(request).recover(dispatcher.changeLog()::failAfterJournal)));
   }
 
   private static void registerObjects(
@@ -101,10 +110,17 @@ public final class CatalogObjectHandlers {
                 .head(request)
                 .recover(
                     cause -> integrity.onLookupFailed(db, request.bucket(), request.key(), cause)));
+    var deleter = new ObjectDeleter(databases.general(), dispatcher.env());
+    // Lost keys are looked for afterwards, so that the requests keep their order.
     dispatcher.handle(
         CatalogContract.DELETE_OBJECTS,
         JOURNAL_SYNC,
-        new ObjectDeleter(databases.general(), dispatcher.env())::delete);
+        request -> {
+          var keys = request.keys().stream().map(CatalogContract.DeleteKey::key).toList();
+          return deleter
+              .delete(request)
+              .compose(done -> integrity.requireNoLostKey(db, request.bucket(), keys).map(done));
+        });
     var listing = new ObjectListQuery(databases.general());
     dispatcher.handle(CatalogContract.LIST_OBJECTS, CHECK_FENCE, listing::list);
     dispatcher.handle(
@@ -148,10 +164,15 @@ public final class CatalogObjectHandlers {
         CatalogMultipartContract.CREATE_UPLOAD,
         JOURNAL_SYNC,
         dispatcher.metadataRate().byBucket(CreateUpload::bucket, uploads::create));
+    var completer = new MultipartCompleter(databases.general(), dispatcher.env(), retentionCap);
     dispatcher.handle(
         CatalogMultipartContract.COMPLETE_UPLOAD,
         JOURNAL_SYNC,
-        new MultipartCompleter(databases.general(), dispatcher.env(), retentionCap)::complete);
+        request ->
+            dispatcher
+                .integrity()
+                .requireNoLostKey(databases.lookups(), request.bucket(), List.of(request.key()))
+                .compose(_ -> completer.complete(request)));
     dispatcher.handle(
         CatalogMultipartContract.ABORT_UPLOAD,
         JOURNAL_SYNC,

@@ -131,7 +131,9 @@ public final class ExpiryCommand extends Subcommand {
       description = "Starts a sweep that aborts the uploads without a new part for a week.")
   int abortUploads(@Mixin DryRunOption dryRun) {
     var path = GLOBAL + "/abandoned-uploads";
-    return dryRun.enabled ? printDryRun(api().get(path)) : printSweep(api().delete(path));
+    return dryRun.enabled
+        ? printDryRun(api().get(path))
+        : printMessage(api().delete(path), "Sweep started. See 'kintsugi expiry status'.");
   }
 
   /// The change carries the version that was read, so that it cannot undo a concurrent one.
