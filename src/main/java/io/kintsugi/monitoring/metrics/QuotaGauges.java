@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 final class QuotaGauges {
   static final String LABEL = "bucket";
 
-  private static final Set<ConditionGauge> GAUGES =
-      EnumSet.range(ConditionGauge.BUCKET_QUOTA_USED_RATIO, ConditionGauge.BUCKET_USED_OBJECTS);
+  private static final List<ConditionGauge> GAUGES =
+      List.copyOf(EnumSet.range(ConditionGauge.BUCKET_QUOTA_USED_RATIO, ConditionGauge.BUCKET_USED_OBJECTS));
 
   private QuotaGauges() {}
 
