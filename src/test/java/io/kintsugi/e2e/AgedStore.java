@@ -32,7 +32,10 @@ final class AgedStore implements AutoCloseable {
   static final List<String> OBJECT_TABLES = List.of("object", "version", "segment", "location");
 
   private static final List<String> JVM_OPTIONS =
-      List.of("-XX:MaxRAM=1g", "-Xmx307m", "-Djava.library.path=" + Path.of("target/lib").toAbsolutePath());
+      List.of(
+          "-XX:MaxRAM=1g",
+          "-Xmx307m",
+          "-Djava.library.path=" + Path.of("target/lib").toAbsolutePath());
 
   private final Path data;
   private final StoreShape shape;
@@ -49,7 +52,8 @@ final class AgedStore implements AutoCloseable {
     database = new NodeDatabase(data);
     verticles = new JsonObject(verticlesJson);
     verticlesFile = root.resolve("verticles.json");
-    var flags = List.of("--origins", "" + GeneratedWrites.ORIGINS, "--verticles", verticlesFile.toString());
+    var flags =
+        List.of("--origins", "" + GeneratedWrites.ORIGINS, "--verticles", verticlesFile.toString());
     setSnapshotBytes(Long.MAX_VALUE);
     configure("metrics", JsonObject.of("sampleMillis", 3_000, "historyMillis", 4_000));
     node = RunningNode.start(data, List.of(), JVM_OPTIONS, flags.toArray(String[]::new));
@@ -66,7 +70,9 @@ final class AgedStore implements AutoCloseable {
       rest.put("/api/v1/buckets/" + bucket, "{\"layout\": {\"k\": 6, \"m\": 3}}");
     }
     try (var s3 = new NodeS3Client(node.s3Url())) {
-      s3.client().putBucketVersioning(b -> b.bucket(VERSIONED_BUCKET).versioningConfiguration(c -> c.status("Enabled")));
+      s3.client()
+          .putBucketVersioning(
+              b -> b.bucket(VERSIONED_BUCKET).versioningConfiguration(c -> c.status("Enabled")));
     }
     rest.awaitScan(rest.startScan("Quick"));
     rest.post("/admin/system/stop", "");
@@ -97,7 +103,10 @@ final class AgedStore implements AutoCloseable {
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(500))
         .failFast(() -> !node.isAlive())
-        .until(() -> queryNumber("SELECT count(recount_after) + (SELECT count(*) FROM pending_row_change) FROM counter_state") == 0);
+        .until(() ->
+            queryNumber(
+                    "SELECT count(recount_after) + (SELECT count(*) FROM pending_row_change) FROM counter_state")
+                == 0);
   }
 
   /// From the next start on, a snapshot is due once the journal has grown by about this much.
@@ -116,7 +125,10 @@ final class AgedStore implements AutoCloseable {
 
   /// Returns the size of one copy of the change files or of the snapshots.
   long journalBytes(boolean snapshots) throws IOException {
-    return StoreGenerator.journalFiles(data, snapshots).stream().mapToLong(file -> file.toFile().length()).sum() / StoreGenerator.JOURNAL_COPIES;
+    return StoreGenerator.journalFiles(data, snapshots).stream()
+            .mapToLong(file -> file.toFile().length())
+            .sum()
+        / StoreGenerator.JOURNAL_COPIES;
   }
 
   /// Writes real objects, reads all that were ever written, and looks up generated ones.
@@ -131,9 +143,11 @@ final class AgedStore implements AutoCloseable {
       assertThat(realObjects.findMismatches(s3)).isEmpty();
 
       var listed = s3.client().listObjectsV2(b -> b.bucket(BUCKET)).contents();
-      assertThat(listed).hasSizeGreaterThanOrEqualTo(Math.min(1_000, shape.objects() + shape.backups()));
+      assertThat(listed)
+          .hasSizeGreaterThanOrEqualTo(Math.min(1_000, shape.objects() + shape.backups()));
       for (var object : listed.stream().limit(3).toList()) {
-        assertThat(s3.client().headObject(b -> b.bucket(BUCKET).key(object.key())).contentLength()).isEqualTo(object.size());
+        assertThat(s3.client().headObject(b -> b.bucket(BUCKET).key(object.key())).contentLength())
+            .isEqualTo(object.size());
       }
       assertThat(s3.client().listObjectVersions(b -> b.bucket(VERSIONED_BUCKET)).versions())
           .hasSize(Math.min(1_000, shape.versions()));
@@ -166,8 +180,16 @@ final class AgedStore implements AutoCloseable {
   /// Counts the rows that a recovery must restore. Garbage is left out, since it may be collected.
   Map<String, Long> countRows() throws Exception {
     var counts = new LinkedHashMap<String, Long>();
-    for (var rows : List.of("bucket WHERE quota_bytes > 0", "object", "version WHERE deleted_seq IS NULL", "segment WHERE live",
-            "location WHERE write_id NOT IN (SELECT write_id FROM segment WHERE NOT live)", "upload", "access.app_user", "access.credential")) {
+    for (var rows :
+        List.of(
+            "bucket WHERE quota_bytes > 0",
+            "object",
+            "version WHERE deleted_seq IS NULL",
+            "segment WHERE live",
+            "location WHERE write_id NOT IN (SELECT write_id FROM segment WHERE NOT live)",
+            "upload",
+            "access.app_user",
+            "access.credential")) {
       counts.put(rows.split(" ", 2)[0], queryNumber("SELECT count(*) FROM " + rows));
     }
     return counts;

@@ -35,7 +35,8 @@ class AgedStoreIT {
   private record Costs(long heapObjects, long tableBytes, long dashboardRows) {}
 
   @Test
-  void costsDoNotFollowTheSizeOfTheStore(@TempDir Path first, @TempDir Path second) throws Exception {
+  void costsDoNotFollowTheSizeOfTheStore(@TempDir Path first, @TempDir Path second)
+      throws Exception {
     Costs small;
     try (var store = new AgedStore(first, SMALL, RunningNode.verticlesWithoutAnalytics())) {
       age(store);
@@ -45,12 +46,20 @@ class AgedStoreIT {
     try (var store = new AgedStore(second, LARGE, RunningNode.verticlesWithoutAnalytics())) {
       age(store);
       // The checks that follow a start read the whole store once.
-      await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
-        var large = measure(store);
-        assertThat(large.heapObjects() - small.heapObjects()).as("added objects on the heap").isLessThan(ADDED_SEGMENTS / 2);
-        assertThat(large.dashboardRows() - small.dashboardRows()).as("added rows that the dashboard reads").isLessThan(ADDED_SEGMENTS / 2);
-        assertThat((large.tableBytes() - small.tableBytes()) / ADDED_SEGMENTS).as("bytes per object").isLessThan(3_000);
-      });
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .untilAsserted(() -> {
+            var large = measure(store);
+            assertThat(large.heapObjects() - small.heapObjects())
+                .as("added objects on the heap")
+                .isLessThan(ADDED_SEGMENTS / 2);
+            assertThat(large.dashboardRows() - small.dashboardRows())
+                .as("added rows that the dashboard reads")
+                .isLessThan(ADDED_SEGMENTS / 2);
+            assertThat((large.tableBytes() - small.tableBytes()) / ADDED_SEGMENTS)
+                .as("bytes per object")
+                .isLessThan(3_000);
+          });
       store.checkRequests();
     }
   }
@@ -65,7 +74,11 @@ class AgedStoreIT {
 
   private static Costs measure(AgedStore store) throws Exception {
     long heapObjects =
-        Pattern.compile("\\d+: +(\\d+) ").matcher(store.node().classHistogram()).results().mapToLong(match -> Long.parseLong(match.group(1))).sum();
+        Pattern.compile("\\d+: +(\\d+) ")
+            .matcher(store.node().classHistogram())
+            .results()
+            .mapToLong(match -> Long.parseLong(match.group(1)))
+            .sum();
     long rows = Math.min(countDashboardRows(store), countDashboardRows(store));
     var costs = new Costs(heapObjects, store.objectTableBytes(), rows);
     System.out.println(costs);
@@ -84,7 +97,11 @@ class AgedStoreIT {
   }
 
   private static void loadDashboard(AgedStore store) throws Exception {
-    for (var path : DashboardRequests.ofCatalogPages().values().stream().flatMap(List::stream).distinct().toList()) {
+    for (var path :
+        DashboardRequests.ofCatalogPages().values().stream()
+            .flatMap(List::stream)
+            .distinct()
+            .toList()) {
       store.node().rest().text(path);
     }
   }
@@ -105,7 +122,10 @@ class AgedStoreIT {
   private static Map<String, Long> hashTables(AgedStore store) throws Exception {
     var hashes = new HashMap<String, Long>();
     for (var table : AgedStore.OBJECT_TABLES) {
-      hashes.put(table, store.queryNumber("SELECT sum(hashtext((to_jsonb(r) - 'bucket_id')::text)) FROM " + table + " r"));
+      hashes.put(
+          table,
+          store.queryNumber(
+              "SELECT sum(hashtext((to_jsonb(r) - 'bucket_id')::text)) FROM " + table + " r"));
     }
     return hashes;
   }

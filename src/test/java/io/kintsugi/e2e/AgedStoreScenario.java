@@ -53,7 +53,9 @@ class AgedStoreScenario {
   /// Any of `snapshot`, `disk`, `kill` and `recover`. Without a snapshot, all changes are replayed.
   private static final String SKIPPED = System.getProperty("kintsugi.aged.skip", "");
 
-  private static final Pattern REDO_TIME = Pattern.compile("redo done at .* elapsed: ([0-9.]+) s|checkpoint starting: end-of-recovery(?s:.*?) total=([0-9.]+) s");
+  private static final Pattern REDO_TIME =
+      Pattern.compile(
+          "redo done at .* elapsed: ([0-9.]+) s|checkpoint starting: end-of-recovery(?s:.*?) total=([0-9.]+) s");
 
   private final List<String> misses = new ArrayList<>();
   private final long beginNanos = System.nanoTime();
@@ -73,7 +75,9 @@ class AgedStoreScenario {
     try (var store = new AgedStore(root, shape, Files.readString(Path.of("verticles.json")))) {
       double emptySeconds = measureEmptyNode(store, shape);
       store.generate();
-      print("generated; journal: %,d bytes per copy".formatted(store.journalBytes(/* snapshots= */ false)));
+      print(
+          "generated; journal: %,d bytes per copy"
+              .formatted(store.journalBytes(/* snapshots= */ false)));
       // It has no limit, because it also journals all generated users and keys.
       print("first start: %.1f s".formatted(toSeconds(store.start())));
       store.awaitCounted();
@@ -99,7 +103,9 @@ class AgedStoreScenario {
       if (!SKIPPED.contains("recover")) {
         checkRecovery(store);
       }
-      assertThat(store.node().outputLines()).filteredOn(line -> line.contains("java.lang.OutOfMemoryError")).isEmpty();
+      assertThat(store.node().outputLines())
+          .filteredOn(line -> line.contains("java.lang.OutOfMemoryError"))
+          .isEmpty();
     }
     assertThat(misses).isEmpty();
   }
@@ -115,7 +121,10 @@ class AgedStoreScenario {
         s3.client().listBuckets();
       }
       var path = "/api/v1/analytics/tags?metric=kintsugi.s3_request_duration_seconds_count";
-      await().atMost(Duration.ofMinutes(1)).pollInterval(Duration.ofSeconds(1)).untilAsserted(() -> assertThat(store.node().rest().text(path)).contains("operation"));
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .pollInterval(Duration.ofSeconds(1))
+          .untilAsserted(() -> assertThat(store.node().rest().text(path)).contains("operation"));
     }
     printHeap(store.node());
     return seconds;
@@ -126,27 +135,36 @@ class AgedStoreScenario {
     double before = recoverySeconds(log);
     double seconds = toSeconds(store.start());
     double recovery = Math.max(0, recoverySeconds(log) - before);
-    check(seconds <= 2 * emptySeconds + recovery,
-        "%s: %.1f s, of which PostgreSQL's recovery %.1f s; empty node: %.1f s".formatted(name, seconds, recovery, emptySeconds));
+    check(
+        seconds <= 2 * emptySeconds + recovery,
+        "%s: %.1f s, of which PostgreSQL's recovery %.1f s; empty node: %.1f s"
+            .formatted(name, seconds, recovery, emptySeconds));
   }
 
   private static double recoverySeconds(Path log) throws IOException {
-    return REDO_TIME.matcher(Files.readString(log, StandardCharsets.ISO_8859_1)).results()
-        .mapToDouble(match -> Double.parseDouble(Objects.requireNonNullElse(match.group(1), match.group(2))))
+    return REDO_TIME
+        .matcher(Files.readString(log, StandardCharsets.ISO_8859_1))
+        .results()
+        .mapToDouble(
+            match -> Double.parseDouble(Objects.requireNonNullElse(match.group(1), match.group(2))))
         .sum();
   }
 
   private void checkSize(AgedStore store, StoreShape shape) throws Exception {
     long segments = store.queryNumber("SELECT count(*) FROM segment");
     long bytes = store.objectTableBytes() / segments;
-    check(bytes <= MAX_BYTES_PER_OBJECT || shape.backups() > 0,
-        "catalog: %,d bytes for each of %,d versions and parts; whole database: %,d bytes".formatted(bytes, segments, store.queryNumber("SELECT pg_database_size(current_database())")));
+    check(
+        bytes <= MAX_BYTES_PER_OBJECT || shape.backups() > 0,
+        "catalog: %,d bytes for each of %,d versions and parts; whole database: %,d bytes"
+            .formatted(
+                bytes, segments, store.queryNumber("SELECT pg_database_size(current_database())")));
   }
 
   /// A page that is too slow gets a second try, because the first also loads the node's classes.
   private void checkPages(RunningNode node) throws Exception {
     var pages = new LinkedHashMap<String, Callable<TimedRequest>>();
-    DashboardRequests.ofAllPages().forEach((name, paths) -> pages.put(name, () -> loadPage(node, paths)));
+    DashboardRequests.ofAllPages()
+        .forEach((name, paths) -> pages.put(name, () -> loadPage(node, paths)));
     pages.put("status", () -> runStatus(node));
     var times = new StringJoiner(", ");
     var slowest = new TimedRequest("none", 0);
@@ -155,7 +173,10 @@ class AgedStoreScenario {
       if (load.seconds() > MAX_PAGE_SECONDS) {
         double first = load.seconds();
         load = page.getValue().call();
-        check(load.seconds() <= MAX_PAGE_SECONDS, "%s: %.2f s, then %.2f s; slowest: %s".formatted(page.getKey(), first, load.seconds(), load.name()));
+        check(
+            load.seconds() <= MAX_PAGE_SECONDS,
+            "%s: %.2f s, then %.2f s; slowest: %s"
+                .formatted(page.getKey(), first, load.seconds(), load.name()));
       }
       times.add(String.format(Locale.ROOT, "%s %.2f", page.getKey(), load.seconds()));
       if (load.seconds() > slowest.seconds()) {
@@ -171,7 +192,8 @@ class AgedStoreScenario {
     long startNanos = System.nanoTime();
     var slowest = new TimedRequest("none", 0);
     try (var connections = Executors.newFixedThreadPool(BROWSER_CONNECTIONS)) {
-      for (var response : paths.stream().map(path -> connections.submit(() -> load(node, path))).toList()) {
+      for (var response :
+          paths.stream().map(path -> connections.submit(() -> load(node, path))).toList()) {
         try {
           slowest = response.get().seconds() > slowest.seconds() ? response.get() : slowest;
         } catch (ExecutionException e) {
@@ -210,11 +232,17 @@ class AgedStoreScenario {
       Runnable writer =
           () -> {
             while (!stopped.get()) {
-              var neighbor = GeneratedWrites.objectKey(ThreadLocalRandom.current().nextInt(shape.objects() + 1));
+              var neighbor =
+                  GeneratedWrites.objectKey(
+                      ThreadLocalRandom.current().nextInt(shape.objects() + 1));
               s3.put(BUCKET, neighbor + "." + commits.incrementAndGet(), new byte[1024]);
             }
           };
-      var writers = CompletableFuture.anyOf(Stream.generate(() -> CompletableFuture.runAsync(writer, threads)).limit(WRITERS).toArray(CompletableFuture<?>[]::new));
+      var writers =
+          CompletableFuture.anyOf(
+              Stream.generate(() -> CompletableFuture.runAsync(writer, threads))
+                  .limit(WRITERS)
+                  .toArray(CompletableFuture<?>[]::new));
       try {
         compareCommitRates(store, commits, writers);
       } catch (TerminalFailureException e) {
@@ -227,20 +255,29 @@ class AgedStoreScenario {
   }
 
   /// The rates are not limited, because on few cores they mostly show the snapshot's CPU time.
-  private void compareCommitRates(AgedStore store, AtomicLong commits, Future<?> writers) throws Exception {
+  private void compareCommitRates(AgedStore store, AtomicLong commits, Future<?> writers)
+      throws Exception {
     var polling =
-        await("the snapshot").atMost(AgedStore.TIMEOUT).pollInterval(Duration.ofMillis(250)).failFast(writers::isDone);
-    double before = measureRate(commits, () ->
-        polling.until(() -> store.journalBytes(/* snapshots= */ true) > 0));
+        await("the snapshot")
+            .atMost(AgedStore.TIMEOUT)
+            .pollInterval(Duration.ofMillis(250))
+            .failFast(writers::isDone);
+    double before =
+        measureRate(
+            commits, () -> polling.until(() -> store.journalBytes(/* snapshots= */ true) > 0));
     long startNanos = System.nanoTime();
     double during = measureRate(commits, () -> polling.until(() -> countSnapshots(store) > 0));
     double seconds = secondsSince(startNanos);
     double after = measureRate(commits, () -> polling.during(RATE_TIME).until(() -> true));
-    print("snapshot: %.0f s, %,d bytes per copy; PUTs per second: %.0f before, %.0f during, %.0f just after".formatted(seconds, store.journalBytes(/* snapshots= */ true), before, during, after));
+    print(
+        "snapshot: %.0f s, %,d bytes per copy; PUTs per second: %.0f before, %.0f during, %.0f just after"
+            .formatted(seconds, store.journalBytes(/* snapshots= */ true), before, during, after));
   }
 
   private static long countSnapshots(AgedStore store) {
-    return store.node().outputLines().stream().filter(line -> line.contains("Journal snapshot written")).count();
+    return store.node().outputLines().stream()
+        .filter(line -> line.contains("Journal snapshot written"))
+        .count();
   }
 
   private static double measureRate(AtomicLong count, Runnable wait) {
@@ -259,8 +296,14 @@ class AgedStoreScenario {
     outages.takeOffline(disk);
     store.checkRequests();
     try {
-      await().atMost(Duration.ofMinutes(1)).pollInterval(Duration.ofMillis(500))
-          .until(() -> node.rest().get("/api/v1/monitoring/alerts?state=firing").findValuesAsText("rule").contains("OriginDown"));
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .pollInterval(Duration.ofMillis(500))
+          .until(() ->
+              node.rest()
+                  .get("/api/v1/monitoring/alerts?state=firing")
+                  .findValuesAsText("rule")
+                  .contains("OriginDown"));
       print("failed disk: OriginDown after %.0f s".formatted(secondsSince(startNanos)));
     } catch (ConditionTimeoutException e) {
       miss("failed disk: no OriginDown after %.0f s".formatted(secondsSince(startNanos)));
@@ -272,7 +315,11 @@ class AgedStoreScenario {
   private void checkRecovery(AgedStore store) throws Exception {
     var rows = store.countRows();
     double seconds = toSeconds(store.recover());
-    print("recover: %.0f s, or %.1f minutes per million versions and parts (target: 2)".formatted(seconds, seconds / 60 * 1e6 / Objects.requireNonNull(rows.get("segment")).doubleValue()));
+    print(
+        "recover: %.0f s, or %.1f minutes per million versions and parts (target: 2)"
+            .formatted(
+                seconds,
+                seconds / 60 * 1e6 / Objects.requireNonNull(rows.get("segment")).doubleValue()));
     print("start after the recovery: %.1f s".formatted(toSeconds(store.start())));
     assertThat(store.countRows()).isEqualTo(rows);
     store.checkRequests();

@@ -77,7 +77,9 @@ final class DashboardRequests {
     for (var period : List.of("1h", "365d")) {
       var history = "/api/v1/monitoring/history?points=180&period=" + period + "&metrics=";
       var marks = Stream.of("/api/v1/monitoring/alerts?limit=1000");
-      pages.put("charts of " + period, Stream.concat(marks, CHARTS.lines().map(history::concat)).toList());
+      pages.put(
+          "charts of " + period,
+          Stream.concat(marks, CHARTS.lines().map(history::concat)).toList());
     }
     return pages;
   }

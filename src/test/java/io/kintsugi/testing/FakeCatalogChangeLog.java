@@ -85,8 +85,7 @@ public final class FakeCatalogChangeLog {
         request -> findUnknown(request, catalog.objects::hasVersion));
     bus.handle(CatalogJournalContract.CREATE_SNAPSHOT, _ -> succeeded(createSnapshot()));
     bus.handle(CatalogJournalContract.READ_SNAPSHOT, request -> readSnapshot(request));
-    bus.handle(
-        CatalogJournalContract.TRUNCATE_CHANGES, request -> succeeded(prune(request)));
+    bus.handle(CatalogJournalContract.TRUNCATE_CHANGES, request -> succeeded(prune(request)));
     bus.handle(
         CatalogJournalContract.FINISH_REBUILD,
         request -> {

@@ -30,7 +30,8 @@ public final class QuorumCheck {
   /// Returns whether the shards of a small write to any bucket could be placed.
   public Future<Boolean> canWrite() {
     return env.bus()
-        .request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.ONE_PER_LAYOUT), TIMEOUT_MILLIS)
+        .request(
+            CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.ONE_PER_LAYOUT), TIMEOUT_MILLIS)
         .compose(list -> {
           int needed = list.buckets().stream().mapToInt(QuorumCheck::minOrigins).max().orElse(1);
           var request = new PlacementRequest(needed, List.of(), null, 0, 0);

@@ -6,8 +6,8 @@ import java.util.List;
 /// Raises one alert for each selected series whose value is beyond a threshold.
 ///
 /// `title`, `message` and `action` are templates: `{value}`, `{percent}`, `{size}` and `{duration}`
-/// format the series' value, `{reason}` explains one of `part_healthy`, and any other `{name}` inserts
-/// that label.
+/// format the series' value, `{reason}` explains one of `part_healthy`, and any other `{name}`
+/// inserts that label.
 ///
 /// @param builtIn built-in rules can be changed and disabled, but not deleted
 /// @param hysteresis how far the value must return past the threshold to clear a firing alert

@@ -239,7 +239,12 @@ public record JournalRecord(
   }
 
   private static Decoded authenticate(
-      byte[] source, int offset, int bytes, ByteBuffer header, @Nullable KeyRing keys, int maxBytes) {
+      byte[] source,
+      int offset,
+      int bytes,
+      ByteBuffer header,
+      @Nullable KeyRing keys,
+      int maxBytes) {
     if (header.get(FORMAT_OFFSET) != FormatMismatch.CURRENT) {
       return new Decoded.Unknown("format " + header.get(FORMAT_OFFSET));
     }

@@ -75,8 +75,8 @@ final class PackCompactor {
   private final WriteSessionManager sessions;
   private final String originId;
 
-  /// Packs that have lost records or are known to be sparse. The set is not stored, because
-  /// the surveys find these packs again.
+  /// Packs that have lost records or are known to be sparse. The set is not stored, because the
+  /// surveys find these packs again.
   private final Set<String> candidates = new HashSet<>();
 
   private long sparsePacks;
@@ -103,8 +103,8 @@ final class PackCompactor {
   }
 
   /// @param livePercent packs with less live data than this are compacted
-  /// @param surveySize how many sealed packs, chosen at random, to examine in addition
-  ///   to the candidates
+  /// @param surveySize how many sealed packs, chosen at random, to examine in addition to the
+  ///   candidates
   void run(GcTaskContext context, int livePercent, int surveySize) {
     if (surveySize == 0 && candidates.isEmpty()) {
       return;

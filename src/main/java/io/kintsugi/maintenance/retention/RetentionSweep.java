@@ -100,13 +100,14 @@ final class RetentionSweep {
 
   /// Fails if any step has failed, and with CANCELLED if the sweep was cancelled.
   Future<Void> run(boolean abortsUploads) {
-    return async(() -> {
-          if (abortsUploads) {
-            visitAbandonedUploads(false, this::addPage);
-          }
-          applySavedPolicies();
-          countAbandonedUploads();
-        })
+    return async(
+            () -> {
+              if (abortsUploads) {
+                visitAbandonedUploads(false, this::addPage);
+              }
+              applySavedPolicies();
+              countAbandonedUploads();
+            })
         .transform(result -> {
           if (result.failed()) {
             recordFailure("policy", result.cause());

@@ -139,7 +139,13 @@ final class JournalCoordinator {
     long snapshotBytes = settings.tuning().snapshotBytes();
     maintenance =
         new JournalMaintenance(
-            env, keys, replicator, localWitness, snapshotBytes, maintenanceInterval, this::compareWhole);
+            env,
+            keys,
+            replicator,
+            localWitness,
+            snapshotBytes,
+            maintenanceInterval,
+            this::compareWhole);
     writerDetector = new ConcurrentWriterDetector(env, replicator.instanceId());
     maintenanceJob = new PeriodicJob(env, TaskKind.JOURNAL_MAINTENANCE, this::maintain);
     writerCheckJob =
@@ -447,7 +453,8 @@ final class JournalCoordinator {
         .compose(_ -> JournalRequests.catalogState(env))
         .compose(catalog -> {
           var inventory = loaded.result();
-          boolean behind = catalog.seq() > 0 && inventory.lastSeq(catalog.clusterId()) > catalog.seq();
+          boolean behind =
+              catalog.seq() > 0 && inventory.lastSeq(catalog.clusterId()) > catalog.seq();
           return mode == ReadMode.END && inventory.isPartial() && behind && !catalog.rebuilding()
               ? inspectOrigins(ReadMode.CHANGES, check).mapEmpty()
               : check.apply(catalog, inventory).mapEmpty();

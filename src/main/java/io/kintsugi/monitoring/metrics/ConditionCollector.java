@@ -160,24 +160,37 @@ final class ConditionCollector {
     poll(() -> ServiceSurvey.listNodes(env).onSuccess(found -> respondingNodes = found));
     poll("scan-history", this::pollScans);
     poll("notification-targets", notifications::refresh);
-    poll("jobs", () -> JobCollector.collect(env).onSuccess(reports -> jobs.update(reports, env.nanos())));
-    poll("verification", () ->
-        request(ScanContract.GET_VERIFICATION_STATUS, new SubsystemStatus.GetStatus())
-            .onComplete(result -> verification = result.succeeded() ? result.result() : null));
-    poll("nodes", () ->
-        request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows())
-            .onComplete(
-                result -> nodes = result.succeeded() ? currentNodes(result.result()) : null));
-    poll("fence", () ->
-        request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
-            .onComplete(result -> fence = result.succeeded() ? result.result().fence() : null));
-    poll("database", () ->
-        request(DatabaseContract.GET_STATUS, new GetDatabaseStatus())
-            .onComplete(result -> database = result.succeeded() ? result.result().status() : null));
-    poll("capacity", () ->
-        request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace())
-            .onComplete(
-                result -> pool = result.succeeded() ? new PoolCapacity(result.result()) : null));
+    poll(
+        "jobs",
+        () -> JobCollector.collect(env).onSuccess(reports -> jobs.update(reports, env.nanos())));
+    poll(
+        "verification",
+        () ->
+            request(ScanContract.GET_VERIFICATION_STATUS, new SubsystemStatus.GetStatus())
+                .onComplete(result -> verification = result.succeeded() ? result.result() : null));
+    poll(
+        "nodes",
+        () ->
+            request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows())
+                .onComplete(
+                    result -> nodes = result.succeeded() ? currentNodes(result.result()) : null));
+    poll(
+        "fence",
+        () ->
+            request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+                .onComplete(result -> fence = result.succeeded() ? result.result().fence() : null));
+    poll(
+        "database",
+        () ->
+            request(DatabaseContract.GET_STATUS, new GetDatabaseStatus())
+                .onComplete(
+                    result -> database = result.succeeded() ? result.result().status() : null));
+    poll(
+        "capacity",
+        () ->
+            request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace())
+                .onComplete(result ->
+                    pool = result.succeeded() ? new PoolCapacity(result.result()) : null));
     poll("heal-history", this::pollHealRequests);
     poll(this::pollTransfers);
     if (env.bus().isClustered()) {
@@ -188,10 +201,12 @@ final class ConditionCollector {
               .onSuccess(found -> survival = found));
     }
     poll("unconfigured-origins", this::pollUnconfiguredOrigins);
-    poll("file-origins", () ->
-        request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
-            .onComplete(
-                result -> fileOrigins = result.succeeded() ? result.result().origins() : null));
+    poll(
+        "file-origins",
+        () ->
+            request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
+                .onComplete(
+                    result -> fileOrigins = result.succeeded() ? result.result().origins() : null));
   }
 
   /// Polls a source without which a built-in rule can neither fire nor resolve.

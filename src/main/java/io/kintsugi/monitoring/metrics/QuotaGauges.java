@@ -6,7 +6,6 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Derives the gauges of the buckets that have a quota. There can be tens of thousands, so they
@@ -16,7 +15,9 @@ final class QuotaGauges {
   static final String LABEL = "bucket";
 
   private static final List<ConditionGauge> GAUGES =
-      List.copyOf(EnumSet.range(ConditionGauge.BUCKET_QUOTA_USED_RATIO, ConditionGauge.BUCKET_USED_OBJECTS));
+      List.copyOf(
+          EnumSet.range(
+              ConditionGauge.BUCKET_QUOTA_USED_RATIO, ConditionGauge.BUCKET_USED_OBJECTS));
 
   private QuotaGauges() {}
 

@@ -93,7 +93,9 @@ final class MachineLossAssessor {
     var list = nodes.list(new ListNodes());
     var infos = ServiceSurvey.listNodes(env);
     var origins = bus.request(OriginContract.LIST_ORIGINS, new ListOrigins(), TIMEOUT_MILLIS);
-    var buckets = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.ONE_PER_LAYOUT), TIMEOUT_MILLIS);
+    var buckets =
+        bus.request(
+            CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.ONE_PER_LAYOUT), TIMEOUT_MILLIS);
     var shards = bus.request(CatalogContract.GET_DURABILITY, new GetDurability(), TIMEOUT_MILLIS);
     Future.join(list, infos, origins, buckets, shards)
         .onComplete(_ -> {

@@ -62,8 +62,7 @@ final class JournalApplier {
   }
 
   private StoreIndex.BucketState bucketOf(JsonNode row) {
-    return bucketsById.computeIfAbsent(
-        row.path("bucket_id").asInt(), _ -> index.new BucketState());
+    return bucketsById.computeIfAbsent(row.path("bucket_id").asInt(), _ -> index.new BucketState());
   }
 
   private void loadBucket(JsonNode row) {

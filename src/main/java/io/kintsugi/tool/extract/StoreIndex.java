@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /// What the catalog would say about buckets, versions and segments.
 ///
-/// Buckets and sessions are in memory. The rest is in a [SpillingMap], under keys that keep together
-/// what is used together:
+/// Buckets and sessions are in memory. The rest is in a [SpillingMap], under keys that keep
+/// together what is used together:
 ///
 /// | Key | Value |
 /// |---|---|

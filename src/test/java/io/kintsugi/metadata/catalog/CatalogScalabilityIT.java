@@ -5,7 +5,6 @@ import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.REPLAY_CHANGES;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;

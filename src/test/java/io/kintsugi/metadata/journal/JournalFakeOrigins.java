@@ -310,7 +310,11 @@ final class JournalFakeOrigins {
         id,
         incarnation(id),
         files.entrySet().stream()
-            .map(file -> new JournalFile(file.getKey(), listedBytes(id, file.getValue()), modified.get(id + file.getKey())))
+            .map(file ->
+                new JournalFile(
+                    file.getKey(),
+                    listedBytes(id, file.getValue()),
+                    modified.get(id + file.getKey())))
             .toList(),
         memberships.get(id));
   }

@@ -99,7 +99,8 @@ class OriginJournalTest {
     assertThat(files.files().getFirst().sizeBytes()).isGreaterThanOrEqualTo(7);
     assertThat(files.clusterId()).isEqualTo(OriginFixture.CLUSTER);
     assertThat(files.markerOriginId()).isEqualTo(DISK);
-    var read = fixture.request(READ_JOURNAL.at(DISK), new ReadJournal(FIRST, 4, 3, IoClass.SCAN)).bytes();
+    var read =
+        fixture.request(READ_JOURNAL.at(DISK), new ReadJournal(FIRST, 4, 3, IoClass.SCAN)).bytes();
     assertThat(UTF_8.decode(read.view()).toString()).isEqualTo("two");
   }
 

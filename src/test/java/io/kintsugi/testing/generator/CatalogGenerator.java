@@ -81,7 +81,8 @@ public final class CatalogGenerator {
   }
 
   public void generate() throws SQLException {
-    execute(connection, "SET maintenance_work_mem = '1GB'; SET max_parallel_maintenance_workers = 0");
+    execute(
+        connection, "SET maintenance_work_mem = '1GB'; SET max_parallel_maintenance_workers = 0");
     insertBuckets();
     insertSessions();
     load(
@@ -239,13 +240,15 @@ public final class CatalogGenerator {
   /// The header gives the dimensions, whether there are nulls, the type, the length and the first
   /// index.
   private static byte[] encodeArray(int elementType, List<byte[]> elements) {
-    var array = ByteBuffer.allocate(20 + elements.stream().mapToInt(bytes -> 4 + bytes.length).sum());
+    var array =
+        ByteBuffer.allocate(20 + elements.stream().mapToInt(bytes -> 4 + bytes.length).sum());
     array.putInt(1).putInt(0).putInt(elementType).putInt(elements.size()).putInt(1);
     elements.forEach(bytes -> array.putInt(bytes.length).put(bytes));
     return array.array();
   }
 
-  private void load(String table, String columns, Predicate<Write> filter, RowSource source) throws SQLException {
+  private void load(String table, String columns, Predicate<Write> filter, RowSource source)
+      throws SQLException {
     long startNanos = System.nanoTime();
     var drops = new ArrayList<String>();
     var creates = new ArrayList<String>();

@@ -75,7 +75,11 @@ public final class GeneratedWrites {
   /// Returns the key of an object. Consecutive ones are in different folders, so key order differs
   /// from write order.
   public static String objectKey(int object) {
-    return "folder-" + (FOLDERS + object % FOLDERS) + "/2026/object-" + HEX.toHexDigits(object) + ".dat";
+    return "folder-"
+        + (FOLDERS + object % FOLDERS)
+        + "/2026/object-"
+        + HEX.toHexDigits(object)
+        + ".dat";
   }
 
   StoreShape shape() {

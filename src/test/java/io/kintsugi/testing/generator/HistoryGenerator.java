@@ -82,7 +82,9 @@ final class HistoryGenerator {
         var schema = "partition_" + partition;
         execute(connection, SAMPLES.formatted(schema, endMillis, days));
         for (var table : List.of(".samples", ".rollups")) {
-          rows += Long.parseLong(query(connection, "SELECT count(*) FROM " + schema + table).getFirst());
+          rows +=
+              Long.parseLong(
+                  query(connection, "SELECT count(*) FROM " + schema + table).getFirst());
         }
       }
     }

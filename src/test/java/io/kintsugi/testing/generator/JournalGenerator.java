@@ -115,7 +115,8 @@ final class JournalGenerator {
 
   private byte[] encode(long instanceId, StoredChange change) {
     var body = JournalBodyFormat.encode(clusterId, List.of(change));
-    return new JournalRecord(JournalRecord.Kind.CHANGES, instanceId, change.seq(), change.seq(), 1, body)
+    return new JournalRecord(
+            JournalRecord.Kind.CHANGES, instanceId, change.seq(), change.seq(), 1, body)
         .encode(key);
   }
 
@@ -127,7 +128,8 @@ final class JournalGenerator {
           out.accept(toChange(write.seq(), write.kind, write.time(), body(write)));
           if (write.number == last) {
             var closed = new SessionAdvanced(write.sessionId(), write.nextCounter(), true);
-            out.accept(toChange(write.seq() + 1, ChangeKind.SESSION_ADVANCED, write.time(), closed));
+            out.accept(
+                toChange(write.seq() + 1, ChangeKind.SESSION_ADVANCED, write.time(), closed));
           }
         });
   }
@@ -141,28 +143,64 @@ final class JournalGenerator {
       case BUCKET_CREATED -> bucket(write, 1, null);
       case BUCKET_UPDATED -> bucket(write, 2, new StoredQuota(QUOTA_BYTES, QUOTA_OBJECTS));
       case OBJECT_COMMITTED ->
-          new ObjectCommitted(write.bucket, write.key(), write.versionId().toString(), info(write), List.of(segment(write)), write.isNullVersion(), List.of());
+          new ObjectCommitted(
+              write.bucket,
+              write.key(),
+              write.versionId().toString(),
+              info(write),
+              List.of(segment(write)),
+              write.isNullVersion(),
+              List.of());
       case UPLOAD_CREATED ->
-          new UploadCreated(write.id().toString(), write.bucket, write.key(), info(write), write.time());
+          new UploadCreated(
+              write.id().toString(), write.bucket, write.key(), info(write), write.time());
       case PART_COMMITTED ->
-          new PartCommitted(write.sessionId(), write.bucket, write.key(), write.upload().id().toString(), write.uploadStep, write.sizeBytes(), write.etag(), List.of(segment(write)),
-              new PartChecksum(new StoredChecksum("CRC64NVME", write.partChecksum()), write.sizeBytes()));
+          new PartCommitted(
+              write.sessionId(),
+              write.bucket,
+              write.key(),
+              write.upload().id().toString(),
+              write.uploadStep,
+              write.sizeBytes(),
+              write.etag(),
+              List.of(segment(write)),
+              new PartChecksum(
+                  new StoredChecksum("CRC64NVME", write.partChecksum()), write.sizeBytes()));
       case UPLOAD_COMPLETED ->
-          new UploadCompleted(write.bucket, write.key(), write.upload().id().toString(), write.versionId().toString(), info(write),
+          new UploadCompleted(
+              write.bucket,
+              write.key(),
+              write.upload().id().toString(),
+              write.versionId().toString(),
+              info(write),
               IntStream.rangeClosed(1, writes.shape().parts())
-                  .mapToObj(number -> new UploadCompleted.CompletedPart(number, write.part(number).id().toString()))
+                  .mapToObj(number ->
+                      new UploadCompleted.CompletedPart(number, write.part(number).id().toString()))
                   .toList(),
-              write.isNullVersion(), List.of());
+              write.isNullVersion(),
+              List.of());
       default -> throw new IllegalArgumentException("Cannot generate " + write.kind);
     };
   }
 
   private static BucketSaved bucket(Write write, long version, @Nullable StoredQuota quota) {
-    return new BucketSaved(write.bucket, new StoredLayout(DATA_SHARDS, PARITY_SHARDS), "standard", "RoundRobin", write.time(), version, null, quota, Map.of(), Map.of(), write.bucket);
+    return new BucketSaved(
+        write.bucket,
+        new StoredLayout(DATA_SHARDS, PARITY_SHARDS),
+        "standard",
+        "RoundRobin",
+        write.time(),
+        version,
+        null,
+        quota,
+        Map.of(),
+        Map.of(),
+        write.bucket);
   }
 
   private static StoredObjectInfo info(Write write) {
-    return new StoredObjectInfo(write.sizeBytes(), write.etag(), CONTENT_TYPE, Map.of(), Map.of(), write.time(), Map.of());
+    return new StoredObjectInfo(
+        write.sizeBytes(), write.etag(), CONTENT_TYPE, Map.of(), Map.of(), write.time(), Map.of());
   }
 
   private static StoredSegment segment(Write write) {
@@ -172,8 +210,25 @@ final class JournalGenerator {
     var locations = new ArrayList<StoredLocation>();
     for (int shard = 0; shard < write.shards(); shard++) {
       digests.add(HEX.formatHex(allDigests, shard * DIGEST_BYTES, (shard + 1) * DIGEST_BYTES));
-      locations.add(new StoredLocation(shard, write.attemptId(shard).toString(), write.originId(shard), write.incarnation(shard), true, range));
+      locations.add(
+          new StoredLocation(
+              shard,
+              write.attemptId(shard).toString(),
+              write.originId(shard),
+              write.incarnation(shard),
+              true,
+              range));
     }
-    return new StoredSegment(0, write.id().toString(), 0, write.sizeBytes(), new StoredLayout(write.dataShards(), PARITY_SHARDS), FOOTER_BYTES, HEX.formatHex(write.footerDigest()), digests, write.shardBytes(), locations);
+    return new StoredSegment(
+        0,
+        write.id().toString(),
+        0,
+        write.sizeBytes(),
+        new StoredLayout(write.dataShards(), PARITY_SHARDS),
+        FOOTER_BYTES,
+        HEX.formatHex(write.footerDigest()),
+        digests,
+        write.shardBytes(),
+        locations);
   }
 }

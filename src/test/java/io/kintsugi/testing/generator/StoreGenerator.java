@@ -53,7 +53,8 @@ public final class StoreGenerator {
   public static void generate(Path data, StoreShape shape) throws Exception {
     var server = EmbeddedPgServer.start(data);
     var address = server.address();
-    try (var catalog = DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
+    try (var catalog =
+            DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
         var threads = Executors.newSingleThreadExecutor()) {
       // The caller may have turned off the WAL, which must end with this run of the server.
       execute(catalog, "ALTER SYSTEM RESET wal_level");
@@ -113,10 +114,12 @@ public final class StoreGenerator {
     return keys;
   }
 
-  private static void insertTenants(Connection catalog, KeyRing keys, int count) throws SQLException {
+  private static void insertTenants(Connection catalog, KeyRing keys, int count)
+      throws SQLException {
     var names = IntStream.range(0, count).mapToObj(StoreGenerator::tenantName).toList();
     var secrets =
-        names.stream().map(name -> SecretCipher.wrap(keys, "s3-key/" + name, TENANT_SECRET.getBytes(UTF_8)));
+        names.stream()
+            .map(name -> SecretCipher.wrap(keys, "s3-key/" + name, TENANT_SECRET.getBytes(UTF_8)));
     try (var insert = catalog.prepareStatement(INSERT_TENANTS)) {
       insert.setArray(1, catalog.createArrayOf("text", names.toArray()));
       insert.setArray(2, catalog.createArrayOf("text", secrets.toArray()));

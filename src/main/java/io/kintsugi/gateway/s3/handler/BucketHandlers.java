@@ -53,8 +53,7 @@ public final class BucketHandlers {
     var candidates = AccessPolicy.candidateBuckets(context.authenticated().principal());
     return treeBuckets
         .load()
-        .compose(
-            _ -> env.bus().request(CatalogContract.LIST_BUCKETS, candidates))
+        .compose(_ -> env.bus().request(CatalogContract.LIST_BUCKETS, candidates))
         .compose(response -> {
           var xml = XmlWriter.document("ListAllMyBucketsResult");
           ListResponseWriter.writeOwner(xml, "Owner", context.authenticated().principal().user());

@@ -75,8 +75,9 @@ public final class DurabilityReportQuery {
   /// Returns the report for the currently readable origins, or fails with UNAVAILABLE while the
   /// counters are far behind.
   ///
-  /// A report is expensive only if there are very many placements or buckets. It is then reused while
-  /// those origins are unchanged and no heal task shows lower redundancy than its weakest bucket.
+  /// A report is expensive only if there are very many placements or buckets. It is then reused
+  /// while those origins are unchanged and no heal task shows lower redundancy than its weakest
+  /// bucket.
   public Future<DurabilityReport> get(GetDurability request) {
     return counters
         .catchUp()
@@ -135,7 +136,8 @@ public final class DurabilityReportQuery {
   private Future<DurabilityReport> usePreviousIfSlow(Future<DurabilityReport> running) {
     var previous = lastSuccessful;
     return previous == null
-            || (previous.durationNanos < DurabilityRefreshDecision.SLOW_NANOS && !previous.isLarge())
+            || (previous.durationNanos < DurabilityRefreshDecision.SLOW_NANOS
+                && !previous.isLarge())
         ? running
         : hasRedundancyDropped(previous.report.result())
             .compose(worse -> worse ? running : previous.report);

@@ -71,19 +71,15 @@ final class UserQuotaRepository {
         request.user() == null
             ? db.query(LIST.replace("$filter", "IS NOT NULL"))
             : db.query(LIST.replace("$filter", "= $1"), request.user());
-    return found
-        .map(rows ->
-            new UserQuotaList(
-                rows.stream()
-                    .collect(
-                        Collectors.toMap(
-                            row -> row.getString(0),
-                            row ->
-                                new UserQuota(
-                                    row.getLong(1),
-                                    row.getLong(2),
-                                    row.getLong(3),
-                                    row.getLong(4))))));
+    return found.map(rows ->
+        new UserQuotaList(
+            rows.stream()
+                .collect(
+                    Collectors.toMap(
+                        row -> row.getString(0),
+                        row ->
+                            new UserQuota(
+                                row.getLong(1), row.getLong(2), row.getLong(3), row.getLong(4))))));
   }
 
   /// Fails with QUOTA_EXCEEDED if the transaction has created one bucket too many. Must follow

@@ -159,7 +159,8 @@ final class RecountStatement {
   /// Returns whether owners were put back. The transaction must hold the lock on `counter_state`.
   ///
   /// @param ids of versions, parts or segments; they may repeat and need not exist
-  /// @param firstPass whether each version gets its own turn, so that its segments need not count it
+  /// @param firstPass whether each version gets its own turn, so that its segments need not count
+  ///   it
   static Future<Boolean> run(SqlConnection tx, List<UUID> ids, boolean firstPass) {
     return ids.isEmpty()
         ? Future.succeededFuture(false)

@@ -6,8 +6,8 @@ import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
-/// Deletes finished heal requests, heal tasks and scans after the period that the retention
-/// policy sets.
+/// Deletes finished heal requests, heal tasks and scans after the period that the retention policy
+/// sets.
 public final class TaskHistoryPurger {
   private static final int MAX_PAGE_SIZE = 5000;
 
@@ -37,8 +37,8 @@ public final class TaskHistoryPurger {
           + IS_EXPIRED
           + " LIMIT $1) x WHERE d.scan_id = x.scan_id AND d.number = x.number";
 
-  /// The newest 100 scans stay. So does the last of each kind and outcome, as far back as the scanner
-  /// looks, because schedules and verification ages start from it.
+  /// The newest 100 scans stay. So does the last of each kind and outcome, as far back as the
+  /// scanner looks, because schedules and verification ages start from it.
   private static final String OLD_SCANS =
       """
        FROM scan s WHERE scan_id <= (SELECT scan_id FROM scan ORDER BY 1 DESC OFFSET 100 LIMIT 1)

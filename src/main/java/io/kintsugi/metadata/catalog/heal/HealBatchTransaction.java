@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.catalog.heal;
 
-import io.kintsugi.metadata.catalog.counter.VerificationRefresh;
 import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
@@ -14,6 +13,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.counter.VerificationRefresh;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -120,7 +120,8 @@ public final class HealBatchTransaction {
             request.sessionId());
 
     var ages = VerificationRefresh.copyToLockedSegments(tx, writeIds);
-    return Future.all(sessions, segments, claims, ages, PackDeletionFence.requireUnmarked(tx, locations))
+    return Future.all(
+            sessions, segments, claims, ages, PackDeletionFence.requireUnmarked(tx, locations))
         .compose(_ -> {
           WriteSessionRepository.requireCanCommit(
               request.sessionId(), sessions.result(), locations);

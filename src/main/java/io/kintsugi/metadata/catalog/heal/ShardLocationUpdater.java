@@ -6,7 +6,6 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.INT;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.LONG;
 import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TEXT;
 
-import io.kintsugi.metadata.catalog.counter.VerificationRefresh;
 import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
@@ -15,6 +14,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ShardChanges.LocationsMoved;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.counter.VerificationRefresh;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
@@ -158,7 +158,11 @@ public final class ShardLocationUpdater {
 
               var ages = VerificationRefresh.copyToLockedSegments(tx, new UUID[] {writeId});
               return Future.all(
-                      sessions, segment, claim, ages, PackDeletionFence.requireUnmarked(tx, locations))
+                      sessions,
+                      segment,
+                      claim,
+                      ages,
+                      PackDeletionFence.requireUnmarked(tx, locations))
                   .compose(_ -> {
                     WriteSessionRepository.requireCanCommit(
                         request.sessionId(), sessions.result(), locations);

@@ -48,7 +48,6 @@ public final class SnapshotRepository {
   private static final int MAX_PAGE_SIZE = 10_000;
   private static final String UNIQUE_VIOLATION = "23505";
 
-
   /// Lists the columns of the snapshot row `$2`: all of them, and those that table `$1` lacks.
   private static final String COLUMNS =
       """
@@ -148,7 +147,8 @@ public final class SnapshotRepository {
               .recover(cause ->
                   cause instanceof PgException pg && UNIQUE_VIOLATION.equals(pg.getSqlState())
                       ? Database.run(tx, "ROLLBACK TO page")
-                          .compose(_ -> Database.run(tx, insert + " ON CONFLICT DO NOTHING", values))
+                          .compose(
+                              _ -> Database.run(tx, insert + " ON CONFLICT DO NOTHING", values))
                       : Future.failedFuture(cause));
         });
   }

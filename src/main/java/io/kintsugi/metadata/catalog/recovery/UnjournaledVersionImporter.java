@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
 /// Imports a version that is complete on the origins but missing from the journal. The commit is
 /// dated at the start of the write, so that later versions of the key can still be imported.
 final class UnjournaledVersionImporter {
-  /// Only a rebuild looks up deleted versions by key. Each import would otherwise read all versions.
+  /// Only a rebuild looks up deleted versions by key. Each import would otherwise read all
+  /// versions.
   static final String CREATE_INDEX =
       "CREATE INDEX IF NOT EXISTS version_deleted ON version (bucket_id, key)"
           + " WHERE deleted_seq IS NOT NULL";

@@ -59,7 +59,8 @@ final class ExpiryPageQuery {
   /// Costs one more index lookup per row.
   private static final String CURRENT_WITH_ATTRIBUTES =
       CURRENT.replace(
-          "'{}'::jsonb", "(SELECT attributes - 'acl' FROM version WHERE version_id = o.version_id)");
+          "'{}'::jsonb",
+          "(SELECT attributes - 'acl' FROM version WHERE version_id = o.version_id)");
 
   private static final String UPLOADS =
       """

@@ -40,7 +40,8 @@ public final class JournalDivergenceDetector {
   }
 
   /// The records written by one process instance.
-  private record InstanceHistory(String name, List<RecordSpan> records, long firstSeq, long lastSeq) {
+  private record InstanceHistory(
+      String name, List<RecordSpan> records, long firstSeq, long lastSeq) {
     InstanceHistory(String name, List<RecordSpan> records) {
       this(
           name,
@@ -151,7 +152,8 @@ public final class JournalDivergenceDetector {
     return Future.all(own, other)
         .map(_ ->
             own.result()
-                .flatMap(old -> other.result().filter(c -> !c.equals(old) && !c.at().isBefore(old.at())))
+                .flatMap(
+                    old -> other.result().filter(c -> !c.equals(old) && !c.at().isBefore(old.at())))
                 .map(_ -> false));
   }
 
@@ -177,8 +179,7 @@ public final class JournalDivergenceDetector {
   }
 
   /// Returns the records of those histories among `candidates` that precede or agree with `kept`.
-  Future<List<RecordSpan>> findAncestors(
-      List<RecordSpan> candidates, List<RecordSpan> kept) {
+  Future<List<RecordSpan>> findAncestors(List<RecordSpan> candidates, List<RecordSpan> kept) {
     var keptHistory = new InstanceHistory("kept", kept);
     var ancestors = new ArrayList<RecordSpan>();
     return SequentialFutures.forEach(

@@ -77,7 +77,9 @@ public final class JournalFileIndexer {
   public int index(byte[] chunk, boolean endOfFile) {
     var result = parse(chunk, endOfFile);
     offset += result.consumed();
-    if (wastedBytes > MAX_WASTED_BYTES || rejections >= MAX_REJECTIONS || spans.size() > MAX_SPANS) {
+    if (wastedBytes > MAX_WASTED_BYTES
+        || rejections >= MAX_REJECTIONS
+        || spans.size() > MAX_SPANS) {
       reject(0, "too much of the file is invalid");
       return 0;
     }

@@ -149,13 +149,16 @@ public final class JournalInventoryLoader {
             .thenComparingLong(JournalFileName::number);
     var found = new HashSet<Long>();
     return SequentialFutures.forEach(
-        byName.entrySet().stream().sorted(Map.Entry.comparingByKey(oldestFirst.reversed())).toList(),
+        byName.entrySet().stream()
+            .sorted(Map.Entry.comparingByKey(oldestFirst.reversed()))
+            .toList(),
         entry -> {
           long instance = entry.getKey().instanceId();
           if (entry.getKey().snapshot()) {
             return scanner.scanTrailer(entry.getValue()).map(indexes::add);
           }
-          if (byName.size() > END_FILES && (found.size() == END_FILES || found.contains(instance))) {
+          if (byName.size() > END_FILES
+              && (found.size() == END_FILES || found.contains(instance))) {
             return Future.succeededFuture();
           }
           return scanner

@@ -47,7 +47,9 @@ public final class JournalRecordReader {
           long previous = lastSeq.getAndAccumulate(record.lastSeq(), Math::max);
           return record.lastSeq() <= previous
               ? List.of()
-              : cipher(record).decryptChanges(JournalBodyCodec.decodeChanges(record.body())).stream()
+              : cipher(record)
+                  .decryptChanges(JournalBodyCodec.decodeChanges(record.body()))
+                  .stream()
                   .filter(change -> change.seq() > previous)
                   .toList();
         };
@@ -92,13 +94,15 @@ public final class JournalRecordReader {
 
     private Future<Void> readSpan(RecordSpan span) {
       var cursor =
-          new RecordSpanCursor((bytes, at, end) -> JournalRecord.decode(bytes, at, end, keys), span);
+          new RecordSpanCursor(
+              (bytes, at, end) -> JournalRecord.decode(bytes, at, end, keys), span);
       return SequentialFutures.repeat(() -> {
         var range = new ReadJournal(span.file(), cursor.readOffset(), cursor.readBytes(), ioClass);
         var chunk =
             range.lengthBytes() == 0
                 ? Future.succeededFuture(new byte[0])
-                : JournalRequests.readFile(env, span.originId(), range).map(InlineBytes::toByteArray);
+                : JournalRequests.readFile(env, span.originId(), range)
+                    .map(InlineBytes::toByteArray);
         return chunk
             .compose(bytes -> env.compute(() -> add(cursor.next(bytes, maxChars - chars))))
             .compose(full -> full ? flush() : Future.succeededFuture())

@@ -248,7 +248,8 @@ final class RemoteJournalCopier {
           return new JournalDivergenceDetector(env, keys)
               .requireSingleHistory(spans)
               .compose(_ ->
-                  reader.readChanges(afterSeq, path, all -> upload(copy, new ChangePage(all, true))))
+                  reader.readChanges(
+                      afterSeq, path, all -> upload(copy, new ChangePage(all, true))))
               .map(_ -> copy.seq > afterSeq);
         })
         .onFailure(cause -> {

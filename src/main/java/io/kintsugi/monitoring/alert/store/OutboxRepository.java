@@ -22,8 +22,8 @@ public final class OutboxRepository {
   /// Added to the id of a notification that is not from a safety rule, which puts it behind those.
   private static final long LOW_PRIORITY_OFFSET = 1L << 62;
 
-  /// Only the lowest id of a channel is eligible, so a resolution cannot overtake the
-  /// notification that it resolves. No retry or claim lasts ten minutes unless the clock went back.
+  /// Only the lowest id of a channel is eligible, so a resolution cannot overtake the notification
+  /// that it resolves. No retry or claim lasts ten minutes unless the clock went back.
   private static final String CLAIM =
       """
       UPDATE outbox

@@ -39,7 +39,8 @@ public final class StagedUploadCleaner {
 
   private static Future<?> deleteExpired(RuntimeEnvironment env) {
     return env.bus()
-        .request(CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, List.of(STAGING_BUCKET)))
+        .request(
+            CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, List.of(STAGING_BUCKET)))
         .map(list ->
             list.buckets().stream()
                 .filter(bucket -> bucket.name().startsWith(STAGING_BUCKET))

@@ -9,14 +9,9 @@ import static io.kintsugi.contract.catalog.CatalogHealContract.GET_HEAL_QUEUE;
 import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.time.temporal.ChronoUnit;
-import java.time.Instant;
-import io.kintsugi.contract.catalog.CatalogPackContract;
-import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
@@ -26,6 +21,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
+import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -36,12 +32,16 @@ import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.metadata.catalog.CatalogFixture;
 import io.kintsugi.metadata.catalog.QueryPlanProbe;
 import java.sql.SQLException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests that completing heals in a batch is equivalent to completing them individually (A5, A7).
 class HealBatchTransactionIT {

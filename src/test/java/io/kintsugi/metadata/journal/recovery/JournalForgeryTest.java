@@ -76,7 +76,8 @@ class JournalForgeryTest {
             new RecordSpan("evil", SNAPSHOT.fileName(), 0, 0, piece.length, 5, 1),
             new RecordSpan("evil", SNAPSHOT.fileName(), 0, 0, piece.length, 9, 0),
             new RecordSpan("evil", CHANGES.fileName(), 0, 0, piece.length, 5, 5))) {
-      assertThatThrownBy(() -> client.runOnContext(() -> reader.readRows(other, Future::succeededFuture).mapEmpty()))
+      assertThatThrownBy(() ->
+              client.runOnContext(() -> reader.readRows(other, Future::succeededFuture).mapEmpty()))
           .hasMessageContaining("no longer valid: evil");
     }
   }
@@ -101,8 +102,9 @@ class JournalForgeryTest {
     });
     var file = new JournalFile(CHANGES.fileName(), 1L << 60, null);
     var index =
-        client.runOnContext(
-            () -> new JournalFileScanner(client.env(), KEYS, "evil", true, CLUSTER, ReadMode.REBUILD).scan(file));
+        client.runOnContext(() ->
+            new JournalFileScanner(client.env(), KEYS, "evil", true, CLUSTER, ReadMode.REBUILD)
+                .scan(file));
     assertThat(index.rejection()).startsWith("evil");
     assertThat(index.changes()).hasSize(content.equals("repeated record") ? 1 : 0);
   }
