@@ -43,23 +43,6 @@ public final class CatalogGenerator {
   /// The binary form of the `jsonb` value `{}`.
   private static final byte[] EMPTY_JSON = {1, '{', '}'};
 
-  private static final String INDEXES =
-      """
-      SELECT coalesce('ALTER TABLE %1$s DROP CONSTRAINT ' || c.conname,
-                      'DROP INDEX ' || i.indexrelid::regclass),
-             coalesce('ALTER TABLE %1$s ADD CONSTRAINT ' || c.conname || ' '
-                        || pg_get_constraintdef(c.oid), pg_get_indexdef(i.indexrelid))
-        FROM pg_index i LEFT JOIN pg_constraint c ON c.conindid = i.indexrelid
-       WHERE i.indrelid = '%1$s'::regclass
-      """;
-
-  private static final String TENANT_BUCKETS =
-      """
-      INSERT INTO bucket (name, owner, k, m, class, strategy, version, quota_bytes, quota_objects)
-      SELECT name, name, %d, %d, 'standard', 'RoundRobin', 2, %d, %d
-        FROM generate_series(0, %d - 1) n, concat('%s', n) name ORDER BY n
-      """;
-
   private static final String USAGE =
       """
       DELETE FROM bucket_usage;
@@ -123,8 +106,13 @@ public final class CatalogGenerator {
     int tenants = writes.shape().tenants();
     execute(
         connection,
-        TENANT_BUCKETS.formatted(
-            DATA_SHARDS, PARITY_SHARDS, QUOTA_BYTES, QUOTA_OBJECTS, tenants, TENANT_PREFIX));
+        """
+        INSERT INTO bucket (name, owner, k, m, class, strategy, version, quota_bytes, quota_objects)
+        SELECT name, name, %d, %d, 'standard', 'RoundRobin', 2, %d, %d
+          FROM generate_series(0, %d - 1) n, concat('%s', n) name ORDER BY n
+        """
+            .formatted(
+                DATA_SHARDS, PARITY_SHARDS, QUOTA_BYTES, QUOTA_OBJECTS, tenants, TENANT_PREFIX));
     try (var statement = connection.createStatement();
         var rows = statement.executeQuery("SELECT name, bucket_id FROM bucket")) {
       while (rows.next()) {
@@ -250,10 +238,20 @@ public final class CatalogGenerator {
   private void load(String table, String columns, Predicate<Write> filter, RowSource source)
       throws SQLException {
     long startNanos = System.nanoTime();
+    var indexes =
+        """
+        SELECT coalesce('ALTER TABLE %1$s DROP CONSTRAINT ' || c.conname,
+                        'DROP INDEX ' || i.indexrelid::regclass),
+               coalesce('ALTER TABLE %1$s ADD CONSTRAINT ' || c.conname || ' '
+                          || pg_get_constraintdef(c.oid), pg_get_indexdef(i.indexrelid))
+          FROM pg_index i LEFT JOIN pg_constraint c ON c.conindid = i.indexrelid
+         WHERE i.indrelid = '%1$s'::regclass
+        """
+            .formatted(table);
     var drops = new ArrayList<String>();
     var creates = new ArrayList<String>();
     try (var statement = connection.createStatement();
-        var rows = statement.executeQuery(INDEXES.formatted(table))) {
+        var rows = statement.executeQuery(indexes)) {
       while (rows.next()) {
         drops.add(rows.getString(1));
         creates.add(rows.getString(2));
