@@ -96,7 +96,7 @@ public final class CatalogJournalContract {
   /// Makes the journaled tables, such as those of users, equal to what has been replayed.
   public static final RpcMethod<RestoreTables, EmptyResponse> RESTORE_TABLES =
       new RpcMethod<>(
-          "catalog.call.restore-tables.v1", RestoreTables.class, EmptyResponse.class, 600_000);
+          "catalog.call.restore-tables.v1", RestoreTables.class, EmptyResponse.class, 86_400_000);
 
   public static final RpcMethod<FindUnknownWrites, UnknownWrites> FIND_UNKNOWN_WRITES =
       new RpcMethod<>(
@@ -113,7 +113,7 @@ public final class CatalogJournalContract {
           "catalog.call.count-unreadable.v1",
           CountUnreadable.class,
           UnreadableCount.class,
-          600_000);
+          86_400_000);
 
   /// Finds the packs that may contain shards unknown to the catalog.
   public static final RpcMethod<FindPacksWithGaps, PacksWithGaps> FIND_PACKS_WITH_GAPS =

@@ -19,11 +19,15 @@ import java.util.ArrayList;
 import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
-/// Reads the journaled tables page by page from one MVCC snapshot, without copying them.
+/// Reads the journaled tables page by page, as they were at one sequence number.
 ///
-/// Its read-only transaction stays open between the pages, so all rows belong to one sequence
-/// number. If the transaction ends early for any reason, every further read fails: the last page is
-/// returned only to a caller that has received all the others.
+/// One MVCC snapshot would hold back vacuum, so that each commit took longer than the one before.
+/// Instead, each range of blocks is read as it is now, and later changes are undone: while this
+/// cursor holds its advisory lock, triggers record in `snapshot_change` what was at each row
+/// address that a transaction fills or empties.
+///
+/// A read-only transaction holds the locks. If it ends early for any reason, every further read
+/// fails: the last page is returned only to a caller that has received all the others.
 final class SnapshotCursor {
   /// Longer than an append to an origin may take.
   static final Duration IDLE_TIMEOUT = Duration.ofSeconds(30);
@@ -31,13 +35,22 @@ final class SnapshotCursor {
   /// Limited by size, because a document or a list of parts can make a row as large as a megabyte.
   private static final String FETCH = "SELECT * FROM fetch_bytes('snapshot', 256 << 10)";
 
-  /// The locks precede the first query, because a table that is truncated or rewritten looks empty
-  /// to an older snapshot. The server's timeout is for a node that has stopped running.
+  /// Also returns the number of blocks in a range. PostgreSQL 13 can only scan whole tables.
+  private static final String READ_POSITION =
+      """
+      SELECT seq, pg_current_snapshot()::text,
+             CASE WHEN current_setting('server_version_num')::int >= 140000 THEN 256 ELSE 1 << 30 END
+        FROM change_sequence
+      """;
+
+  /// The locks on the tables keep each row at its address. The server's timeout is for a node that
+  /// has stopped running.
   private static final String BEGIN =
       """
-      SET TRANSACTION READ ONLY; SET LOCAL enable_seqscan = on;
+      SET TRANSACTION READ ONLY, ISOLATION LEVEL READ COMMITTED;
+      SET LOCAL enable_hashjoin = on; SET LOCAL enable_nestloop = off; SET LOCAL jit = off;
       SET LOCAL idle_in_transaction_session_timeout = %d;
-      LOCK %s IN ACCESS SHARE MODE
+      LOCK %s IN ACCESS SHARE MODE; SELECT pg_advisory_xact_lock(715518, 0)
       """
           .formatted(
               IDLE_TIMEOUT.plusSeconds(10).toMillis(),
@@ -59,6 +72,13 @@ final class SnapshotCursor {
 
   private final Queue<String> unreadTables = new ArrayDeque<>(SnapshotRepository.TABLES);
   private final Queue<SnapshotRow> fetched = new ArrayDeque<>();
+
+  /// The `pg_snapshot` that tells which transactions precede the sequence number.
+  private String visibility = "";
+
+  private long rangeBlocks;
+  private long nextBlock;
+  private long tableBlocks;
   private long fetchedChars;
   private long returnedRows;
 
@@ -70,12 +90,12 @@ final class SnapshotCursor {
     id = env.random().nextLong();
     // A second attempt would see a later state, so it gets the first one's outcome.
     transaction =
-        db.withRepeatableRead()
-            .inTransactionAtMostOnce(tx -> {
+        db.inTransactionAtMostOnce(tx -> {
               connection.tryComplete(tx);
               return work.future();
             })
-            .onFailure(connection::tryFail);
+            .onFailure(connection::tryFail)
+.eventually(() -> db.query("SELECT discard_snapshot_changes()"));
   }
 
   long id() {
@@ -86,9 +106,13 @@ final class SnapshotCursor {
   Future<SnapshotCreated> open() {
     return serve(
         execute(BEGIN)
-            .compose(_ -> execute("SELECT seq FROM change_sequence"))
-            .compose(rows ->
-                declareCursor().map(new SnapshotCreated(id, rows.iterator().next().getLong(0)))));
+.compose(_ -> execute(READ_POSITION))
+.compose(rows -> {
+var row = rows.iterator().next();
+visibility = row.getString(1);
+rangeBlocks = row.getLong(2);
+return declareCursor().map(new SnapshotCreated(id, row.getLong(0)));
+}));
   }
 
   /// Returns the next page. The transaction ends before the last one is returned.
@@ -154,9 +178,28 @@ final class SnapshotCursor {
   /// Reads the table in physical order, which needs no index and no random I/O.
   private Future<?> declareCursor() {
     var table = unreadTables.element();
-    return execute(
-        "DECLARE snapshot NO SCROLL CURSOR FOR SELECT row_to_json(r)::text FROM %s r%s"
-            .formatted(table, table.equals("tree_write_intent") ? " WHERE journaled" : ""));
+    var filter = table.equals("tree_write_intent") ? "(row_json::json ->> 'journaled')::bool" : "true";
+    var sql =
+        """
+        SELECT pg_relation_size('%1$s') / current_setting('block_size')::int;
+        DECLARE snapshot NO SCROLL CURSOR FOR
+        WITH changed AS (
+          SELECT DISTINCT ON (address) address, row_json FROM snapshot_change
+           WHERE source = '%1$s'::regclass AND address >= '(%2$s,0)' AND address < '(%3$s,0)'
+             AND NOT pg_visible_in_snapshot(writer, '%4$s') ORDER BY address, number)
+        SELECT row_json FROM (
+          SELECT row_json FROM changed WHERE row_json IS NOT NULL
+          UNION ALL
+          SELECT row_to_json(r)::text FROM %1$s r WHERE ctid >= '(%2$s,0)' AND ctid < '(%3$s,0)'
+             AND NOT EXISTS (SELECT FROM changed c WHERE c.address = r.ctid)) kept
+         WHERE %5$s
+        """
+            .formatted(table, nextBlock, nextBlock + rangeBlocks, visibility, filter);
+    return execute(sql).map(rows -> {
+      tableBlocks = nextBlock == 0 ? rows.iterator().next().getLong(0) : tableBlocks;
+      nextBlock += rangeBlocks;
+      return rows;
+    });
   }
 
   /// Returns whether the page may need more rows.
@@ -172,13 +215,16 @@ final class SnapshotCursor {
             fetched.add(new SnapshotRow(table, json));
             fetchedChars += json.length();
           }
-          return rows.size() > 0 ? Future.succeededFuture() : startNextTable();
+          return rows.size() > 0 ? Future.succeededFuture() : startNextRange();
         })
         .map(true);
   }
 
-  private Future<Void> startNextTable() {
-    unreadTables.remove();
+  private Future<Void> startNextRange() {
+    if (nextBlock >= tableBlocks) {
+      unreadTables.remove();
+      nextBlock = 0;
+    }
     return execute("CLOSE snapshot")
         .compose(
             _ -> unreadTables.isEmpty() ? Future.succeededFuture() : declareCursor().mapEmpty());

@@ -7,9 +7,11 @@ import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_FENCE;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.TRUNCATE_CHANGES;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import java.util.HashSet;
 import io.kintsugi.common.sql.PgPoolFactory;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
@@ -69,6 +71,52 @@ class SnapshotRepositoryIT {
           .doesNotHaveDuplicates();
       assertThat(column(snapshot, "garbage_shard", "length")).containsOnly(1);
       assertThat(catalog.sql("SELECT count(*)" + READER)).isZero();
+    }
+  }
+
+  @Test
+  @DisplayName("G1: vacuum reuses the space of rows that a running snapshot still has to return")
+  void snapshotDoesNotHoldBackVacuum() throws SQLException {
+    try (var catalog = new CatalogFixture();
+        var late = catalog.connect();
+        var statement = late.createStatement()) {
+      var insert =
+          "INSERT INTO garbage_shard SELECT gen_random_uuid(), 0, gen_random_uuid(), 'o1', 'x',"
+              + " repeat('p', 1000), i, now() FROM generate_series(1, ";
+      catalog.sql(insert + "8000) i");
+      var expected = CatalogSnapshots.take(catalog).rows();
+      var horizons = new HashSet<Long>();
+      late.setAutoCommit(false);
+
+      var request = readFirstPage(catalog);
+      // An abandoned snapshot leaves records of changes that precede the next one.
+      statement.execute("UPDATE garbage_shard SET length = length");
+      late.commit();
+      statement.execute("UPDATE garbage_shard SET length = -1 WHERE length = 7999");
+      var snapshot =
+          CatalogSnapshots.take(
+              catalog,
+              500,
+              () -> {
+                assertThatCode(late::commit).doesNotThrowAnyException();
+                catalog.sql("DELETE FROM garbage_shard WHERE random() < 0.1");
+                catalog.sql("VACUUM (TRUNCATE false) garbage_shard");
+                catalog.sql(insert + "500) i");
+                catalog.sql("UPDATE garbage_shard SET length = 0 WHERE random() < 0.1");
+                horizons.add(catalog.sql("SELECT max(backend_xmin::text::bigint)" + READER));
+              });
+
+      assertFails(catalog, request, "replaced");
+      assertThat(snapshot.rows()).hasSameSizeAs(expected);
+      assertThat(new HashSet<>(snapshot.rows()).containsAll(expected)).isTrue();
+      assertThat(horizons).hasSizeGreaterThan(3);
+      catalog.sql("DELETE FROM garbage_shard");
+      assertThat(catalog.sql("SELECT count(*) FROM snapshot_change")).isZero();
+      assertThat(
+              catalog.sql(
+                  "SELECT count(*) FROM pg_trigger WHERE tgname = 'record_for_snapshot' AND tgrelid = ANY ('{%s}'::regclass[])"
+                      .formatted(String.join(",", SnapshotRepository.TABLES))))
+          .isEqualTo(SnapshotRepository.TABLES.size());
     }
   }
 
@@ -146,7 +194,7 @@ class SnapshotRepositoryIT {
     long id = catalog.call(CREATE_SNAPSHOT, new CreateSnapshot()).snapshotId();
     var page = catalog.call(READ_SNAPSHOT, new ReadSnapshot(id, 0, 10_000, 10_000));
     assertThat(page.rows().stream().mapToInt(row -> row.rowJson().length()).sum())
-        .isBetween(9_000, 10_000);
+        .isBetween(8_500, 10_000);
     return new ReadSnapshot(id, requireNonNull(page.nextAfter()), 100, 1 << 20);
   }
 
