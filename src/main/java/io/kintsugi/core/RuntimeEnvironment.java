@@ -43,6 +43,12 @@ public interface RuntimeEnvironment {
   /// Runs the task periodically on this verticle's context until it is cancelled.
   Timer every(Duration period, Runnable task);
 
+  /// Completes on this verticle's context once the node has started. Work that reads the whole
+  /// store waits for that, or it would take the processors and disks from the start.
+  default Future<Void> awaitNodeStart() {
+    return Future.succeededFuture();
+  }
+
   /// Runs CPU-bound work of more than about 100 microseconds (hashing, erasure coding) off the
   /// event loop and completes on this verticle's context. The work must not block on I/O.
   <T> Future<T> compute(Callable<T> work);

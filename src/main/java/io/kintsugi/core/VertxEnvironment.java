@@ -18,6 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /// The production [RuntimeEnvironment]. Each verticle instance creates its own in `start`.
 public final class VertxEnvironment implements RuntimeEnvironment {
+  private static final String NODE_STATE = "kintsugi.node-state";
+
   private record Result<T>(T value) {}
 
   private final Vertx vertx;
@@ -45,6 +47,20 @@ public final class VertxEnvironment implements RuntimeEnvironment {
   /// Creates the environment of the calling verticle.
   public static VertxEnvironment of(Vertx vertx, ProcessIdentity process) {
     return new VertxEnvironment(vertx, process.node(), process.processId());
+  }
+
+  /// Holds back or releases the callers of [#awaitNodeStart].
+  public static void setNodeStarting(Vertx vertx, boolean starting) {
+    vertx.sharedData().getLocalMap(NODE_STATE).put("starting", starting);
+  }
+
+  @Override
+  public Future<Void> awaitNodeStart() {
+    var state = vertx.sharedData().<String, Boolean>getLocalMap(NODE_STATE);
+    return SequentialFutures.repeat(() ->
+        state.getOrDefault("starting", false)
+            ? Future.future(again -> after(Duration.ofMillis(250), () -> again.complete(true)))
+            : Future.succeededFuture(false));
   }
 
   @Override

@@ -165,6 +165,11 @@ public final class LeaseTerm implements RuntimeEnvironment {
   }
 
   @Override
+  public Future<Void> awaitNodeStart() {
+    return env.awaitNodeStart();
+  }
+
+  @Override
   public Timer after(Duration delay, Runnable task) {
     var timer = new TermTimer();
     return timer.track(

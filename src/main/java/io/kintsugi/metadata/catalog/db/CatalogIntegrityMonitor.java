@@ -102,7 +102,7 @@ public final class CatalogIntegrityMonitor {
             .stalledAfter(COMPLETE_INTERVAL)
             .start();
     if (hasUncheckedPages) {
-      job.runNow();
+      env.awaitNodeStart().onSuccess(_ -> job.runNow());
     }
   }
 

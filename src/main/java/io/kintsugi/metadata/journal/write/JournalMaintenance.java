@@ -180,7 +180,8 @@ public final class JournalMaintenance {
   private Future<?> scrubIfDue(List<OriginState> origins) {
     if (scrub == null && !env.monotonicNow().isBefore(nextScrub)) {
       boolean urgent = !verified && !origins.stream().allMatch(JournalPlacementPolicy::isUsable);
-      var read = loader.load(urgent ? ReadMode.REPAIR : ReadMode.SCRUB);
+      var read =
+          env.awaitNodeStart().compose(_ -> loader.load(urgent ? ReadMode.REPAIR : ReadMode.SCRUB));
       scrub = read;
       // If the evaluation fails, the next run repeats and reports it.
       read.onComplete(_ -> tasks.submit(this::evaluateScrub));
