@@ -272,7 +272,7 @@ public final class KintsugiNode {
   private static void prepareCipher() {
     Gmac.warmUp();
     if (Gmac.providerName().equals(Gmac.LIBCRYPTO)) {
-      LOG.info("Cipher provider selected provider={}", Gmac.LIBCRYPTO);
+      LOG.debug("Cipher provider selected provider={}", Gmac.LIBCRYPTO);
     } else {
       LOG.warn(
           "Large transfers are slower without libcrypto.so.3. Install OpenSSL 3. provider={}",

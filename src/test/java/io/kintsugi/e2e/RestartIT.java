@@ -50,7 +50,7 @@ class RestartIT {
   @BeforeAll
   static void startNode() {
     node = RunningNode.start(data);
-    startupLog = node.logTail();
+    startupLog = String.join("\n", node.outputLines());
   }
 
   @AfterAll
@@ -64,6 +64,13 @@ class RestartIT {
         .anyMatch(line -> line.contains(" INFO "))
         .filteredOn(line -> !PAUSE.matcher(line).find())
         .noneMatch(line -> line.contains(" WARN ") || line.contains(" ERROR "));
+  }
+
+  @Test
+  void firstStartLogsOnlyAFewLines() {
+    assertThat(startupLog.lines().filter(line -> line.contains(" INFO ")))
+        .hasSizeLessThanOrEqualTo(10)
+        .noneMatch(line -> line.contains("=null") || line.contains("unreadable"));
   }
 
   @Test

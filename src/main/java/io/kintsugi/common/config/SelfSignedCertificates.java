@@ -151,7 +151,7 @@ final class SelfSignedCertificates {
     SecretFile.write(
         config.keyFile(), TlsCertificate.toPem("PRIVATE KEY", keys.getPrivate().getEncoded()));
     write(file, certificate);
-    LOG.info("Generated a self-signed certificate file={}", file);
+    LOG.debug("Generated a self-signed certificate file={}", file);
   }
 
   private static byte[] sign(KeyPair keys, TlsConfig config, Instant now)

@@ -14,6 +14,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// Runs a service on one node at a time. Every node that can run it competes for a named lease in
 /// the catalog, and the winner starts the service with a new [LeaseTerm] as its environment.
@@ -37,6 +38,9 @@ public final class SingletonRunner {
   private @Nullable LeaseTerm term;
   private boolean stopped;
 
+  /// False until the first attempt has ended. A lease that is won later marks a takeover.
+  private boolean attempted;
+
   /// @param service starts the service. If that fails, the lease is released and sought again
   public SingletonRunner(
       RuntimeEnvironment env, String name, Function<LeaseTerm, Future<?>> service) {
@@ -54,7 +58,7 @@ public final class SingletonRunner {
   /// Starts competing for the lease. If the first attempt wins it, the result is that of starting
   /// the service; otherwise it succeeds.
   public Future<Void> start() {
-    return acquire();
+    return acquire().andThen(_ -> attempted = true);
   }
 
   /// Ends the term and releases the lease, so that another node can take over at once.
@@ -126,7 +130,8 @@ public final class SingletonRunner {
   }
 
   private Future<Void> startTerm(long epoch, long expiryNanos) {
-    LOG.info("Lease acquired name={} epoch={}", name, epoch);
+    LOG.atLevel(attempted && epoch > 1 ? Level.INFO : Level.DEBUG)
+        .log("Lease acquired name={} epoch={}", name, epoch);
     var started = new LeaseTerm(env, name, epoch);
     started.extendTo(expiryNanos);
     term = started;

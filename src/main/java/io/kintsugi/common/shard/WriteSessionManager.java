@@ -106,7 +106,7 @@ public final class WriteSessionManager {
             OPEN_TIMEOUT_MILLIS)
         .map(response -> {
           var session = new WriteSession(response, requestedNanos, generation);
-          LOG.info(
+          LOG.debug(
               "Write session opened session={} leaseMillis={}",
               session.sessionId(),
               response.leaseMillis());

@@ -30,7 +30,7 @@ public final class ListingIndexUpgrade {
             "CREATE INDEX CONCURRENTLY object_listing ON object (bucket_id, key)"
                 + " INCLUDE (version_id, size_bytes, etag, created) WHERE NOT marker");
         statement.execute("DROP INDEX CONCURRENTLY object_listed");
-        LOG.info("Listing index replaced");
+        LOG.debug("Listing index replaced");
       }
     } catch (SQLException e) {
       LOG.warn("Listing index not replaced, the next start tries again error={}", e.getMessage());

@@ -17,6 +17,7 @@ import org.flywaydb.core.api.output.MigrateResult;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// Applies the Flyway migrations on the class path. All methods block.
 public final class SchemaMigrator {
@@ -120,14 +121,16 @@ public final class SchemaMigrator {
   private static int migrate(PgConnectionConfig address, FluentConfiguration flyway) {
     try {
       var result = migrateWhenTablesAreFree(flyway.load());
-      LOG.info(
-          "Schema is up to date database={} schema={} applied={} version={}",
-          address,
-          flyway.getSchemas().length == 0 ? "catalog" : flyway.getSchemas()[0],
-          result.migrationsExecuted,
-          result.targetSchemaVersion == null
-              ? result.initialSchemaVersion
-              : result.targetSchemaVersion);
+      boolean upgraded = result.migrationsExecuted > 0 && result.initialSchemaVersion != null;
+      LOG.atLevel(upgraded ? Level.INFO : Level.DEBUG)
+          .log(
+              "Schema is up to date database={} schema={} applied={} version={}",
+              address,
+              flyway.getSchemas().length == 0 ? "catalog" : flyway.getSchemas()[0],
+              result.migrationsExecuted,
+              result.targetSchemaVersion == null
+                  ? result.initialSchemaVersion
+                  : result.targetSchemaVersion);
       return result.migrationsExecuted;
     } catch (FlywayException failure) {
       throw describe(address, failure);

@@ -80,7 +80,7 @@ public final class KernelSelector {
           kernel -> {
             active = kernel;
             SELECTED.countDown();
-            LOG.info("Erasure kernel selected kernel={}", kernel.name());
+            LOG.debug("Erasure kernel selected kernel={}", kernel.name());
           });
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();

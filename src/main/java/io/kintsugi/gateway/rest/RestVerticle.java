@@ -84,8 +84,6 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// Serves the REST API and the dashboard.
 public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
@@ -110,8 +108,6 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
         new Tuning(/* events= */ EventGateway.Settings.DEFAULT, /* blockBudgetBytes= */ null);
   }
 
-  private static final Logger LOG = LoggerFactory.getLogger(RestVerticle.class);
-
   /// Fits two keys of 1,024 bytes that are escaped completely, or a share link to one.
   private static final int MAX_REQUEST_LINE_BYTES = 12 * 1_024;
 
@@ -127,8 +123,7 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
             routes = restrictToAnalytics(env, routes);
           }
           return listen(env, hosts, contract, routes);
-        })
-        .onSuccess(port -> LOG.info("REST API listening: port={} hosts={}", port, hosts));
+        });
   }
 
   private List<RestRoute> routes(RuntimeEnvironment env, StaticPageResource pages) {

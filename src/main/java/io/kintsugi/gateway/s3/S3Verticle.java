@@ -19,13 +19,9 @@ import io.vertx.core.http.HttpVersion;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// Runs the HTTP server of the S3 gateway. All instances share one port.
 public final class S3Verticle extends FeatureVerticle<S3GatewaySettings> {
-  private static final Logger LOG = LoggerFactory.getLogger(S3Verticle.class);
-
   private static final int RECEIVE_BYTES = 128 * 1024;
   private static final int MAX_HEADER_BYTES = 32 * 1024;
 
@@ -38,10 +34,7 @@ public final class S3Verticle extends FeatureVerticle<S3GatewaySettings> {
       throw new IllegalArgumentException(
           "The S3 gateway works on its connections directly. Set its threadingModel to EVENT_LOOP.");
     }
-    var hosts = settings().listener().hosts();
-    return loadKey(settings())
-        .compose(this::listen)
-        .onSuccess(port -> LOG.info("S3 gateway listening port={} hosts={}", port, hosts));
+    return loadKey(settings()).compose(this::listen);
   }
 
   private Future<Integer> listen(Optional<S3Credentials> configuredKey) {

@@ -15,6 +15,7 @@ import io.vertx.core.net.impl.ConnectionBase;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,6 +24,8 @@ import org.slf4j.LoggerFactory;
 /// that created them, and take their TLS settings from the [HttpServerRegistry].
 public final class HttpListeners {
   private static final Logger LOG = LoggerFactory.getLogger(HttpListeners.class);
+  private static final Map<String, String> TITLES =
+      Map.of("rest", "REST API", "grpc", "gRPC API", "s3", "S3 gateway");
 
   /// An ephemeral port that is free on one address may be in use on another.
   private static final int MAX_EPHEMERAL_ATTEMPTS = 8;
@@ -66,10 +69,11 @@ public final class HttpListeners {
   /// @return the bound port
   public Future<Integer> listen(String gateway, int port) {
     var bound = port == 0 ? bindAll(sharedPortId(), MAX_EPHEMERAL_ATTEMPTS) : bindAll(port, 1);
-    return bound.andThen(result -> {
-      if (result.succeeded()) {
-        HttpServerRegistry.of(vertx).registerPort(gateway, result.result());
+    return bound.map(actual -> {
+      if (HttpServerRegistry.of(vertx).registerPort(gateway, actual)) {
+        LOG.info("{} listening port={} hosts={}", TITLES.get(gateway), actual, hosts);
       }
+      return actual;
     });
   }
 
@@ -145,7 +149,7 @@ public final class HttpListeners {
                             .formatted(host, Math.max(port, 0), cause.getMessage()))
                     .withCause(cause));
           }
-          LOG.info("Skipping unavailable listen address: address={}", host);
+          LOG.debug("Skipping unavailable listen address: address={}", host);
           return Future.succeededFuture(port);
         });
   }

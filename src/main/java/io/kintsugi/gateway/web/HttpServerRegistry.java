@@ -120,8 +120,9 @@ public final class HttpServerRegistry implements Shareable {
             });
   }
 
-  void registerPort(String gateway, int port) {
-    ports.put(gateway, port);
+  /// Returns false if another instance of the gateway has already registered the port.
+  boolean registerPort(String gateway, int port) {
+    return !Integer.valueOf(port).equals(ports.put(gateway, port));
   }
 
   void register(HttpServer server, HttpServerOptions options) {

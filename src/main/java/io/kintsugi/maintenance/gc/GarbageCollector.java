@@ -23,6 +23,7 @@ import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.contract.origin.OriginGcContract.EnsureBallast;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -37,6 +38,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// Runs periodic garbage collection passes over all origins, one pass at a time.
 ///
@@ -141,8 +143,11 @@ final class GarbageCollector {
     clientLoad.start();
     return async(safeMode::syncOrigins)
         .onFailure(cause ->
-            LOG.warn(
-                "Failed to load safe-mode states error={}", KintsugiException.from(cause).text()))
+            LOG.atLevel(
+                    KintsugiException.from(cause).is(FailureReason.CATALOG)
+                        ? Level.DEBUG
+                        : Level.WARN)
+                .log("Failed to load safe-mode states error={}", cause.getMessage()))
         .otherwiseEmpty()
         .compose(_ -> async(this::ensureBallast).otherwiseEmpty());
   }

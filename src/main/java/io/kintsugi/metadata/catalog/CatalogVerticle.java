@@ -264,7 +264,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     boolean embedded = settings().embedded();
     var databases =
         new CatalogDatabases(db, lookupDb, commitDb, countDb, leaseDb, embedded && !clustered);
-    LOG.info("Catalog ready database={}", connectionConfig);
+    LOG.debug("Catalog ready database={}", connectionConfig);
     var journalEnabled = settings().journal();
     var fence = new CatalogFence(db, env, rollbackDetector, journalEnabled);
     var changeLog = new ChangeLogRepository(db, env, fence, rollbackDetector, journalEnabled);

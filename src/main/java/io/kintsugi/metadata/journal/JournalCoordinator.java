@@ -320,7 +320,7 @@ final class JournalCoordinator {
               CATCH_UP_TIMEOUT, caughtUp.compose(_ -> maintenance.publishMembership()));
         })
         .onSuccess(_ ->
-            LOG.info(
+            LOG.debug(
                 "Journal replication started fromSeq={} durableSeq={} copies={} origins={}",
                 inventory.durableSeq(catalog),
                 replicator.durableSeq(),

@@ -144,7 +144,7 @@ final class WorkerStorage {
     try {
       if (replicas == null && !stopped && env.nanos() - nextOpenNanos >= 0) {
         replicas = new ReplicaSet(member, settings, env.clock().instant(), sender, onLeaderChanged);
-        LOG.info("Analytics storage opened member={} directory={}", member, directory);
+        LOG.debug("Analytics storage opened member={} directory={}", member, directory);
       }
       var open = replicas;
       var failure = open == null ? null : open.findFailure();

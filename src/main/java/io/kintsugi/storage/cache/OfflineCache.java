@@ -78,7 +78,7 @@ final class OfflineCache {
           return evict();
         })
         .onSuccess(_ ->
-            LOG.info(
+            LOG.debug(
                 "Offline cache started mode={} entries={} bytes={} limitBytes={}",
                 config.mode().label(),
                 index.size(),

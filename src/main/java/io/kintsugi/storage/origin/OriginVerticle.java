@@ -13,6 +13,7 @@ import io.kintsugi.common.verticle.FeatureVerticle.NoSettings;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -61,6 +62,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// Entry point of the origin feature. Deploys a child verticle per origin, publishes state changes
 /// and handles placement requests.
@@ -283,18 +285,27 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
       RuntimeEnvironment env, Topic<OriginState> topic, OriginState state) {
     var previous = states.put(state.id(), state);
     if (previous == null || !isEquivalent(previous, state)) {
-      LOG.info(
-          "Origin state changed origin={} health={} marker={} writable={} reason={}",
-          state.id(),
-          state.health(),
-          state.marker(),
-          state.writable(),
-          state.reason());
+      LOG.atLevel(isNormalStart(previous, state) ? Level.DEBUG : Level.INFO)
+          .log(
+              "Origin state changed origin={} health={} marker={} writable={} reason={}",
+              state.id(),
+              state.health(),
+              state.marker(),
+              state.writable(),
+              Objects.requireNonNullElse(state.reason(), "none"));
       env.bus().publish(topic, state);
       if (originDirectory != null && env.node().equals(state.node())) {
         originDirectory.reportStateChange();
       }
     }
+  }
+
+  /// Returns whether the change is a step of an origin that starts without a problem.
+  private static boolean isNormalStart(@Nullable OriginState previous, OriginState state) {
+    return (previous == null || previous.health() == HealthStatus.UNKNOWN)
+        && (state.health() == HealthStatus.UNKNOWN || state.health() == HealthStatus.HEALTHY)
+        && state.flags().isEmpty()
+        && state.safeModeReason() == null;
   }
 
   /// Publishes one event per outage of all shard origins.

@@ -8,6 +8,7 @@ import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.core.LogCapture;
 import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.rest.support.RestRoute;
+import io.kintsugi.gateway.web.HttpListeners;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -44,16 +45,17 @@ class RestVerticleTest extends RestFixture {
 
   @Test
   void instancesShareOneEphemeralPort() {
-    try (var log = LogCapture.of(RestVerticle.class)) {
+    try (var log = LogCapture.of(HttpListeners.class)) {
       vertx
           .deployVerticle(
               () -> TestVerticles.rest(new JsonObject()), new DeploymentOptions().setInstances(2))
           .await();
       assertThat(log.all())
           .extracting(line -> line.getString("message"))
-          .hasSize(2)
+          .filteredOn(message -> message.contains("listening"))
+          .hasSize(1)
           .allMatch(
-              message -> message.startsWith("REST API listening: port=" + announcedPort() + " "));
+              message -> message.startsWith("REST API listening port=" + announcedPort() + " "));
       for (int i = 0; i < 4; i++) {
         try (var other = new RestTestClient(announcedPort())) {
           assertThat(other.get("/livez").status()).isEqualTo(200);

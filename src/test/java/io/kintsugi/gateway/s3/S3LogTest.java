@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.core.LogCapture;
 import io.kintsugi.gateway.s3.http.S3ErrorLog;
+import io.kintsugi.gateway.web.HttpListeners;
 import io.kintsugi.testing.ExpectedErrors;
 import java.util.List;
 import java.util.function.Supplier;
@@ -46,11 +47,12 @@ class S3LogTest {
 
   @Test
   void instancesShareOnePort() {
-    try (var log = LogCapture.of(S3Verticle.class);
+    try (var log = LogCapture.of(HttpListeners.class);
         var other = new S3GatewayFixture()) {
       assertThat(log.all())
           .extracting(line -> line.getString("message"))
-          .hasSize(2)
+          .filteredOn(message -> message.contains("listening"))
+          .hasSize(1)
           .allMatch(message -> message.startsWith("S3 gateway listening port=" + other.port + " "));
     }
   }

@@ -127,7 +127,7 @@ public final class EmbeddedPgServer {
 
   /// Looks for damage. The result is reported by [#damage].
   public void checkIntegrity(DatabaseIntegrityCheck.Depth depth) {
-    LOG.info("Checking the database for damage");
+    LOG.debug("Checking the database for damage");
     try {
       recordDamage(DatabaseIntegrityCheck.findDamage(address, depth, false));
     } catch (SQLException failure) {

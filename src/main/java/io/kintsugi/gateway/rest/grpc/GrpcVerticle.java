@@ -56,8 +56,7 @@ public final class GrpcVerticle extends FeatureVerticle<ApiSettings> {
                     request -> handle(request, env, authenticator, contract),
                     HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
                 .limitedBy(connections)
-                .listen("grpc", listener.port()))
-        .onSuccess(port -> LOG.info("gRPC API listening: port={} hosts={}", port, hosts));
+                .listen("grpc", listener.port()));
   }
 
   private void handle(

@@ -13,6 +13,7 @@ import io.vertx.core.Future;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// Blocks catalog reads and writes until the catalog is known to match the journal on the origins,
 /// and again if the database is rolled back. Serving a stale catalog could lose acknowledged
@@ -97,11 +98,13 @@ public final class CatalogFence {
         rollbackDetector.enable();
       }
       if (!next.equals(state)) {
+        boolean starting = state.code() == FenceCode.CHECKING;
         state = next;
         if (next.isUnfenced()) {
-          LOG.info("Catalog unfenced");
+          LOG.atLevel(starting ? Level.DEBUG : Level.INFO).log("Catalog unfenced");
         } else {
-          LOG.error("Catalog fenced code={} reason={}", next.code(), next.reason());
+          LOG.atLevel(next.code() == FenceCode.UNFOUNDED ? Level.WARN : Level.ERROR)
+              .log("Catalog fenced code={} reason={}", next.code(), next.reason());
         }
         env.bus().publish(CatalogJournalContract.FENCE_CHANGED, next);
       }

@@ -36,6 +36,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// Restores the journal's copy count when an origin is lost or drained, keeps the membership files
 /// current, and bounds the journal's size by writing snapshots and pruning the files they
@@ -211,7 +212,8 @@ public final class JournalMaintenance {
           if (inventory.durableSeq(state.result()) < upToSeq) {
             replicator.markUnderReplicated();
           }
-          LOG.info("Journal verified needsRepair={}", replicator.isUnderReplicated());
+          LOG.atLevel(replicator.isUnderReplicated() ? Level.INFO : Level.DEBUG)
+              .log("Journal verified needsRepair={}", replicator.isUnderReplicated());
           return Future.succeededFuture();
         });
   }

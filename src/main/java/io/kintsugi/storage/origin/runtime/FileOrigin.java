@@ -38,6 +38,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// A running origin that holds user files.
 ///
@@ -231,7 +232,8 @@ public final class FileOrigin extends AbstractOrigin {
     var newState = FileOriginProbeResult.classify(result, registeredRoot);
     var reason = FileOriginProbeResult.reason(result, registeredRoot);
     if (newState != rootState) {
-      LOG.info("File origin root changed origin={} root={} reason={}", id(), newState, reason);
+      LOG.atLevel(rootState == MarkerState.OURS ? Level.INFO : Level.DEBUG)
+          .log("File origin root changed origin={} root={} reason={}", id(), newState, reason);
     }
     if (registeredRoot != null) {
       // The root could otherwise be swapped between its check and the operation.

@@ -4,6 +4,7 @@ import io.kintsugi.contract.origin.DeviceCheck;
 import io.kintsugi.contract.origin.DeviceHealth;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.IoClass;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginRefusal;
@@ -43,6 +44,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// A running origin that stores shards. It is recognized by its marker file, and rejects requests
 /// for any incarnation but the current one.
@@ -366,12 +368,13 @@ public final class ShardOrigin extends AbstractOrigin {
             || !Objects.equals(result.incarnation(), ownership.incarnation())
             || !Objects.equals(result.identity(), ownership.identity());
     if (backendChanged) {
-      LOG.info(
-          "Origin ownership changed origin={} marker={} incarnation={} reason={}",
-          id(),
-          result.markerState(),
-          result.incarnation(),
-          result.reason());
+      LOG.atLevel(ownership.markerState() == MarkerState.OURS ? Level.INFO : Level.DEBUG)
+          .log(
+              "Origin ownership changed origin={} marker={} incarnation={} reason={}",
+              id(),
+              result.markerState(),
+              result.incarnation(),
+              Objects.requireNonNullElse(result.reason(), "none"));
       flusher = new ShardFlusher(this);
       syncEpoch++;
       invalidateListings();

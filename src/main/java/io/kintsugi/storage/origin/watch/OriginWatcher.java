@@ -101,7 +101,7 @@ public final class OriginWatcher {
 
   private void onStarted(WatchHandle started) {
     watch = started;
-    LOG.info("Watch started origin={}", origin.id());
+    LOG.debug("Watch started origin={}", origin.id());
     if (watchedBefore) {
       debouncer.add(new Change.Overflowed(StoragePaths.OBJECTS));
     }

@@ -59,7 +59,7 @@ public final class TreeRegistry {
     return load()
         .recover(cause -> {
           // Do not fail startup if the catalog is not ready. Trees are loaded on demand.
-          LOG.info(
+          LOG.debug(
               "Trees not loaded at startup, will retry: error={}",
               KintsugiException.from(cause).text());
           return Future.succeededFuture();
