@@ -72,11 +72,16 @@ paths:
       operationId: startOidcLogin
       summary: Start a login at the identity provider
       description: >-
-        The browser keeps login_key and opens authorization_url. The provider sends it back to / of
-        the request's origin. Fails with 404 if no provider is configured, and with 503 if it cannot
-        be reached.
+        The browser keeps login_key and opens authorization_url. The provider sends it back to the
+        dashboard at the request's origin. Fails with 404 if no provider is configured, and with 503
+        if it cannot be reached.
       tags: [login]
       x-permission: public
+      parameters:
+        - name: path
+          in: query
+          description: Where a proxy serves the dashboard, such as /storage/
+          schema: {type: string, maxLength: 200, pattern: '^/([^/?#\\\s]+/)*$', default: /}
       responses:
         "200":
           description: Success

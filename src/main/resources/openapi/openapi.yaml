@@ -21,6 +21,9 @@ info:
     are rejected. The x-permission of an operation names the permission that it requires.
   license: {name: Apache-2.0, identifier: Apache-2.0}
 
+servers:
+  - {url: ./, description: The address from which this document was loaded}
+
 x-includes:
   - health.yaml
   - system.yaml

@@ -111,7 +111,7 @@ class DemoIT {
       var url = Pattern.compile("stays available at (\\S+)\\. ").matcher(text);
       assertThat(url.find()).as(text).isTrue();
       assertThat(text).contains("an alert will name it", "All objects were restored");
-      assertThat(new NodeRestClient(url.group(1)).text("/")).contains("/ui/js/main.js");
+      assertThat(new NodeRestClient(url.group(1)).text("/")).contains("ui/js/main.js");
     } finally {
       process.destroy();
       process.waitFor();

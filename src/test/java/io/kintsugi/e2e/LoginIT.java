@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 
@@ -485,5 +486,39 @@ class LoginIT {
       browser.awaitText("#connection", "Live");
       assertThat(browser.driver().getCurrentUrl()).doesNotContain("code=");
     }
+  }
+
+  @Test
+  void dashboardAndCliWorkUnderASubPath(@TempDir Path downloads) throws Exception {
+    try (var proxy = new SubPathProxy(temp, node.httpUrl());
+        var browser = new HeadlessBrowser(downloads)) {
+      assertThat(cli("", LoginClient.ADMIN_TOKEN, "buckets", "list", "--url", proxy.url() + "/"))
+          .contains("shared");
+      provider.allowRedirectsTo(node.httpUrl() + "/", proxy.url() + "/");
+      provider.useAccount("paula", "staff");
+      browser.driver().get(proxy.url() + "#/buckets?bucket=shared&prefix=proxied/");
+      browser.click("Continue with Example ID");
+      browser.awaitText("#connection", "Live");
+      browser.awaitText("main", "Upload");
+
+      var file = Files.writeString(temp.resolve("note.txt"), "through the proxy");
+      var input = By.cssSelector("[type=file]:not([webkitdirectory])");
+      browser.driver().findElement(input).sendKeys(file.toString());
+      browser.click(By.cssSelector("#objects a.name"));
+      browser.awaitText("main", "through the proxy");
+      browser.click(By.cssSelector("a[download]"));
+      await().until(() -> Files.exists(downloads.resolve("note.txt")));
+      browser.click("Share");
+      browser.click("Create link");
+      browser.awaitText("#share-link", proxy.url() + "/api/v1/shared?");
+
+      browser.driver().get(proxy.url() + "/docs/");
+      browser.click(By.cssSelector("#viewer [data-path='/livez']"));
+      browser.click(By.cssSelector(".try-out__btn"));
+      browser.click(By.cssSelector(".execute"));
+      browser.awaitText(".request-url", proxy.url() + "/livez");
+    }
+    assertThat(client.call("POST", "/api/v1/login/oidc?path=.evil.example/", null).status())
+        .isEqualTo(400);
   }
 }

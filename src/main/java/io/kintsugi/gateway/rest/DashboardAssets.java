@@ -13,9 +13,14 @@ import java.util.regex.Pattern;
 /// Serves the dashboard at `/` and its files under `/ui/`, from the class path. The files contain
 /// no data and need no credential.
 final class DashboardAssets {
+  /// The page's links are relative, so it adds the slash if it is opened as a proxy's `/storage`.
+  private static final String INLINE_SCRIPT =
+      "if (!location.pathname.endsWith('/')) location.pathname += '/';";
+
   /// Allows only this node's own files, and no way of turning a string into markup or code.
   private static final String CONTENT_SECURITY_POLICY =
-      "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:;"
+      BrowserIsolationHeaders.scriptSources(INLINE_SCRIPT)
+          + " default-src 'none'; style-src 'self'; img-src 'self' data:;"
           + " media-src 'self'; frame-src 'self';"
           + " font-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none';"
           + " frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";

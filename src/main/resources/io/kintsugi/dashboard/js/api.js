@@ -1,6 +1,7 @@
 import { createStore, useEffect, useState } from './lib.js';
 import { notifyChange, onChange } from './events.js';
 import { onKeysChanged, sessionHeaders } from './session-keys.js';
+import { nodeUrl } from './base.js';
 
 const MIN_RELOAD_MILLIS = 1_000;
 const POLL_MILLIS = 15_000;
@@ -59,7 +60,7 @@ export async function send(method, path, body, headers = {}) {
   const noResponse = (cause) => {
     throw new Error(method === 'GET' ? NO_RESPONSE : OUTCOME_UNKNOWN, { cause });
   };
-  const response = await fetch(path, {
+  const response = await fetch(nodeUrl(path), {
     method,
     headers: { ...sessionHeaders(), ...(body && { 'Content-Type': 'application/json' }), ...headers },
     body: body instanceof Blob ? body : body && JSON.stringify(body),

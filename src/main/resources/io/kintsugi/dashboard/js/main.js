@@ -99,7 +99,7 @@ function Navigation({ route }) {
             <${Icon} name=${page.icon} />${page.title}
             ${page.name === 'alerts' && unacknowledged > 0 && html`<span class="badge">${unacknowledged}</span>`}
           </a>`)}`)}
-      ${can(MONITOR) && html`<a href="/docs" target="_blank"><${Icon} name="braces" />API reference</a>`}
+      ${can(MONITOR) && html`<a href="docs" target="_blank"><${Icon} name="braces" />API reference</a>`}
     </nav>`;
 }
 
@@ -127,7 +127,7 @@ function Sidebar({ route, user }) {
     <aside class="sidebar ${open ? 'open' : ''}">
       <div class="sidebar-content">
         <div class="brand">
-          <a href="#/"><img src="/ui/logo.svg" alt="" width="28" height="28" />Kintsugi</a>
+          <a href="#/"><img src="ui/logo.svg" alt="" width="28" height="28" />Kintsugi</a>
           ${can(MONITOR) && html`
             <span id="connection" class="connection ${state}" role="status">
               ${{ live: 'Live', connecting: 'Connecting', disconnected: 'Offline' }[state]}

@@ -1,6 +1,9 @@
 // The session cookie also reaches other ports of this host, so the node accepts it only with a key.
 // Only this origin can read localStorage, and all of its tabs share it.
-const ITEM = 'session';
+import { BASE_PATH, nodeUrl } from './base.js';
+
+/** One proxy may serve several stores. */
+const ITEM = `session${BASE_PATH}`;
 
 function read() {
   return JSON.parse(localStorage.getItem(ITEM));
@@ -22,7 +25,7 @@ export function sessionHeaders() {
 /** Authorizes a download or an event connection, which cannot send headers. */
 export function withLinkKey(path) {
   const keys = read();
-  return keys ? `${path}${path.includes('?') ? '&' : '?'}link_key=${keys.link_key}` : path;
+  return nodeUrl(keys ? `${path}${path.includes('?') ? '&' : '?'}link_key=${keys.link_key}` : path);
 }
 
 /** Calls the listener when another tab has signed in or out. */

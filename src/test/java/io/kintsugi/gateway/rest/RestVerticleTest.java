@@ -173,10 +173,11 @@ class RestVerticleTest extends RestFixture {
         Pattern.compile("(?:src|href)=\"([^\"]+)\"")
             .matcher(page.response().body())
             .results()
-            .map(link -> link.group(1))
+            .map(link -> "/" + link.group(1))
             .toList();
     assertThat(links)
         .hasSizeGreaterThan(10)
+        .noneMatch(link -> link.startsWith("//"))
         .allSatisfy(link -> assertThat(client.get(link).status()).as(link).isEqualTo(200));
     for (var path :
         List.of(
@@ -194,7 +195,7 @@ class RestVerticleTest extends RestFixture {
         Pattern.compile("(?:src|href)=\"((?!data:)[^\"]+)\"")
             .matcher(client.get("/docs").response().body())
             .results()
-            .map(link -> link.group(1))
+            .map(link -> "/" + link.group(1))
             .toList();
     assertThat(links).hasSize(2);
     for (var link : links) {

@@ -1,6 +1,9 @@
 package io.kintsugi.gateway.rest.support;
 
+import io.kintsugi.common.checksum.Digests;
 import io.vertx.core.http.HttpServerResponse;
+import java.util.Base64;
+import java.util.HexFormat;
 
 /// The headers that every response of the REST port starts with. They keep pages of other origins,
 /// such as those on the S3 port, from embedding a response or holding on to its window, and keep
@@ -14,6 +17,12 @@ public final class BrowserIsolationHeaders {
       "sandbox; default-src 'none'; frame-ancestors 'self'";
 
   private BrowserIsolationHeaders() {}
+
+  /// Returns the directive that allows the node's own scripts, and one inline script.
+  public static String scriptSources(String inlineScript) {
+    var hash = HexFormat.of().parseHex(Digests.sha256Hex(inlineScript));
+    return "script-src 'self' 'sha256-" + Base64.getEncoder().encodeToString(hash) + "';";
+  }
 
   public static void addTo(HttpServerResponse response) {
     response

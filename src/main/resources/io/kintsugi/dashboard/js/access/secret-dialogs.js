@@ -3,9 +3,10 @@ import { html, useEffect, useRef, useState } from '../lib.js';
 import { session, useResource } from '../api.js';
 import { Copyable, Dialog, Facts, Field, Loaded, closeDialog, useCloseGuard } from '../components.js';
 import { CLIENTS, certificateFileName } from './client-settings.js';
+import { BASE_PATH, nodeUrl } from '../base.js';
 
 /** The key in `localStorage` of the endpoint that the user has corrected. */
-const ENDPOINT_STORAGE_KEY = 's3-endpoint';
+const ENDPOINT_STORAGE_KEY = `s3-endpoint${BASE_PATH}`;
 const EXAMPLE_BUCKET = 'backups';
 
 /** A dialog that only its Done button closes. */
@@ -45,7 +46,7 @@ export const NewTokenDialog = ({ token }) => html`
   <${SecretDialog} title="API token created">
     <${Facts} items=${[
       ['Token', html`<${Copyable} text=${token.token} />`],
-      ['API', html`<${Copyable} text=${location.origin} />`],
+      ['API', html`<${Copyable} text=${nodeUrl('')} />`],
       ['Send as', html`<code>Authorization: Bearer TOKEN</code>`],
     ]} />
   <//>`;

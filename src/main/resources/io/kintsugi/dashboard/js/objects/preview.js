@@ -7,6 +7,7 @@ import { sessionHeaders, withLinkKey } from '../session-keys.js';
 import { Card, Empty, Loaded } from '../components.js';
 import * as format from '../format.js';
 import { fileNameOf, parameters } from './location.js';
+import { nodeUrl } from '../base.js';
 
 const MAX_TEXT_BYTES = 200_000;
 const MAX_SVG_BYTES = 2_000_000;
@@ -35,7 +36,7 @@ export function iconOf(key) {
 }
 
 async function fetchStart(path, lengthBytes) {
-  const response = await fetch(path, { headers: { ...sessionHeaders(), Range: `bytes=0-${lengthBytes - 1}` } }).catch((cause) => {
+  const response = await fetch(nodeUrl(path), { headers: { ...sessionHeaders(), Range: `bytes=0-${lengthBytes - 1}` } }).catch((cause) => {
     throw new Error('The node is not responding.', { cause });
   });
   if (response.status === 401) return signInAgain().then(() => fetchStart(path, lengthBytes));

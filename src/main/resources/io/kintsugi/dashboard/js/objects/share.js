@@ -3,6 +3,7 @@ import { html } from '../lib.js';
 import { request, url } from '../api.js';
 import { Copyable, Detail, Dialog, DialogButton, Field, FormDialog, closeDialog, showDialog } from '../components.js';
 import { parameters, visibleName } from './location.js';
+import { nodeUrl } from '../base.js';
 
 const MINUTES = { minutes: 1, hours: 60, days: 24 * 60 };
 const MAX_MINUTES = 7 * MINUTES.days;
@@ -20,7 +21,7 @@ function EndingEarly({ bucket, version }) {
 const LinkDialog = ({ bucket, version, link }) => html`
   <${Dialog} title="Your link is ready">
     <div class="fields">
-      <div class="full" id="share-link"><${Copyable} block text=${location.origin + link.path} /></div>
+      <div class="full" id="share-link"><${Copyable} block text=${nodeUrl(link.path)} /></div>
       <div class="full">
         It works until <strong>${new Date(link.expires_at).toLocaleString()}</strong>, and is not shown again.
         <${Detail}>

@@ -2,6 +2,7 @@ import { html, useEffect, useRef, useState } from '../lib.js';
 import { onSignedIn, request, send, url } from '../api.js';
 import { Field, Form, FormDialog } from '../components.js';
 import { saveKeys } from '../session-keys.js';
+import { BASE_PATH } from '../base.js';
 
 // Ties the provider's response to this browser. Unlike a cookie, no other port can replace it.
 const LOGIN_KEY = 'login_key';
@@ -24,7 +25,7 @@ async function signInWithToken({ token }) {
 }
 
 async function startProviderLogin() {
-  const login = await send('POST', '/api/v1/login/oidc');
+  const login = await send('POST', '/api/v1/login/oidc' + (BASE_PATH && url`?path=${BASE_PATH}/`));
   localStorage.setItem(LOGIN_KEY, login.login_key);
   sessionStorage.setItem(RETURN_TO, location.hash);
   location.assign(login.authorization_url);
@@ -34,7 +35,7 @@ async function startProviderLogin() {
 export async function finishProviderLogin() {
   const { state, code, error } = Object.fromEntries(new URLSearchParams(location.search));
   if (!state) return;
-  history.replaceState(null, '', `/${sessionStorage.getItem(RETURN_TO) ?? ''}`);
+  history.replaceState(null, '', `./${sessionStorage.getItem(RETURN_TO) ?? ''}`);
   const key = localStorage.getItem(LOGIN_KEY);
   localStorage.removeItem(LOGIN_KEY);
   if (!key) throw new Error('This browser did not start the login. Sign in again.');
@@ -47,7 +48,7 @@ function ProviderLogin({ provider, inNewTab }) {
   return html`
     <div class="provider">
       ${inNewTab
-        ? html`<footer><a class="btn btn-primary" href="/" target="_blank">Continue with ${provider} in a new tab</a></footer>`
+        ? html`<footer><a class="btn btn-primary" href="./" target="_blank">Continue with ${provider} in a new tab</a></footer>`
         : html`<${Form} onSubmit=${startProviderLogin} submitLabel="Continue with ${provider}" />`}
     </div>
     <div class="separator">or</div>`;
@@ -66,7 +67,7 @@ function LoginCard({ notice, expiredUser }) {
   }, []);
   return html`
     <div class="card">
-      <img src="/ui/logo.svg" alt="" width="56" height="56" />
+      <img src="ui/logo.svg" alt="" width="56" height="56" />
       <h1>Sign in to Kintsugi</h1>
       <p class="detail">Self-healing object storage</p>
       ${notice && html`<div class="alert alert-warning" role="alert">${notice}</div>`}

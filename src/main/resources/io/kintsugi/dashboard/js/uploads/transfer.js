@@ -4,6 +4,7 @@ import { sessionHeaders } from '../session-keys.js';
 import { callsOf } from './calls.js';
 import { md5, multipartEtag } from './md5.js';
 import { MAX_REQUESTS, STALL_MILLIS, isTransient, retrying, send } from './transport.js';
+import { nodeUrl } from '../base.js';
 
 const MIB = 2 ** 20;
 const MIN_PART_BYTES = 8 * MIB;
@@ -79,7 +80,7 @@ export class Transfer {
     const id = this.#forgetParts();
     if (!id) return;
     const [method, path] = this.calls.abort(this.key, id);
-    fetch(path, { method, headers: sessionHeaders(), keepalive: true }).catch(() => {});
+    fetch(nodeUrl(path), { method, headers: sessionHeaders(), keepalive: true }).catch(() => {});
   }
 
   #forgetParts() {

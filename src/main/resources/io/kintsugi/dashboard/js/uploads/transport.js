@@ -1,6 +1,7 @@
 // Sends the requests of uploads: a few at a time, with progress, and again after a transient failure.
 import { session, signInAgain, toError } from '../api.js';
 import { sessionHeaders } from '../session-keys.js';
+import { nodeUrl } from '../base.js';
 
 /** Browsers open six HTTP/1 connections to a host; two are left for the page. */
 export const MAX_REQUESTS = 4;
@@ -41,7 +42,7 @@ function exchange(method, path, { body, headers, signal, onProgress, stallMillis
     clearTimeout(stallTimer);
     stallTimer = setTimeout(abort, stallMillis);
   }
-  xhr.open(method, path);
+  xhr.open(method, nodeUrl(path));
   xhr.responseType = 'json';
   Object.entries({ ...sessionHeaders(), ...headers }).forEach(([name, value]) => xhr.setRequestHeader(name, value));
   xhr.upload.onprogress = ({ loaded }) => {

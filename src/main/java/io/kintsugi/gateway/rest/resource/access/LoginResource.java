@@ -129,8 +129,9 @@ public final class LoginResource {
     if (origin == null) {
       origin = (proxies.clientOf(http).secure() ? "https://" : "http://") + http.authority();
     }
+    var path = request.query(query -> query.requiredText("path"));
     return env.bus()
-        .request(LoginContract.START_OIDC_LOGIN, new StartOidcLogin(origin + "/"))
+        .request(LoginContract.START_OIDC_LOGIN, new StartOidcLogin(origin + path))
         .map(login ->
             RestResponse.data(
                 JsonObject.of(

@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.rest.resource.system;
 
-import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.rest.support.BrowserIsolationHeaders;
 import io.kintsugi.gateway.rest.support.RestRequest;
@@ -8,8 +7,6 @@ import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
-import java.util.Base64;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 
@@ -22,7 +19,8 @@ public final class StaticPageResource {
 
   private static final String VIEWER_SCRIPT =
       """
-      SwaggerUIBundle({url: "/openapi.json", dom_id: "#viewer", deepLinking: true,
+      if (location.pathname.endsWith("/")) location.replace("../docs" + location.hash);
+      else SwaggerUIBundle({url: "./openapi.json", dom_id: "#viewer", deepLinking: true,
         showExtensions: true, defaultModelsExpandDepth: 0, validatorUrl: null});
       """;
 
@@ -34,9 +32,9 @@ public final class StaticPageResource {
       <meta name="viewport" content="width=device-width, initial-scale=1">
       <title>Kintsugi API</title>
       <link rel="icon" href="data:,">
-      <link rel="stylesheet" href="/docs/swagger-ui.css">
+      <link rel="stylesheet" href="docs/swagger-ui.css">
       <div id="viewer"></div>
-      <script src="/docs/swagger-ui-bundle.js"></script>
+      <script src="docs/swagger-ui-bundle.js"></script>
       <script>%s</script>
       </html>
       """
@@ -44,9 +42,9 @@ public final class StaticPageResource {
 
   /// The viewer shares its origin, and therefore the session key, with the dashboard.
   private static final String VIEWER_POLICY =
-      "default-src 'none'; script-src 'self' 'sha256-%s';".formatted(sha256Base64(VIEWER_SCRIPT))
-          + " style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none';"
-          + " form-action 'none'; frame-ancestors 'none'";
+      BrowserIsolationHeaders.scriptSources(VIEWER_SCRIPT)
+          + " default-src 'none'; style-src 'self'; img-src 'self' data:; connect-src 'self';"
+          + " base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
   /// Shared, so that anonymous clients that do not read it cannot each hold a copy in memory.
   private final RestResponse document;
@@ -68,10 +66,6 @@ public final class StaticPageResource {
         Buffer.buffer(VIEWER_PAGE),
         Map.of(
             "Content-Type", HTML, BrowserIsolationHeaders.CONTENT_SECURITY_POLICY, VIEWER_POLICY));
-  }
-
-  private static String sha256Base64(String text) {
-    return Base64.getEncoder().encodeToString(HexFormat.of().parseHex(Digests.sha256Hex(text)));
   }
 
   /// The OpenAPI document restricts the file name to the two that the page needs.
