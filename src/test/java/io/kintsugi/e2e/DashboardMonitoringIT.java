@@ -37,7 +37,14 @@ class DashboardMonitoringIT extends DashboardFixture {
   /// The requests come first, so that the node has sampled them by the time they are looked for.
   @BeforeAll
   void sendRefusedRequests() {
+    admin("PUT", "/api/v1/buckets/measured", "{}");
+    await()
+        .atMost(TIMEOUT)
+        .pollInterval(Duration.ofSeconds(1))
+        .until(() -> scrape().contains("bucket_requests_total{bucket=\"measured\"}"));
+    admin("PUT", "/api/v1/buckets/measured/content?key=one", "12345");
     try (var s3 = new RestTestClient(URI.create(node.s3Url()).getPort())) {
+      s3.call("GET", "/measured/one", null, "Authorization", "AWS4-HMAC-SHA256 wrong");
       for (int i = 0; i < 7; i++) {
         assertThat(s3.get("/absent/key").status()).isBetween(400, 499);
       }
@@ -47,6 +54,10 @@ class DashboardMonitoringIT extends DashboardFixture {
   @AfterEach
   void checkPage() {
     assertPageWasNotReloadedOrTakenOver();
+  }
+
+  private String scrape() {
+    return call(adminToken, "GET", "/metrics", null).response().body();
   }
 
   private List<String> suggestionsOf(String selector) {
@@ -93,6 +104,27 @@ class DashboardMonitoringIT extends DashboardFixture {
     new Actions(browser.driver()).clickAndHold(plot).moveByOffset(60, 0).release().perform();
     browser.awaitText(".custom-range", " to ");
     assertThat(browser.driver().getCurrentUrl()).contains("operation=GetObject", "from=", "to=");
+  }
+
+  @Test
+  void bucketHasItsOwnSeriesAndCharts() {
+    await()
+        .atMost(TIMEOUT)
+        .pollInterval(Duration.ofSeconds(1))
+        .untilAsserted(() ->
+            assertThat(scrape())
+                .contains(
+                    "bucket_requests_total{bucket=\"measured\"} 2.0",
+                    "bucket_client_errors_total{bucket=\"measured\"} 1.0",
+                    "bucket_received_bytes_total{bucket=\"measured\"} 5.0",
+                    "bucket_used_bytes{bucket=\"measured\"} 5.0")
+                .doesNotContain("bucket=\"absent\""));
+
+    open("buckets?bucket=measured&settings=charts&period=15m");
+    browser.awaitText("#chart-size", "Values");
+    browser.awaitText("#chart-errors", "Client errors");
+    open("buckets");
+    browser.awaitAbsent("#chart-size");
   }
 
   /// Over HTTP/2, a browser requests all charts at once.

@@ -32,8 +32,7 @@ public final class MetricsCompatibility {
   private static final Pattern TYPE = Pattern.compile("(?m)^# TYPE (kintsugi_\\w+) (\\w+)$");
   private static final Pattern SAMPLE = Pattern.compile("(?m)^(kintsugi_\\w+)(\\{.*)?");
   private static final Pattern LABEL = Pattern.compile("[{,](\\w+)=\\\\?\"");
-  private static final Pattern USAGE_SOURCE =
-      Pattern.compile("USAGE_COUNTED, new [\\w.]+\\(\"(\\w+)\"");
+  private static final Pattern USAGE_SOURCE = Pattern.compile("/storage/(object|origin|tree)/");
   private static final Pattern USAGE_COUNTER = Pattern.compile("\"(\\w+_total)(.*)");
 
   /// Some file systems have no such limit.
@@ -79,7 +78,8 @@ public final class MetricsCompatibility {
 
   private void addDeclaredGauges() throws ReflectiveOperationException {
     for (var gauge : constants("ConditionGauge")) {
-      description.add("kintsugi_" + call(gauge, "metricName"), "gauge");
+      var name = call(gauge, "metricName");
+      description.add("kintsugi_" + name, name.endsWith("_total") ? "counter" : "gauge");
     }
     for (var subject : constants("FillForecast$Subject")) {
       description.add("kintsugi_" + call(subject, "metric"), "gauge");
@@ -105,7 +105,7 @@ public final class MetricsCompatibility {
     try (var files = Files.walk(Path.of("src/main/java"))) {
       for (var file : files.filter(Files::isRegularFile).toList()) {
         var code = Files.readString(file);
-        var source = USAGE_SOURCE.matcher(code);
+        var source = USAGE_SOURCE.matcher(file.toString());
         if (source.find()) {
           USAGE_COUNTER
               .matcher(code)

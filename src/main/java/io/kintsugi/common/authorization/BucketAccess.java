@@ -65,6 +65,10 @@ public final class BucketAccess {
     return rules;
   }
 
+  public String bucket() {
+    return bucket;
+  }
+
   /// Describes an action on a key, or on the bucket if the key is null.
   public RequestedAction action(S3Action action, @Nullable String key, @Nullable String versionId) {
     return new RequestedAction(action, key, versionId, connection);

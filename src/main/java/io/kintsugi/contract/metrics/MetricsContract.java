@@ -28,6 +28,10 @@ public final class MetricsContract {
   public static final Topic<Usage> USAGE_COUNTED =
       new Topic<>("metrics.event.usage-counted.v1", Usage.class).local();
 
+  /// Published by each gateway instance within a second of a request.
+  public static final Topic<TrafficByBucket> TRAFFIC_COUNTED =
+      new Topic<>("metrics.event.traffic-counted.v1", TrafficByBucket.class).local();
+
   /// Published by each node every 30 seconds.
   public static final Topic<NodeSnapshot> SNAPSHOT_TAKEN =
       new Topic<>("metrics.event.snapshot-taken.v1", NodeSnapshot.class);
@@ -66,6 +70,29 @@ public final class MetricsContract {
   public record Usage(String source, Map<String, Long> increments) {
     public Usage {
       increments = Map.copyOf(increments);
+    }
+  }
+
+  /// The requests since the previous event. Clients choose the names, so a bucket may not exist.
+  public record TrafficByBucket(Map<String, BucketTraffic> buckets) {}
+
+  /// Counts requests and the bytes of their bodies.
+  public record BucketTraffic(
+      long requests, long clientErrors, long serverErrors, long receivedBytes, long sentBytes) {
+    public static final BucketTraffic ZERO = new BucketTraffic(0, 0, 0, 0, 0);
+
+    public static BucketTraffic ofRequest(int status, long receivedBytes, long sentBytes) {
+      return new BucketTraffic(
+          1, status / 100 == 4 ? 1 : 0, status / 100 == 5 ? 1 : 0, receivedBytes, sentBytes);
+    }
+
+    public BucketTraffic plus(BucketTraffic other) {
+      return new BucketTraffic(
+          requests + other.requests,
+          clientErrors + other.clientErrors,
+          serverErrors + other.serverErrors,
+          receivedBytes + other.receivedBytes,
+          sentBytes + other.sentBytes);
     }
   }
 

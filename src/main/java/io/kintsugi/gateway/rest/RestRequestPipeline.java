@@ -4,6 +4,9 @@ import static io.kintsugi.gateway.rest.support.RestRequest.BODY_LIMIT_KEY;
 import static io.kintsugi.gateway.rest.support.RestRequest.MONITORED_KEY;
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.job.CounterBatcher;
+import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.metrics.MetricsContract.BucketTraffic;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -16,6 +19,7 @@ import io.kintsugi.gateway.rest.json.RestErrorCode;
 import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.rest.openapi.ApiOperation;
 import io.kintsugi.gateway.rest.support.BrowserIsolationHeaders;
+import io.kintsugi.gateway.rest.support.BucketAccessLoader.LoadedBucket;
 import io.kintsugi.gateway.rest.support.PathSuggester;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
@@ -111,6 +115,7 @@ final class RestRequestPipeline {
 
   private final LogThrottle authenticatedLog;
 
+  private final CounterBatcher<BucketTraffic> traffic;
   private final BundledFiles bundledFiles = new BundledFiles();
 
   RestRequestPipeline(
@@ -122,6 +127,7 @@ final class RestRequestPipeline {
     this.scheduler = scheduler;
     this.accessControl = accessControl;
     this.connections = connections;
+    traffic = CounterBatcher.forBuckets(env);
     anonymousLog = new LogThrottle(LOG, env::nanos);
     authenticatedLog = new LogThrottle(LOG, env::nanos);
   }
@@ -152,6 +158,11 @@ final class RestRequestPipeline {
     var request = context.request();
     long nanos = env.nanos() - startNanos;
     int status = context.response().getStatusCode();
+    if (context.get(RestRequest.ACCESS_KEY) instanceof LoadedBucket(var access, _)
+        && AccessSyntax.isBucketName(access.bucket())) {
+      long sentBytes = context.response().bytesWritten();
+      traffic.add(access.bucket(), BucketTraffic.ofRequest(status, request.bytesRead(), sentBytes));
+    }
     LOG.debug(
         "Request completed: method={} path={} status={} micros={} client={}",
         request.method(),

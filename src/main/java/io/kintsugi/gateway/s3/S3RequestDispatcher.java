@@ -135,7 +135,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
             region,
             settings.protocol().signatureV2());
     this.documents = documents;
-    metrics = new S3RequestMetrics(ProcessMeters.registry(vertx));
+    metrics = new S3RequestMetrics(env, ProcessMeters.registry(vertx));
     errorLog = new S3ErrorLog(env);
     treeBuckets = new TreeBucketCache(env);
     accessControl = new S3AccessControl(env, documents, treeBuckets::contains);
@@ -263,7 +263,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
           return S3OperationParser.isFormUpload(head, hostBucket)
               ? formUploads.handle(exchange, head, hostBucket)
               : authenticateAndRoute(exchange, head, hostBucket);
-        });
+        })
+        .onFailure(_ -> exchange.setBucket(VirtualHosts.targetBucket(head, hostBucket)));
   }
 
   /// Recognizes a token, and a browser that asks for the start page.

@@ -370,8 +370,8 @@ final class ConditionCollector {
     }
     var buckets = collector.buckets();
     if (buckets != null) {
-      resources.put(
-          QuotaGauges.LABEL, collector.bucketsWithQuota().stream().map(Bucket::name).toList());
+      var withQuota = buckets.stream().filter(bucket -> bucket.quota().hasLimit());
+      resources.put(BucketSeries.LABEL, withQuota.map(Bucket::name).toList());
       if (pool != null) {
         resources.put(
             "layout", pool.layouts(buckets).stream().map(room -> room.layout().label()).toList());

@@ -2,7 +2,7 @@ package io.kintsugi.monitoring.metrics;
 
 import java.util.Locale;
 
-/// The gauges behind the built-in alert rules.
+/// The gauges behind the built-in alert rules, and the metrics of [BucketSeries].
 enum ConditionGauge {
   ORIGIN_UP("1 if the origin responds and its marker is valid"),
   ORIGIN_STALLED("1 while writes to the origin make no progress"),
@@ -23,8 +23,13 @@ enum ConditionGauge {
       "Used fraction of the bucket's byte or object quota, whichever is higher"),
   BUCKET_QUOTA_BYTES("Byte quota of the bucket"),
   BUCKET_QUOTA_OBJECTS("Object quota of the bucket"),
-  BUCKET_USED_BYTES("Size of the versions and uploaded parts in a bucket with a quota"),
-  BUCKET_USED_OBJECTS("Object versions in a bucket with a quota"),
+  BUCKET_USED_BYTES("Size of the versions and uploaded parts in the bucket"),
+  BUCKET_USED_OBJECTS("Object versions, delete markers and unfinished uploads in the bucket"),
+  BUCKET_REQUESTS_TOTAL("Requests for the bucket that have ended"),
+  BUCKET_CLIENT_ERRORS_TOTAL("Requests for the bucket that ended with status 4xx"),
+  BUCKET_SERVER_ERRORS_TOTAL("Requests for the bucket that ended with status 5xx"),
+  BUCKET_RECEIVED_BYTES_TOTAL("Bytes of request bodies for the bucket"),
+  BUCKET_SENT_BYTES_TOTAL("Bytes of response bodies from the bucket"),
   ABANDONED_UPLOAD_BYTES("Size of the multipart uploads that have received no part for a week"),
   ALERT_INPUT_UP("1 if the latest attempt to read this input of the alert rules succeeded"),
   SERVICE_UP("1 if the service is deployed and has not failed"),

@@ -7,8 +7,10 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 
 /// Sends the node's metrics to analytics, where they outlast restarts. Nothing waits for it.
@@ -21,11 +23,15 @@ final class HistoryRecorder {
   private static final int MAX_HELD_INTERVALS = 15;
   private static final int MAX_HELD_SAMPLES = 10_000;
 
+  /// Stored series outlive their buckets, which tenants can create and delete without end.
+  private static final int MAX_BUCKET_NAMES = 1_000;
+
   private record SeriesKey(String name, Map<String, String> labels) {}
 
   private final RuntimeEnvironment env;
   private final List<Ingest> unsent = new ArrayList<>();
   private final Map<SeriesKey, Double> counterTotals = new HashMap<>();
+  private final Set<String> bucketNames = new HashSet<>();
 
   /// The values of gauges and the increases of counters since the last flush.
   private final Map<SeriesKey, Double> current = new HashMap<>();
@@ -63,7 +69,11 @@ final class HistoryRecorder {
     var counters = new HashMap<String, Boolean>();
     for (var sample : samples) {
       var key = new SeriesKey(withoutPrefix(sample.name()), sample.labels());
-      if (!isWorthStoring(key.name())) {
+      var bucket = sample.labels().get(BucketSeries.LABEL);
+      if (bucket != null && bucketNames.size() < MAX_BUCKET_NAMES) {
+        bucketNames.add(bucket);
+      }
+      if (!isWorthStoring(key.name()) || (bucket != null && !bucketNames.contains(bucket))) {
         continue;
       }
       if (!counters.computeIfAbsent(key.name(), HistoryRecorder::isCounter)) {
@@ -75,8 +85,8 @@ final class HistoryRecorder {
         previous = startsAtZero(key.name()) ? 0 : sample.value();
       }
       double increase = SeriesStore.delta(previous, sample.value());
-      // Most buckets are empty most of the time, and those of an idle node always.
-      if (increase > 0 || !key.name().equals(LatencyHistogram.COUNTER)) {
+      // The counters of buckets and of the histogram are many, and most of them rarely change.
+      if (increase > 0 || (bucket == null && !key.name().equals(LatencyHistogram.COUNTER))) {
         current.merge(key, increase, Double::sum);
       }
     }

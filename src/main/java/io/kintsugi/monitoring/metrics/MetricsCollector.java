@@ -1,5 +1,7 @@
 package io.kintsugi.monitoring.metrics;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
@@ -22,6 +24,7 @@ import io.kintsugi.contract.maintenance.ScanContract.IssueFound;
 import io.kintsugi.contract.maintenance.ScanContract.ListScans;
 import io.kintsugi.contract.maintenance.ScanContract.ScanEnded;
 import io.kintsugi.contract.maintenance.ScanContract.ScanList;
+import io.kintsugi.contract.metrics.MetricsContract;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.scan.ScanState;
 import io.kintsugi.contract.model.scan.Severity;
@@ -29,6 +32,7 @@ import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
@@ -89,6 +93,7 @@ final class MetricsCollector {
   private final TreeMap<String, Integer> consecutiveFailures = new TreeMap<>();
 
   private final Map<String, Long> collectedBytesByOrigin = new HashMap<>();
+  private final BucketTrafficCounters traffic = new BucketTrafficCounters();
 
   /// Sum of the per-origin increases, so the counter does not drop when an origin is removed.
   private long collectedBytes;
@@ -101,6 +106,7 @@ final class MetricsCollector {
 
   private @Nullable DurabilityReport lastDurability;
   private List<Bucket> lastBuckets = List.of();
+  private List<String> treeNames = List.of();
   private boolean queueRefreshPending;
   private Duration queueRefreshDelay = MIN_QUEUE_REFRESH_DELAY;
 
@@ -119,6 +125,8 @@ final class MetricsCollector {
     bus.subscribe(ScanContract.SCAN_ENDED.local(), this::onScanEnded);
     bus.subscribe(HealContract.HEAL_ENDED.local(), _ -> scheduleQueueRefresh());
     bus.subscribe(OriginContract.ORIGIN_CHANGED, this::onOriginChanged);
+    bus.subscribe(MetricsContract.TRAFFIC_COUNTED, event -> event.buckets().forEach(traffic::add));
+    env.every(Duration.ofHours(1), traffic::decay);
     poll("durability", CatalogContract.GET_DURABILITY, new GetDurability(), this::recordDurability);
     poll("buckets", CatalogContract.LIST_BUCKETS, new ListBuckets(), this::recordBuckets);
     poll("queue", CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue(), this::recordHealQueue);
@@ -268,6 +276,14 @@ final class MetricsCollector {
     set(MetricDefinition.OBJECTS, total.objects());
     set(MetricDefinition.BYTES, total.bytes() - total.partBytes());
     set(MetricDefinition.BUCKETS, lastBuckets.size());
+    env.bus()
+        .request(TreeContract.LIST_TREES, new TreeContract.ListTrees(), TIMEOUT_MILLIS)
+        .onSuccess(all -> treeNames = all.trees().stream().map(TreeContract.Tree::name).toList())
+        .onComplete(_ -> {
+          var names = new HashSet<>(treeNames);
+          lastBuckets.forEach(bucket -> names.add(bucket.name()));
+          traffic.select(names);
+        });
   }
 
   private void recordDurability(DurabilityReport durability) {
@@ -359,11 +375,9 @@ final class MetricsCollector {
     return isKnown(MetricDefinition.BUCKETS) ? lastBuckets : null;
   }
 
-  /// Only these buckets have series, because tenants can create any number of others.
-  List<Bucket> bucketsWithQuota() {
-    return isKnown(MetricDefinition.BUCKETS)
-        ? lastBuckets.stream().filter(bucket -> bucket.quota().hasLimit()).toList()
-        : List.of();
+  /// Keeps the traffic while the catalog is unavailable, which is when its errors matter.
+  BucketSeries bucketSeries() {
+    return new BucketSeries(requireNonNullElse(buckets(), List.of()), traffic.snapshot());
   }
 
   /// Returns whether the latest poll of each source succeeded.

@@ -60,20 +60,20 @@ final class PrometheusExporter implements AutoCloseable {
   }
 
   Future<String> scrape(Map<String, Boolean> componentHealth) {
-    var buckets = collector.bucketsWithQuota();
+    var buckets = collector.bucketSeries();
     return scrapeMeters(componentHealth)
-        .compose(text -> vertx.executeBlocking(() -> text + QuotaGauges.render(buckets), false))
+        .compose(text -> vertx.executeBlocking(() -> text + buckets.render(), false))
         .map(Objects::requireNonNull);
   }
 
   /// Returns the current value of every series.
   Future<List<MetricSample>> sample(RuntimeEnvironment env) {
-    var buckets = collector.bucketsWithQuota();
+    var buckets = collector.bucketSeries();
     return scrapeMeters(Map.of())
         .compose(text ->
             env.compute(() -> {
               List<MetricSample> samples = new ArrayList<>(ExpositionParser.parse(text));
-              samples.addAll(QuotaGauges.sample(buckets));
+              samples.addAll(buckets.sample());
               return samples;
             }));
   }

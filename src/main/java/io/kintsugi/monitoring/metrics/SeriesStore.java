@@ -53,6 +53,10 @@ final class SeriesStore {
       firstSeenMillis = nowMillis;
       Arrays.fill(values, Double.NaN);
     }
+
+    boolean ofBucket() {
+      return labels.containsKey(BucketSeries.LABEL);
+    }
   }
 
   private final Map<String, Map<Map<String, String>, StoredSeries>> byName = new HashMap<>();
@@ -67,6 +71,7 @@ final class SeriesStore {
     if (stepMillis < 0) {
       shiftTimes(stepMillis);
     }
+    long previousMillis = nowMillis - Math.max(0, stepMillis);
     int fine = fineSlot(sampleCount);
     // Between coarse samples, both writes go to the fine slot.
     int coarse = sampleCount % COARSE_STEP == 0 ? coarseSlot(sampleCount / COARSE_STEP) : fine;
@@ -76,8 +81,11 @@ final class SeriesStore {
     seriesCount = 0;
     for (var family : byName.values()) {
       family.values().removeIf(series -> nowMillis - series.lastSeenMillis > RETENTION.toMillis());
+      if (family.size() >= MAX_BUCKETS) {
+        family.values().removeIf(one -> one.ofBucket() && one.lastSeenMillis < previousMillis);
+      }
       for (var series : family.values()) {
-        seriesCount += series.labels.containsKey(QuotaGauges.LABEL) ? 0 : 1;
+        seriesCount += series.ofBucket() ? 0 : 1;
         series.values[fine] = Double.NaN;
         series.values[coarse] = Double.NaN;
       }
@@ -112,7 +120,7 @@ final class SeriesStore {
   private @Nullable StoredSeries findOrCreate(MetricSample sample, long nowMillis) {
     var family = byName.computeIfAbsent(sample.name(), _ -> new LinkedHashMap<>());
     var series = family.get(sample.labels());
-    boolean ofBucket = sample.labels().containsKey(QuotaGauges.LABEL);
+    boolean ofBucket = sample.labels().containsKey(BucketSeries.LABEL);
     boolean hasRoom = ofBucket ? family.size() < MAX_BUCKETS : seriesCount < MAX_SERIES;
     if (series == null && (hasRoom || family.size() < RESERVED_SERIES)) {
       series = new StoredSeries(sample.labels(), nowMillis);

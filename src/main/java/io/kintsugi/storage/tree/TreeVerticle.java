@@ -1,6 +1,7 @@
 package io.kintsugi.storage.tree;
 
 import io.kintsugi.common.cache.OfflineCacheClient;
+import io.kintsugi.common.job.CounterBatcher;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.transfer.TransferMemoryLimiter;
@@ -36,7 +37,6 @@ import io.kintsugi.storage.tree.write.StagedUploadCleaner;
 import io.kintsugi.storage.tree.write.TreeDirectoryWriter;
 import io.kintsugi.storage.tree.write.TreeFileDeleter;
 import io.kintsugi.storage.tree.write.TreeFileWriter;
-import io.kintsugi.storage.tree.write.TreeWriteMetrics;
 import io.kintsugi.storage.tree.write.WriteIntentClient;
 import io.kintsugi.storage.tree.write.WriteIntentReplayer;
 import io.vertx.core.Future;
@@ -208,7 +208,7 @@ public final class TreeVerticle extends FeatureVerticle<TreeVerticle.Settings> {
       TreeMetadataCache metadataCache,
       TransferMemoryLimiter limiter) {
     var intents = new WriteIntentClient(env);
-    var metrics = new TreeWriteMetrics(env);
+    var metrics = CounterBatcher.forUsage(env, "tree");
     var staging =
         UploadReceiver.Staging.of(
             vertx, settings().spoolDirectory(), UploadReceiver.Staging.DEFAULT_SEGMENT_BYTES);

@@ -99,6 +99,14 @@ class SeriesStoreTest {
     assertThat(store.aggregate(new SeriesSelector("bucket", last, Aggregation.LAST, 0))).isEmpty();
   }
 
+  @Test
+  void deletedBucketsMakeRoomForOthers() {
+    store.add(0, series("bucket"));
+    var remaining = series("bucket").subList(500, 503);
+    store.add(STEP_MILLIS, remaining);
+    assertThat(store.add(2 * STEP_MILLIS, remaining)).isEqualTo(remaining);
+  }
+
   private static List<MetricSample> series(String label) {
     return IntStream.range(0, SeriesStore.MAX_SERIES)
         .mapToObj(i -> new MetricSample("kintsugi_" + label, Map.of(label, "" + i), i))

@@ -63,6 +63,7 @@ public final class S3Exchange {
   private final long startNanos;
   private final boolean expectsContinue;
   private @Nullable S3Operation operation;
+  private @Nullable String bucket;
   private @Nullable RequestAccess access;
   private Function<S3GatewayException, XmlWriter> errorFormat = this::errorDocument;
   private Runnable disconnectHandler = () -> {};
@@ -181,6 +182,11 @@ public final class S3Exchange {
     operation = parsed;
   }
 
+  /// Names the bucket of a request that has failed, perhaps before its operation was known.
+  public void setBucket(@Nullable String addressed) {
+    bucket = addressed;
+  }
+
   public void setAccess(RequestAccess requestAccess) {
     access = requestAccess;
   }
@@ -287,7 +293,8 @@ public final class S3Exchange {
     int sentStatus = responseStarted ? response().getStatusCode() : CLIENT_CLOSED_STATUS;
     int status = lateErrorStatus == 0 ? sentStatus : lateErrorStatus;
     metrics.recordRequest(operation, request.method().name(), status, env.nanos() - startNanos);
-    metrics.recordBytes(request.bytesRead(), response().bytesWritten());
+    var target = operation == null ? bucket : operation.bucket();
+    metrics.recordTraffic(target, status, request.bytesRead(), response().bytesWritten());
   }
 
   /// Returns false if a response has already started or the client has disconnected.

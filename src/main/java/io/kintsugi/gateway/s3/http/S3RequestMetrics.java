@@ -1,6 +1,9 @@
 package io.kintsugi.gateway.s3.http;
 
+import io.kintsugi.common.job.CounterBatcher;
 import io.kintsugi.contract.metrics.MetricsContract;
+import io.kintsugi.contract.metrics.MetricsContract.BucketTraffic;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -29,9 +32,11 @@ public final class S3RequestMetrics {
   private final Map<Labels, Meters> meters = new HashMap<>();
   private final Counter receivedBytes;
   private final Counter sentBytes;
+  private final CounterBatcher<BucketTraffic> traffic;
 
-  public S3RequestMetrics(MeterRegistry registry) {
+  public S3RequestMetrics(RuntimeEnvironment env, MeterRegistry registry) {
     this.registry = registry;
+    traffic = CounterBatcher.forBuckets(env);
     receivedBytes =
         Counter.builder("kintsugi.s3.received.bytes")
             .description("Bytes of S3 request bodies")
@@ -53,9 +58,12 @@ public final class S3RequestMetrics {
     selected.requests().increment();
   }
 
-  void recordBytes(long received, long sent) {
+  void recordTraffic(@Nullable String bucket, int status, long received, long sent) {
     receivedBytes.increment((double) received);
     sentBytes.increment((double) sent);
+    if (bucket != null) {
+      traffic.add(bucket, BucketTraffic.ofRequest(status, received, sent));
+    }
   }
 
   private Meters register(Labels labels) {

@@ -1,22 +1,18 @@
 package io.kintsugi.storage.object.read;
 
-import io.kintsugi.common.job.IdlePacer;
+import io.kintsugi.common.job.CounterBatcher;
 import io.kintsugi.common.placement.OriginRank;
-import io.kintsugi.contract.metrics.MetricsContract;
-import io.kintsugi.contract.metrics.MetricsContract.Usage;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.storage.object.support.OriginStateCache;
 import io.vertx.core.AsyncResult;
 import io.vertx.core.buffer.Buffer;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Tracks the read latency of each origin and the token budget for hedged reads.
 public final class HedgedReadController {
-  private static final Duration PUBLISH_INTERVAL = Duration.ofSeconds(1);
-
   private static final long MIN_HEDGE_DELAY_NANOS = 20_000_000;
 
   /// Caps the hedge delay relative to other origins, so that a consistently slow origin is still
@@ -29,7 +25,7 @@ public final class HedgedReadController {
   private final OriginStateCache origins;
   private final long slowNanos;
   private final Map<String, ReadLatencyTracker> latencies = new HashMap<>();
-  private final Map<String, Long> counters = new HashMap<>();
+  private @Nullable CounterBatcher<Long> counters;
   private long cachedPeerLimitNanos;
   private long peerLimitComputedNanos;
   private double tokens = HedgeDecision.MAX_TOKENS;
@@ -41,38 +37,34 @@ public final class HedgedReadController {
     this.slowNanos = slowNanos;
   }
 
+  /// Starts reporting the reads as metrics.
   public void start() {
-    new IdlePacer(env).every(PUBLISH_INTERVAL, this::publish);
+    counters = CounterBatcher.forUsage(env, "object");
   }
 
   long slowNanos() {
     return slowNanos;
   }
 
-  private void publish() {
-    if (!counters.isEmpty()) {
-      env.bus().publish(MetricsContract.USAGE_COUNTED, new Usage("object", Map.copyOf(counters)));
-      counters.clear();
+  private void increment(String metric, long count) {
+    if (counters != null) {
+      counters.add(metric, count);
     }
-  }
-
-  private void increment(String metric) {
-    counters.merge(metric, 1L, Long::sum);
   }
 
   void recordRead() {
     tokens = Math.min(HedgeDecision.MAX_TOKENS, tokens + HedgeDecision.TOKENS_PER_READ);
-    increment("shard_reads_total");
+    increment("shard_reads_total", 1);
   }
 
   /// Counts a request for cached stripes, which returns no cells for a miss.
   void recordCachedRead(AsyncResult<List<Buffer>> cells) {
     if (cells.failed()) {
-      increment("cached_reads_total{result=\"error\"}");
+      increment("cached_reads_total{result=\"error\"}", 1);
     } else if (cells.result().isEmpty()) {
-      increment("cached_reads_total{result=\"miss\"}");
+      increment("cached_reads_total{result=\"miss\"}", 1);
     } else {
-      increment("cached_reads_total{result=\"hit\"}");
+      increment("cached_reads_total{result=\"hit\"}", 1);
     }
   }
 
@@ -151,22 +143,22 @@ public final class HedgedReadController {
         HedgeDecision.decide(
             k, pendingReads, requestedReads, impairedOrigins, originIds.size(), tokens);
     if (decision != HedgeDecision.READ_ANOTHER) {
-      increment("hedges_refused_total{why=\"" + decision.name() + "\"}");
+      increment("hedges_refused_total{why=\"" + decision.name() + "\"}", 1);
     }
     return decision;
   }
 
   void recordHedges(int shards) {
     tokens -= shards;
-    counters.merge("hedged_reads_total", (long) shards, Long::sum);
+    increment("hedged_reads_total", shards);
   }
 
   /// Counts reads that replace very slow ones. These do not consume the budget.
   void recordReplacements(int shards) {
-    counters.merge("slow_reads_replaced_total", (long) shards, Long::sum);
+    increment("slow_reads_replaced_total", shards);
   }
 
   void recordHedgeWon() {
-    increment("hedges_won_total");
+    increment("hedges_won_total", 1);
   }
 }

@@ -55,7 +55,7 @@ public final class PackStore {
     sessions =
         new WriteSessionManager(
             origin.env(), "origin/" + origin.id(), origin.keyState()::generation, _ -> {});
-    writer = new PackWriter(origin, sessions, new PackMetrics(origin.env(), origin.id()));
+    writer = new PackWriter(origin, sessions);
     handles = new PackHandleCache(origin::closeAsync);
     origin.setBackendChangeListener(() -> {
       writer.onBackendChanged();

@@ -1,5 +1,6 @@
 package io.kintsugi.storage.origin.pack;
 
+import io.kintsugi.common.job.CounterBatcher;
 import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.shard.WriteSessionManager;
 import io.kintsugi.contract.origin.OriginContract.RecordWritten;
@@ -35,7 +36,7 @@ final class PackWriter {
 
   private final ShardOrigin origin;
   private final WriteSessionManager sessions;
-  private final PackMetrics metrics;
+  private final CounterBatcher<Long> metrics;
   private final ArrayDeque<PendingPackRecord> queue = new ArrayDeque<>();
   private @Nullable ActivePack activePack;
   private final Promise<Void> closed = Promise.promise();
@@ -46,10 +47,10 @@ final class PackWriter {
 
   private boolean closing;
 
-  PackWriter(ShardOrigin origin, WriteSessionManager sessions, PackMetrics metrics) {
+  PackWriter(ShardOrigin origin, WriteSessionManager sessions) {
     this.origin = origin;
     this.sessions = sessions;
-    this.metrics = metrics;
+    metrics = CounterBatcher.forUsage(origin.env(), "origin");
   }
 
   /// Queues a record for [#flush]. The future always succeeds; failures are part of its result.
@@ -231,7 +232,9 @@ final class PackWriter {
         allocation.record().fail(e);
       }
     }
-    metrics.recordFlush(batch.size(), bytes);
+    count("pack_flushes_total", 1);
+    count("pack_records_total", batch.size());
+    count("pack_bytes_total", bytes);
     origin.recordSuccess(IoOperationType.WRITE, nanos);
     origin.recordBytesWritten(bytes);
     if (pack != activePack) {
@@ -248,7 +251,7 @@ final class PackWriter {
       activePack = null;
     }
     pack.sessionHold().release();
-    metrics.recordFailure();
+    count("pack_failures_total", 1);
     var error = DriverErrorMapper.driverError(cause);
     var failure = toWriteFailure(origin.recordFailure(IoOperationType.WRITE, cause));
     LOG.warn(
@@ -338,5 +341,9 @@ final class PackWriter {
       onFlushEnded();
     }
     return closed.future();
+  }
+
+  private void count(String metric, long increment) {
+    metrics.add(metric + "{origin=\"" + origin.id() + "\"}", increment);
   }
 }

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.tree.write;
 
 import io.kintsugi.common.filesystem.PathExclusions;
+import io.kintsugi.common.job.CounterBatcher;
 import io.kintsugi.common.key.ConflictAliases;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.origin.OriginRefusal;
@@ -45,7 +46,7 @@ public final class TreeFileDeleter {
   private final WriteIntentClient intents;
   private final KeyedSerialExecutor keyQueue;
   private final TreeDirectoryWriter directories;
-  private final TreeWriteMetrics metrics;
+  private final CounterBatcher<Long> metrics;
   private final LogThrottle failureLog;
 
   public TreeFileDeleter(
@@ -55,7 +56,7 @@ public final class TreeFileDeleter {
       WriteIntentClient intents,
       KeyedSerialExecutor keyQueue,
       TreeDirectoryWriter directories,
-      TreeWriteMetrics metrics) {
+      CounterBatcher<Long> metrics) {
     this.directories = directories;
     this.env = env;
     this.origins = origins;
@@ -167,7 +168,7 @@ public final class TreeFileDeleter {
                           .filter(source -> !guard.shouldGiveUp(source.originId()))
                           .toList()))
               .map(_ -> {
-                metrics.recordDelete();
+                metrics.add("deletes_total", 1L);
                 intents.publishChange(tree.name(), key, EntryChange.DELETED);
                 return existed;
               });

@@ -1,6 +1,7 @@
 package io.kintsugi.storage.tree.write;
 
 import io.kintsugi.common.filesystem.PathExclusions;
+import io.kintsugi.common.job.CounterBatcher;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.transfer.TransferMemoryLimiter;
 import io.kintsugi.common.transfer.UploadReceiver;
@@ -71,7 +72,7 @@ public final class TreeFileWriter {
   private final FileLocator locator;
   private final WriteIntentClient intents;
   private final KeyedSerialExecutor keyQueue;
-  private final TreeWriteMetrics metrics;
+  private final CounterBatcher<Long> metrics;
   private final TransferMemoryLimiter memoryLimiter;
   private final UploadReceiver.Staging staging;
 
@@ -84,7 +85,7 @@ public final class TreeFileWriter {
       FileLocator locator,
       WriteIntentClient intents,
       KeyedSerialExecutor keyQueue,
-      TreeWriteMetrics metrics,
+      CounterBatcher<Long> metrics,
       TransferMemoryLimiter memoryLimiter,
       UploadReceiver.Staging staging) {
     this.env = env;
@@ -127,10 +128,11 @@ public final class TreeFileWriter {
                 tree.name() + "/" + request.key(),
                 () -> new Publisher(tree, request, guard, upload, receiver.trailer()).publish()))
         .onComplete(_ -> activeBodies.remove(request.body()))
-        .onSuccess(_ -> metrics.recordWrite(request.sizeBytes()))
+        .onSuccess(_ -> metrics.add("writes_total", 1L))
+        .onSuccess(_ -> metrics.add("written_bytes_total", request.sizeBytes()))
         .onFailure(cause -> {
           if (KintsugiException.from(cause).code().status() >= SERVER_ERROR_STATUS) {
-            metrics.recordFailure();
+            metrics.add("writes_failed_total", 1L);
           }
         });
   }

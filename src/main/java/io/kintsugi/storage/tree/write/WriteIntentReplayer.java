@@ -1,5 +1,6 @@
 package io.kintsugi.storage.tree.write;
 
+import io.kintsugi.common.job.CounterBatcher;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.contract.model.task.TaskKind;
@@ -60,7 +61,7 @@ public final class WriteIntentReplayer {
   private final WriteIntentClient intents;
   private final KeyedSerialExecutor keyQueue;
   private final TreeDirectoryWriter directories;
-  private final TreeWriteMetrics metrics;
+  private final CounterBatcher<Long> metrics;
   private final PeriodicJob job;
 
   /// The intents whose latest attempt failed, by id. Most runs fall between two attempts.
@@ -76,7 +77,7 @@ public final class WriteIntentReplayer {
       WriteIntentClient intents,
       KeyedSerialExecutor keyQueue,
       TreeDirectoryWriter directories,
-      TreeWriteMetrics metrics) {
+      CounterBatcher<Long> metrics) {
     this.directories = directories;
     this.env = env;
     this.registry = registry;
@@ -273,7 +274,7 @@ public final class WriteIntentReplayer {
                   .compose(_ -> directories.pruneParents(tree, intent.key(), List.of(source)))
               : replace(source, copy, quarantine);
       return applied
-          .onSuccess(_ -> metrics.recordReplay())
+          .onSuccess(_ -> metrics.add("places_caught_up_total", 1L))
           .recover(cause -> {
             remaining.add(location);
             recordFailure(intent, cause);

@@ -1,6 +1,6 @@
 // One page of a folder, with search, paging and the actions on a selection.
 import { html, useEffect, useRef, useState } from '../lib.js';
-import { useResource } from '../api.js';
+import { can, useResource } from '../api.js';
 import { withLinkKey } from '../session-keys.js';
 import { ActionButton, Card, DialogButton, Empty, Icon, Loaded, PageHeader, Status, Table, Time, toast } from '../components.js';
 import { UploadControls } from '../uploads.js';
@@ -217,6 +217,8 @@ export function Folder({ bucket, query }) {
   return html`
     <${Breadcrumbs} bucket=${bucket} path=${view.prefix} />
     <${PageHeader} title=${view.prefix ? visibleName(view.prefix.split('/').at(-2) || view.prefix) : bucket.name}>
+      ${rights.data?.may_configure && can('monitoring:read') && html`
+        <a class="btn btn-default" href=${bucket.link({ settings: 'charts' })}><${Icon} name="graph-up" /> Charts</a>`}
       ${rights.data?.may_configure && html`
         <a class="btn btn-default" href=${bucket.link({ settings: 'general' })}><${Icon} name="gear" /> Settings</a>`}
       ${rights.data?.may('PutObject') && html`

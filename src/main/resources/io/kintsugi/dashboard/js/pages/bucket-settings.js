@@ -7,6 +7,7 @@ import { GeneralTab } from './bucket-general.js';
 import { LayoutTab } from './bucket-layout.js';
 import { NotificationsTab } from './bucket-notifications.js';
 import { ProtectionTab } from './bucket-protection.js';
+import { ChartsTab } from './charts.js';
 import { LifecycleTab } from './expiry.js';
 import { TreeTab } from './trees.js';
 import { VerificationTab } from './tree-verification.js';
@@ -16,6 +17,7 @@ function tabsOf({ name, bucket, policy, public_access_block: block }, allows) {
   const ordinary = !name.startsWith('.');
   return [
     ['general', 'General', bucket ? GeneralTab : TreeTab],
+    can('monitoring:read') && ['charts', 'Charts', ChartsTab],
     bucket && ['layout', 'Layout', LayoutTab],
     bucket && ordinary && ['protection', 'Protection', ProtectionTab],
     bucket && ordinary && (allows('GetLifecycleConfiguration') || can('monitoring:read')) && ['lifecycle', 'Lifecycle', LifecycleTab],
@@ -26,14 +28,14 @@ function tabsOf({ name, bucket, policy, public_access_block: block }, allows) {
   ].filter(Boolean);
 }
 
-function SettingsTabs({ settings, base, selected }) {
+function SettingsTabs({ settings, base, query }) {
   const allows = (action) => settings.allowed.includes(`s3:${action}`);
   const tabs = tabsOf(settings, allows);
-  const [current, , component] = tabs.find(([id]) => id === selected) ?? tabs[0];
+  const [current, , component] = tabs.find(([id]) => id === query.get('settings')) ?? tabs[0];
   const link = (id) => `${base}&settings=${id}`;
   return html`
     <${Tabs} tabs=${tabs.map(([id, label]) => [link(id), label])} current=${link(current)} />
-    <${component} key=${settings.name} settings=${settings} allows=${allows} />`;
+    <${component} key=${settings.name} settings=${settings} allows=${allows} query=${query} />`;
 }
 
 export const PublicMark = () => html`<${Status} tone="warning">Public<//>`;
@@ -58,6 +60,6 @@ export function BucketSettings({ query }) {
       <a class="btn btn-default" href=${base}><${Icon} name="folder2-open" /> Browse</a>
     <//>
     <${Loaded} resource=${settings}>
-      ${(data) => html`<${SettingsTabs} settings=${data} base=${base} selected=${query.get('settings')} />`}
+      ${(data) => html`<${SettingsTabs} settings=${data} base=${base} query=${query} />`}
     <//>`;
 }

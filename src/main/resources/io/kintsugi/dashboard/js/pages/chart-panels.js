@@ -65,6 +65,24 @@ export const S3_PANELS = [
   { id: 'transfers', title: 'Transfers in progress', statistic: 'sum', formatValue: format.count, ...metrics({ gateway_transfers: 'Transfers' }) },
 ];
 
+const BUSIEST = { empty: 'No data. Only the 200 busiest buckets are measured.' };
+const LARGEST = { statistic: 'avg', empty: 'No data. Only the 200 largest buckets are measured.' };
+
+export const BUCKET_TRAFFIC_PANELS = [
+  { ...RATE, ...BUSIEST, id: 'requests', title: 'Requests', ...metrics({ bucket_requests_total: 'Requests' }) },
+  {
+    ...RATE, ...BUSIEST, id: 'errors', title: 'Errors',
+    ...metrics({ bucket_client_errors_total: 'Client errors (4xx)', bucket_server_errors_total: 'Server errors (5xx)' }),
+  },
+  { ...BYTE_RATE, ...BUSIEST, id: 'received', title: 'Received', ...metrics({ bucket_received_bytes_total: 'Received' }) },
+  { ...BYTE_RATE, ...BUSIEST, id: 'sent', title: 'Sent', ...metrics({ bucket_sent_bytes_total: 'Sent' }) },
+];
+
+export const BUCKET_SIZE_PANELS = [
+  { ...LARGEST, id: 'size', title: 'Size', formatValue: format.bytes, ...metrics({ bucket_used_bytes: 'Size' }) },
+  { ...LARGEST, id: 'objects', title: 'Objects and versions', formatValue: format.count, ...metrics({ bucket_used_objects: 'With delete markers and uploads' }) },
+];
+
 /** `clusterWide` does not depend on the selected node. */
 export const CAPACITY_PANEL = {
   id: 'capacity', title: 'Usable capacity left', metrics: ['pool_usable_bytes'], statistic: 'avg', groupBy: ['layout'], clusterWide: true,

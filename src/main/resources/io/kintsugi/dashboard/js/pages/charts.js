@@ -5,7 +5,10 @@ import { Card, Empty, Loaded, PageHeader, Status, Table } from '../components.js
 import { axisOf, useHistory } from '../metric-history.js';
 import { RangePicker, linkWith, readRange, showRange } from '../time-range.js';
 import { MarkKey, MarkList, useMarks } from './chart-marks.js';
-import { CAPACITY_PANEL, HARDWARE_PANELS, HEAL_PANELS, LATENCY, REQUESTS, S3_PANELS, STORED_PANEL, hasWholeTicks, seconds } from './chart-panels.js';
+import {
+  BUCKET_SIZE_PANELS, BUCKET_TRAFFIC_PANELS, CAPACITY_PANEL, HARDWARE_PANELS, HEAL_PANELS, LATENCY, REQUESTS, S3_PANELS, STORED_PANEL,
+  hasWholeTicks, seconds,
+} from './chart-panels.js';
 import * as format from '../format.js';
 
 const MAX_LINES = 16;
@@ -29,9 +32,9 @@ function toPlot(panel, history, view) {
   return { ...axisOf(history), series: highest(lines), lineCount: lines.length, formatValue, summaryLabel, wholeTicks: hasWholeTicks(panel) };
 }
 
-/** @param view what the page has selected: `range`, `node`, its `origins` and `operation`, and the `marks` in it */
+/** @param view what the page has selected: `range`, `node`, its `origins`, `operation` and `bucket`, and the `marks` in it */
 function usePlot(panel, view) {
-  const labels = { instance: !panel.clusterWide && view.node, operation: panel.byOperation && view.operation };
+  const labels = { instance: !panel.clusterWide && view.node, operation: panel.byOperation && view.operation, bucket: view.bucket };
   const history = useHistory(view.range, { ...panel, labels });
   const plot = useMemo(() => history.data && toPlot(panel, history.data, view), [history.data, view.origins?.join()]);
   return { history, plot };
@@ -150,6 +153,15 @@ function S3Section({ query, view }) {
         ${() => html`<${Table} rows=${rows} columns=${OPERATION_COLUMNS} rowKey=${(row) => row.name} empty=${html`<${Empty} title="No requests" />`} />`}
       <//>
     <//>`;
+}
+
+/** The charts of one bucket or tree, for all nodes. */
+export function ChartsTab({ settings, query }) {
+  const range = readRange(query, '1h');
+  const view = { range, bucket: settings.name, onZoom: (fromMillis, toMillis) => showRange(query, fromMillis, toMillis) };
+  return html`
+    <${Section} title="Traffic" control=${html`<${RangePicker} query=${query} range=${range} />`}>${panelsOf(BUCKET_TRAFFIC_PANELS, view)}<//>
+    ${settings.bucket && html`<${Section} title="Contents">${panelsOf(BUCKET_SIZE_PANELS, view)}<//>`}`;
 }
 
 export function ChartsPage({ query }) {
