@@ -33,6 +33,8 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.tree.TreeContract;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
@@ -50,6 +52,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /// Maintains the current value of each [MetricDefinition] from bus events and by polling other
 /// features. Confined to the metrics event loop.
@@ -163,13 +166,15 @@ final class MetricsCollector {
           listener.accept(response);
           currentSource = null;
           if (consecutiveFailures.getOrDefault(source, 0) >= FAILURE_THRESHOLD) {
-            LOG.info("Metrics source recovered source={}", source);
+            LOG.debug("Metrics source recovered source={}", source);
           }
           consecutiveFailures.put(source, 0);
         })
         .onFailure(cause -> {
           if (consecutiveFailures.merge(source, 1, Integer::sum) == FAILURE_THRESHOLD) {
-            LOG.info("Metrics source unavailable source={} error={}", source, cause.getMessage());
+            boolean loggedByCatalog = KintsugiException.from(cause).is(FailureReason.CATALOG);
+            LOG.atLevel(loggedByCatalog ? Level.DEBUG : Level.INFO)
+                .log("Metrics source unavailable source={} error={}", source, cause.getMessage());
             sourceByMetric.forEach((metric, metricSource) -> {
               if (metricSource.equals(source)) {
                 set(metric, Double.NaN);

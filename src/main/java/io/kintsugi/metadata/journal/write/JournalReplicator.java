@@ -477,7 +477,9 @@ public final class JournalReplicator {
     var available =
         origins.stream().filter(origin -> !penalizedUntil.containsKey(origin.id())).toList();
     if (JournalPlacementPolicy.isConcentrated(holders, available)) {
-      onAppenderLost(kept.removeLast(), "all replicas are on one node");
+      underReplicated = true;
+      var moved = kept.removeLast().originId();
+      LOG.info("Journal replica moves to another node from={}", moved);
     } else {
       var remote = JournalPlacementPolicy.findReplaceableRemote(holders, available);
       if (kept.removeIf(appender -> appender.originId().equals(remote))) {
