@@ -80,7 +80,7 @@ components:
           type: array
           description: Origins that the journal is written to
           items: {type: string}
-        warning: {type: [string, "null"], description: Current problem with journal replication}
+        warning: {type: [string, "null"], description: Problem with the journal or a pending check}
         rebuild: {anyOf: [{$ref: "#/components/schemas/Rebuild"}, {type: "null"}]}
       required: [state, reason, journal_seq, copies, origins, warning, rebuild]
       additionalProperties: false

@@ -24,7 +24,9 @@ paths:
       parameters:
         - name: status
           in: query
-          description: Filter by status
+          description: >-
+            Filter by status. Automatic heals are looked for among the newest, the next and the
+            last finished 10,000.
           schema:
             type: string
             enum: [Queued, Running, Completed, Failed, Cancelled, Unrecoverable]

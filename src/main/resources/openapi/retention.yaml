@@ -199,7 +199,9 @@ components:
       properties:
         state:
           type: string
-          description: A dry run is truncated after 20 seconds; its counts are then lower bounds.
+          description: >-
+            A dry run is truncated after 20 seconds; its counts are then lower bounds. A sweep that
+            waits for the catalog is idle, and has the reason as its error.
           enum: [idle, running, completed, truncated, cancelled, failed]
         started_at: {type: [string, "null"], format: date-time}
         ended_at: {type: [string, "null"], format: date-time}

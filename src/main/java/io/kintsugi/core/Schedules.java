@@ -20,4 +20,10 @@ public final class Schedules {
   public static boolean isInFuture(Instant event, Instant now) {
     return event.isAfter(now.plus(MAX_CLOCK_SKEW));
   }
+
+  /// Returns when to repeat work whose cost grows with the store, so that it takes a tenth of the
+  /// time. A run of less than a second causes no pause.
+  public static Instant afterCostlyRun(Instant start, Instant end) {
+    return end.plusSeconds(9 * Duration.between(start, end).toSeconds());
+  }
 }

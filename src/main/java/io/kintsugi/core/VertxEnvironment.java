@@ -9,6 +9,7 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
+import io.vertx.core.internal.ContextInternal;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.concurrent.Callable;
@@ -37,6 +38,8 @@ public final class VertxEnvironment implements RuntimeEnvironment {
     var messageBus = new VertxMessageBus(vertx);
     var multiplexer = new StreamMultiplexer(vertx, node);
     messageBus.addRegistration(multiplexer.registered());
+    var context = (ContextInternal) vertx.getOrCreateContext();
+    context.closeFuture().future().onComplete(_ -> messageBus.failUnanswered());
     bus = messageBus;
     streams = multiplexer;
     computePool =

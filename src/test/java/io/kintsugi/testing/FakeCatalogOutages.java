@@ -26,12 +26,14 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
 
 /// The outage, trim and restripe calls of the in-memory catalog.
 public final class FakeCatalogOutages {
   public final Map<String, Outage> stored = new ConcurrentSkipListMap<>();
   public final LinkedBlockingQueue<EnqueueBackfills> rebuilds = new LinkedBlockingQueue<>();
   public final List<EnqueueRestripes> restripes = new CopyOnWriteArrayList<>();
+  public final AtomicLong restripePagesLeft = new AtomicLong();
   public final List<TrimShards> trims = new CopyOnWriteArrayList<>();
   public final List<OriginRows> originRows = new CopyOnWriteArrayList<>();
 
@@ -86,8 +88,11 @@ public final class FakeCatalogOutages {
     bus.handle(
         CatalogRestripeContract.ENQUEUE_RESTRIPES,
         request -> {
-          restripes.add(request);
-          return Future.succeededFuture(new RestripesEnqueued(0, 0, null));
+          if (request.after() == null) {
+            restripes.add(request);
+          }
+          var next = restripePagesLeft.decrementAndGet() > 0 ? "next" : null;
+          return Future.succeededFuture(new RestripesEnqueued(0, next == null ? 0 : 1, next));
         });
   }
 

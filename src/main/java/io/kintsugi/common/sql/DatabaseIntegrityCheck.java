@@ -39,12 +39,15 @@ public final class DatabaseIntegrityCheck {
 
   /// Omits unlogged tables, which hold nothing that must last.
   private static final String TABLES =
-      "SELECT oid FROM pg_class WHERE relkind IN ('r', 't') AND relpersistence = 'p'";
+      "SELECT oid, relname FROM pg_class WHERE relkind IN ('r', 't') AND relpersistence = 'p'";
 
   private static final String KEY_TABLES =
       TABLES + " AND oid IN (to_regclass('bucket'), to_regclass('object'))";
 
-  private static final String SMALLEST_FIRST = " ORDER BY pg_total_relation_size(oid), oid";
+  /// Of the large tables, those whose lost rows would make an object seem absent come first.
+  private static final String SMALLEST_FIRST =
+      " ORDER BY least(pg_total_relation_size(oid), %d), relname <> 'object', relname <> 'version', oid"
+          .formatted(STARTUP_BYTES);
 
   private static final String STARTUP_TABLES =
       """

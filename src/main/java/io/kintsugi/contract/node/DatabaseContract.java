@@ -34,7 +34,9 @@ public final class DatabaseContract {
   public record GetDatabaseStatus() {}
 
   /// Has no status if the database is the embedded one, which is never replicated.
-  public record DatabaseReport(@Nullable DatabaseStatus status) {}
+  ///
+  /// @param pendingCheck describes a check for damage that the start has not waited for
+  public record DatabaseReport(@Nullable DatabaseStatus status, @Nullable String pendingCheck) {}
 
   /// Whether an acknowledged commit survives the loss of the primary.
   public enum CommitMode implements LabeledEnum {

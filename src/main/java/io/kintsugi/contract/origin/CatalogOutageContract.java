@@ -16,7 +16,7 @@ public final class CatalogOutageContract {
   public static final RpcMethod<MarkLost, OutageList> MARK_LOST =
       new RpcMethod<>("catalog.call.mark-lost.v1", MarkLost.class, OutageList.class);
 
-  /// Has a long timeout because it reads every location of an origin that is no longer needed.
+  /// Has a long timeout because it waits for the counters.
   public static final RpcMethod<FindNeededOrigins, NeededOrigins> FIND_NEEDED_ORIGINS =
       new RpcMethod<>(
           "catalog.call.find-needed-origins.v1",

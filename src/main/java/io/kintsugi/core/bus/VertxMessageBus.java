@@ -17,7 +17,9 @@ import io.vertx.core.tracing.TracingPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -46,6 +48,7 @@ public final class VertxMessageBus implements MessageBus {
   private final ClusterRouter router;
   private final EventBus eventBus;
   private final List<Future<Void>> registrations = new ArrayList<>();
+  private final Set<Promise<?>> unanswered = ConcurrentHashMap.newKeySet();
 
   public VertxMessageBus(Vertx vertx) {
     this.vertx = vertx;
@@ -284,13 +287,25 @@ public final class VertxMessageBus implements MessageBus {
 
   /// Invokes the handler and replies even if it throws, because a timeout would leave the outcome
   /// unknown to the caller.
-  private static <Q extends Record, A extends Record> void dispatch(
+  private <Q extends Record, A extends Record> void dispatch(
       RpcMethod<Q, A> method, Function<Q, Future<A>> handler, Message<MessageEnvelope> message) {
     TraceContext.set(message.headers().get(TraceContext.HEADER));
+    Promise<A> outcome = Promise.promise();
+    unanswered.add(outcome);
     Future.succeededFuture(message.body())
         .compose(body -> handler.apply(body.unwrap(method.requestType())))
+        .onComplete(outcome::tryComplete, outcome::tryFail);
+    outcome
+        .future()
+        .onComplete(_ -> unanswered.remove(outcome))
         .onSuccess(response -> sendResponse(method, message, response))
         .onFailure(cause -> sendFailure(method, message, cause));
+  }
+
+  /// Answers for the handlers of a stopped verticle, which would wait for its cancelled timers.
+  public void failUnanswered() {
+    var text = "The service stopped; the request may or may not have taken effect";
+    unanswered.forEach(outcome -> outcome.tryFail(KintsugiException.of(FailureCode.TIMEOUT, text)));
   }
 
   private static void sendResponse(

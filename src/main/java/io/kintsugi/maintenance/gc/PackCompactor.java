@@ -56,7 +56,7 @@ import org.slf4j.LoggerFactory;
 final class PackCompactor {
   private static final Logger LOG = LoggerFactory.getLogger(PackCompactor.class);
   private static final BucketScope EVERYTHING = new BucketScope(List.of(), true);
-  private static final int PACKS_PER_REQUEST = 64;
+  private static final int PACKS_PER_REQUEST = 8;
   private static final int RECORDS_PER_PAGE = 1024;
   private static final int RECORDS_PER_BATCH = 64;
   private static final long BYTES_PER_BATCH = 2L << 20;

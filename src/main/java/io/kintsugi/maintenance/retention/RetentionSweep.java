@@ -330,7 +330,10 @@ final class RetentionSweep {
   }
 
   private void finish() {
-    end(error == null ? SweepState.COMPLETED : SweepState.FAILED);
+    // The job repeats a sweep for which the catalog was not ready.
+    var unfinished =
+        !dryRun && errorReason == FailureReason.CATALOG ? SweepState.IDLE : SweepState.FAILED;
+    end(error == null ? SweepState.COMPLETED : unfinished);
     if (!dryRun && totals.values().stream().anyMatch(total -> total.count() > 0)) {
       LOG.info("Expiry sweep ended state={} deleted={}", state, totals.values());
     }

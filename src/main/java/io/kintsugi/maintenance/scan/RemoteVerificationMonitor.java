@@ -3,6 +3,7 @@ package io.kintsugi.maintenance.scan;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.maintenance.scan.plan.RemoteVerificationPlanner;
 import java.time.Duration;
 import java.time.Instant;
@@ -24,7 +25,9 @@ final class RemoteVerificationMonitor {
   private Instant nextCheck = Instant.MIN;
   private @Nullable Instant oldest;
   private boolean outdated;
-  private boolean measuring;
+
+  /// Unreachable during a measurement.
+  private Instant restsUntil = Instant.MIN;
 
   RemoteVerificationMonitor(RuntimeEnvironment env, Runnable onDataDue) {
     this.env = env;
@@ -42,11 +45,12 @@ final class RemoteVerificationMonitor {
   }
 
   void tick(ScanPolicy policy) {
-    boolean checkDue = !env.monotonicNow().isBefore(nextCheck);
-    if (measuring || !(checkDue || outdated)) {
+    var start = env.monotonicNow();
+    boolean checkDue = !start.isBefore(nextCheck);
+    if (start.isBefore(restsUntil) || !(checkDue || outdated)) {
       return;
     }
-    measuring = true;
+    restsUntil = Instant.MAX;
     outdated = false;
     if (checkDue) {
       nextCheck = env.monotonicNow().plus(CHECK_INTERVAL);
@@ -64,6 +68,6 @@ final class RemoteVerificationMonitor {
           LOG.info(
               "Failed to plan remote verification error={}", KintsugiException.from(cause).text());
         })
-        .onComplete(_ -> measuring = false);
+        .onComplete(_ -> restsUntil = Schedules.afterCostlyRun(start, env.monotonicNow()));
   }
 }

@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
 final class ScanUnitLister {
   private static final Logger LOG = LoggerFactory.getLogger(ScanUnitLister.class);
   private static final int ROWS_PER_PAGE = 1000;
-  private static final int PACKS_PER_REQUEST = 64;
+  private static final int PACKS_PER_REQUEST = 8;
 
   private final RuntimeEnvironment env;
   private final Set<String> objectStores = ConcurrentHashMap.newKeySet();
@@ -117,10 +117,8 @@ final class ScanUnitLister {
       ScanSpec spec, List<String> candidates, List<String> buckets) {
     var partitions =
         candidates.stream().filter(id -> ScanUnit.parse(id) instanceof ScanUnit.Partition).toList();
-    var packs = new ArrayList<PackRef>();
     return listPacks()
-        .map(packs::addAll)
-        .compose(_ ->
+        .compose(packs ->
             buckets.isEmpty()
                 ? Future.succeededFuture(List.of())
                 : findPriorityUnits(spec, partitions, packs, buckets));

@@ -5,6 +5,7 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.ScanPolicy;
 import io.kintsugi.contract.model.scan.ScanWindows;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.maintenance.scan.plan.VerificationAgePlanner;
 import io.kintsugi.maintenance.scan.plan.VerificationAgePlanner.BucketAge;
 import java.time.Duration;
@@ -35,7 +36,9 @@ final class VerificationAgeMonitor {
   private Instant nextCheck = Instant.EPOCH;
   private Instant measuredAt = Instant.EPOCH;
   private boolean outdated;
-  private boolean measuring;
+
+  /// Unreachable during a measurement.
+  private Instant restsUntil = Instant.MIN;
 
   VerificationAgeMonitor(RuntimeEnvironment env, Runnable onDataDue) {
     this.env = env;
@@ -48,11 +51,11 @@ final class VerificationAgeMonitor {
   }
 
   void tick(ScanPolicy policy) {
+    var start = env.monotonicNow();
     var now = env.clock().instant();
     boolean checkDue =
-        !env.monotonicNow().isBefore(nextCheck)
-            || !policy.maxVerificationAgeMillis().equals(maxAges);
-    if (measuring || !(checkDue || outdated)) {
+        !start.isBefore(nextCheck) || !policy.maxVerificationAgeMillis().equals(maxAges);
+    if (start.isBefore(restsUntil) || !(checkDue || outdated)) {
       return;
     }
     maxAges = policy.maxVerificationAgeMillis();
@@ -61,7 +64,7 @@ final class VerificationAgeMonitor {
       ages = List.of();
       return;
     }
-    measuring = true;
+    restsUntil = Instant.MAX;
     new VerificationAgePlanner(env)
         .measure(policy)
         .onSuccess(measured -> {
@@ -82,7 +85,7 @@ final class VerificationAgeMonitor {
           LOG.warn(
               "Failed to measure verification ages error={}", KintsugiException.from(cause).text());
         })
-        .onComplete(_ -> measuring = false);
+        .onComplete(_ -> restsUntil = Schedules.afterCostlyRun(start, env.monotonicNow()));
   }
 
   /// Returns null while the ages are unknown.

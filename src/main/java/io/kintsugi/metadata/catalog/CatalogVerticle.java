@@ -273,13 +273,13 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
       fence.onDamage(settings().damage());
     }
     var status = new DatabaseStatusCache(context, env, embedded ? null : connectionConfig);
-    env.bus().handle(DatabaseContract.GET_STATUS, status::get);
     var integrity =
         new CatalogIntegrityMonitor(
             context,
             env,
             embedded ? connectionConfig : null,
             embedded || journalEnabled ? countDb : null);
+    env.bus().handle(DatabaseContract.GET_STATUS, _ -> status.get(integrity.pendingCheck()));
     var dispatcher =
         new CatalogDispatcher(
             env,

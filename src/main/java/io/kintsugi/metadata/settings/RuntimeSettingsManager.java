@@ -5,8 +5,6 @@ import static io.kintsugi.core.VirtualThreads.async;
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
-import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
@@ -21,7 +19,6 @@ import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.StartSystem;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.StopSystem;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
@@ -58,7 +55,6 @@ final class RuntimeSettingsManager {
   void load() {
     try {
       loadRowsWithRetry();
-      remapHealPriorities();
     } catch (KintsugiException e) {
       // A fenced catalog rejects writes; the defaults apply until the fence is lifted.
       if (!e.is(FailureReason.CATALOG)) {
@@ -204,9 +200,7 @@ final class RuntimeSettingsManager {
       var heal = RuntimeSettingsValidator.applyChange(current.heal(), change);
       requireValid(RuntimeSettingsValidator.validate(heal));
       save("heal", StoredPolicyCodec.encode(heal), current.heal().version());
-      var next = applyAndPublish(new Policies(current.scan(), heal, current.system()));
-      remapHealPriorities();
-      return next;
+      return applyAndPublish(new Policies(current.scan(), heal, current.system()));
     });
   }
 
@@ -275,16 +269,6 @@ final class RuntimeSettingsManager {
     env.bus()
         .call(
             CatalogPolicyContract.SAVE_POLICY_ROW, new SavePolicyRow(name, json, expectedVersion));
-  }
-
-  private void remapHealPriorities() {
-    var mapping = policies().heal().priorityMapping();
-    var request =
-        new RemapPriorities(
-            mapping.getOrDefault("critical_buckets", Priority.EMERGENCY),
-            mapping.getOrDefault("important_buckets", Priority.HIGH),
-            mapping.getOrDefault("standard_buckets", Priority.NORMAL));
-    env.bus().call(CatalogHealContract.REMAP_PRIORITIES, request);
   }
 
   private static void requireVersion(String name, @Nullable Long expectedVersion, long version) {

@@ -62,7 +62,8 @@ final class NodeAdministration {
             .otherwise(
                 new DatabaseReport(
                     new DatabaseStatus(
-                        CommitMode.UNKNOWN, "the catalog does not respond", List.of(), null)));
+                        CommitMode.UNKNOWN, "the catalog does not respond", List.of(), null),
+                    null));
     return Future.all(views, database)
         .map(_ ->
             new NodeList(

@@ -11,6 +11,7 @@ import io.kintsugi.core.diagnostics.TraceContext;
 import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.testing.ExpectedErrors;
 import io.kintsugi.testing.TestVerticles;
+import io.vertx.core.Deployable;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -53,6 +54,24 @@ class MessageBusTest {
                   assertThat(response.text()).isEqualTo("hello!");
                   test.completeNow();
                 })));
+  }
+
+  @Test
+  void stoppedVerticleAnswersItsOpenRequests(Vertx vertx) {
+    var received = Promise.<Void>promise();
+    Deployable verticle =
+        _ -> {
+          var own = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
+          own.handle(ECHO, _ -> Future.future(_ -> received.complete()));
+          return own.registered();
+        };
+    var id = vertx.deployVerticle(verticle).await();
+    var response = new VertxMessageBus(vertx).request(ECHO, new EchoRequest("x"));
+    received.future().await();
+
+    vertx.undeploy(id).await();
+
+    assertThatThrownBy(response::await).hasMessageContaining("The service stopped");
   }
 
   @Test

@@ -322,7 +322,7 @@ public final class RestBusStubs {
     stub(
         ClusterContract.LIST_NODES,
         _ -> new NodeList("node-1", true, List.of(node), false, database));
-    stub(DatabaseContract.GET_STATUS, _ -> new DatabaseContract.DatabaseReport(null));
+    stub(DatabaseContract.GET_STATUS, _ -> new DatabaseContract.DatabaseReport(null, null));
     stub(ClusterContract.DRAIN_NODE, _ -> node);
     stub(ClusterContract.REMOVE_NODE, _ -> new NodeRemoved("node-1", List.of("disk-1"), 0));
     stub(MemberContract.GET_LOG_LEVELS, _ -> new LogLevels(Map.of("root", "info")));

@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
@@ -57,9 +58,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -563,5 +566,33 @@ class HealOutageTest {
     assertThat(Objects.requireNonNull(restripeRequests.poll()).segment().locations())
         .hasSize(stored.segment().locations().size() - 1)
         .noneMatch(location -> location.originId().equals("disk-b"));
+  }
+
+  @Test
+  void backfillDoesNotWaitForASweepOfManyPages() throws Exception {
+    storeSegment();
+    var outages = services.catalog.outages;
+    outages.restripePagesLeft.set(Long.MAX_VALUE);
+    setRebuildAfter(Duration.ofSeconds(10));
+    advance(Duration.ofSeconds(20));
+    Awaitility.await()
+        .atMost(Duration.ofMinutes(1))
+        .until(() -> outages.restripePagesLeft.get() < Long.MAX_VALUE - 5_000);
+
+    services.origins.disk("disk-c").down = true;
+    advanceUntil("disk-c", "out");
+    advance(Duration.ofSeconds(20));
+
+    assertThat(outages.rebuilds.poll(10, SECONDS)).isNotNull();
+  }
+
+  @Test
+  void mappingChangeReprioritizesQueue() {
+    var mapping = Map.of("standard_buckets", Priority.HIGH);
+    services.policy.heal = new HealPolicy(99, 8, 300_000, true, true, mapping, 8, 100, 0L, null, null);
+    services.policy.publish(services.env());
+
+    var expected = new RemapPriorities(Priority.EMERGENCY, Priority.HIGH, Priority.HIGH);
+    Awaitility.await().until(() -> services.catalog.remaps.contains(expected));
   }
 }

@@ -153,6 +153,7 @@ class RetentionVerticleTest {
     await().until(() -> call(RetentionContract.GET_SWEEP), sweep -> sweep.ended() != null);
 
     assertThat(job().state()).isEqualTo(TaskState.WAITING);
+    assertThat(call(RetentionContract.GET_SWEEP).state()).isEqualTo(SweepState.IDLE);
   }
 
   @Test

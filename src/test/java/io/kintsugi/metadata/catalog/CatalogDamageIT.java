@@ -29,6 +29,7 @@ import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
+import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
@@ -40,6 +41,8 @@ import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.JournalSynced;
 import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.node.DatabaseContract;
+import io.kintsugi.contract.node.DatabaseContract.GetDatabaseStatus;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -50,9 +53,12 @@ import io.vertx.core.json.JsonObject;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -60,6 +66,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// A page of zeros hides rows without an error. The catalog must not act on their absence.
 class CatalogDamageIT {
   private static final FindObject FIND = new FindObject("files", "key", null);
+  private static final ListVersions VERSIONS = new ListVersions("files", "", null, null, null, 10);
   private static final DeleteObjects DELETE =
       new DeleteObjects("files", List.of(new DeleteKey("key", null, WritePrecondition.NONE)));
 
@@ -110,6 +117,7 @@ class CatalogDamageIT {
           .isEqualTo(FailureCode.NOT_FOUND);
       assertThat(catalog.expectFailure(RETIRE_SEGMENTS, retire))
           .hasMessageContaining("still being checked");
+      assertThat(pendingCheck(catalog)).contains("still being checked");
       var abort = new RetentionContract.AbandonedPage(null, false);
       assertThat(catalog.expectFailure(RetentionContract.EXPIRE_ABANDONED_PAGE, abort))
           .hasMessageContaining("still being checked");
@@ -121,6 +129,7 @@ class CatalogDamageIT {
           .atMost(Duration.ofSeconds(50))
           .ignoreExceptions()
           .untilAsserted(() -> catalog.call(RETIRE_SEGMENTS, retire));
+      assertThat(pendingCheck(catalog)).isNull();
     }
   }
 
@@ -133,6 +142,7 @@ class CatalogDamageIT {
           .hasMessageContaining("not empty");
       var overwrite =
           catalog.commitRequest(catalog.openSession(), "files", "key", WritePrecondition.NONE);
+      assertThat(catalog.call(LIST_VERSIONS, VERSIONS).versions()).hasSize(1);
       assertDamaged(catalog.expectFailure(FIND_OBJECT, FIND));
       unfence(catalog);
       assertDamaged(catalog.expectFailure(DELETE_OBJECTS, DELETE));
@@ -141,9 +151,60 @@ class CatalogDamageIT {
     }
   }
 
+  @Test
+  void uncheckedPageHidesNoVersion() throws Exception {
+    // Leaves the first version alone on the page that is zeroed.
+    var supersede =
+        """
+        ALTER TABLE version SET (fillfactor = 10);
+        UPDATE version SET noncurrent = true;
+        UPDATE object SET version_id = gen_random_uuid();
+        INSERT INTO version SELECT version_id, bucket_id, key, 99, 0, repeat('e', 900), NULL, '{}',
+                                   '{}', now(), 0, '{}' FROM object
+        """;
+    try (var first = startWithZeroed("version", supersede, "VACUUM (INDEX_CLEANUP ON) version");
+        var blocker = first.connect();
+        var catalog = startUnchecked(first, blocker)) {
+      catalog.call(HEAD_OBJECT, new HeadObject("files", "key", null));
+
+      assertDamaged(catalog.expectFailure(LIST_VERSIONS, VERSIONS));
+      unfence(catalog);
+      assertDamaged(catalog.expectFailure(HEAD_OBJECT, new HeadObject("files", "key", versionId)));
+    }
+  }
+
+  @Test
+  void uncheckedPageMisleadsNeitherCollectionNorCompactionNorSnapshot() throws Exception {
+    try (var first = startWithZeroed("location");
+        var blocker = first.connect();
+        var catalog = startUnchecked(first, blocker)) {
+      long epoch = catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
+      var classify = new ClassifyOrphans(epoch, "o0", null, 100, true);
+      var compact = new CatalogGcContract.FindSparsePacks("o0", "aa", List.of(), 50);
+      var snapshot =
+          CompletableFuture.runAsync(
+              () -> assertSnapshotRefused(catalog), Thread::startVirtualThread);
+      assertThat(catalog.expectFailure(CLASSIFY_ORPHANS, classify))
+          .hasMessageContaining("still being checked");
+      assertThat(catalog.expectFailure(CatalogGcContract.FIND_SPARSE_PACKS, compact))
+          .hasMessageContaining("still being checked");
+
+      blocker.rollback();
+
+      snapshot.join();
+      assertDamaged(catalog.expectFailure(CLASSIFY_ORPHANS, classify));
+      assertDamaged(catalog.expectFailure(CatalogGcContract.FIND_SPARSE_PACKS, compact));
+    }
+  }
+
+  private static @Nullable String pendingCheck(CatalogFixture catalog) {
+    return catalog.call(DatabaseContract.GET_STATUS, new GetDatabaseStatus()).pendingCheck();
+  }
+
   /// Makes the database look large, and starts a catalog whose first check waits for `blocker`.
   private static CatalogFixture startUnchecked(CatalogFixture first, Connection blocker)
       throws Exception {
+    first.adminSql("ALTER DATABASE %s SET enable_seqscan = off".formatted(first.address.database()));
     blocker.setAutoCommit(false);
     try (var statement = blocker.createStatement()) {
       statement.execute("LOCK tree_file");
@@ -267,9 +328,13 @@ class CatalogDamageIT {
             unfence(second);
           }
         }
-        assertDamaged(
-            second.expectFailure(
-                LIST_VERSIONS, new ListVersions("files", "", null, null, null, 10)));
+        try {
+          assertThat(second.call(LIST_VERSIONS, VERSIONS).versions())
+              .singleElement()
+              .matches(version -> version.etag().endsWith(versionId));
+        } catch (KintsugiException failure) {
+          assertDamaged(failure);
+        }
       }
     }
   }
@@ -339,6 +404,7 @@ class CatalogDamageIT {
             0,
             WriteId.parse(segment.locations().getFirst().attemptId()));
     catalog.call(CLOSE_SESSION, new CloseSession(session));
+    catalog.freshDurability();
     return catalog;
   }
 
@@ -365,7 +431,7 @@ class CatalogDamageIT {
           statement.executeQuery(
               "SELECT current_setting('data_directory'), pg_relation_filepath('" + table + "')");
       file.next();
-      Files.write(Path.of(file.getString(1), file.getString(2)), new byte[8192]);
+      Files.write(Path.of(file.getString(1), file.getString(2)), new byte[8192], StandardOpenOption.WRITE);
     }
     // The server has no page of the copy in its cache.
     original.adminSql(

@@ -350,6 +350,23 @@ public final class CatalogFixture implements AutoCloseable {
     }
   }
 
+  long rowsRead(String table, Runnable action) {
+    long before = rowsRead(table);
+    action.run();
+    return rowsRead(table) - before;
+  }
+
+  /// A session reports its statistics when it ends.
+  private long rowsRead(String table) {
+    sql("SELECT 1 FROM pg_stat_force_next_flush()");
+    var others =
+        " FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()";
+    Awaitility.await().until(() -> sql("SELECT count(pg_terminate_backend(pid))" + others) == 0);
+    return sql(
+        "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = '%s'"
+            .formatted(table));
+  }
+
   private Connection borrowConnection() throws SQLException {
     for (var connection = idleConnections.poll();
         connection != null;

@@ -78,30 +78,13 @@ class LargeObjectCostIT {
             .formatted(bucket, OBJECTS, parts, partBytes));
   }
 
-  private static long rowsRead(String table, Runnable action) {
-    long before = rowsRead(table);
-    action.run();
-    return rowsRead(table) - before;
-  }
-
-  /// A session reports its statistics when it ends.
-  private static long rowsRead(String table) {
-    catalog.sql("SELECT 1 FROM pg_stat_force_next_flush()");
-    var others =
-        " FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()";
-    await().until(() -> catalog.sql("SELECT count(pg_terminate_backend(pid))" + others) == 0);
-    return catalog.sql(
-        "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = '%s'"
-            .formatted(table));
-  }
-
   private static BucketDurability durability() {
     return catalog.freshDurability().buckets().getFirst();
   }
 
   @Test
   void reportsReadFewParts() {
-    assertThat(rowsRead("location", () -> assertThat(durability().objects()).isEqualTo(OBJECTS)))
+    assertThat(catalog.rowsRead("location", () -> assertThat(durability().objects()).isEqualTo(OBJECTS)))
         .as("the first count reads each object once")
         .isLessThan(3L * OBJECTS * PARTS);
     catalog.sql("SELECT 1 FROM queue_recount(ARRAY(SELECT version_id FROM version))");
@@ -118,7 +101,7 @@ class LargeObjectCostIT {
           assertThat(samples.byBucket())
               .containsEntry("backups", new VerificationSample(OBJECTS, OBJECTS));
         };
-    assertThat(rowsRead("segment", report)).isLessThan(200);
+    assertThat(catalog.rowsRead("segment", report)).isLessThan(200);
   }
 
   @Test
@@ -130,7 +113,7 @@ class LargeObjectCostIT {
           .containsExactly(part, part + 1);
     }
     assertThat(ordinals("backups", 0, Long.MAX_VALUE)).hasSize(PARTS);
-    assertThat(rowsRead("segment", () -> ordinals("backups", 1L << 32, 1L << 32))).isLessThan(100);
+    assertThat(catalog.rowsRead("segment", () -> ordinals("backups", 1L << 32, 1L << 32))).isLessThan(100);
   }
 
   @Test
@@ -160,7 +143,7 @@ class LargeObjectCostIT {
           catalog.call(CatalogJournalContract.READ_SNAPSHOT, request);
         };
 
-    assertThat(rowsRead("bucket_document", firstPage)).isOne();
+    assertThat(catalog.rowsRead("bucket_document", firstPage)).isOne();
   }
 
   @Test
@@ -231,7 +214,7 @@ class LargeObjectCostIT {
 
     for (var delimiter : List.of("", "/")) {
       var request = new ListObjects("listed", "", delimiter, null, 1_000);
-      assertThat(rowsRead("object", () -> catalog.call(CatalogContract.LIST_OBJECTS, request)))
+      assertThat(catalog.rowsRead("object", () -> catalog.call(CatalogContract.LIST_OBJECTS, request)))
           .isLessThan(100);
     }
   }

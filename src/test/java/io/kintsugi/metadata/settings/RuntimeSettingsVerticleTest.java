@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.kintsugi.common.verticle.FeatureVerticle;
-import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
@@ -13,13 +11,11 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract;
-import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeScanPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.GetPolicies;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.Policies;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.StartSystem;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.StopSystem;
-import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
 import io.kintsugi.contract.model.task.RunState;
@@ -53,7 +49,6 @@ class RuntimeSettingsVerticleTest {
 
   private final Map<String, PolicyRow> rows = new ConcurrentHashMap<>();
   private final BlockingQueue<Policies> published = new ArrayBlockingQueue<>(100);
-  private final BlockingQueue<RemapPriorities> remapped = new ArrayBlockingQueue<>(100);
   private volatile @Nullable KintsugiException saveFailure;
   private volatile boolean losesResponses;
   private final Vertx vertx = Vertx.vertx();
@@ -70,12 +65,6 @@ class RuntimeSettingsVerticleTest {
         CatalogPolicyContract.LIST_POLICY_ROWS,
         _ -> Future.succeededFuture(new PolicyRows(List.copyOf(rows.values()))));
     bus.handle(CatalogPolicyContract.SAVE_POLICY_ROW, this::save);
-    bus.handle(
-        CatalogHealContract.REMAP_PRIORITIES,
-        request -> {
-          remapped.add(request);
-          return Future.succeededFuture(new EmptyResponse());
-        });
     bus.subscribe(RuntimeSettingsContract.POLICIES_CHANGED, published::add);
   }
 
@@ -195,26 +184,6 @@ class RuntimeSettingsVerticleTest {
             "concurrent_scanners",
             "priority_buckets");
     assertThat(currentPolicies().scan().version()).isEqualTo(1);
-  }
-
-  @Test
-  void mappingChangeReprioritizesQueue() throws InterruptedException {
-    deploy();
-    remapped.poll(30, TimeUnit.SECONDS);
-    request(
-        RuntimeSettingsContract.CHANGE_HEAL_POLICY,
-        new ChangeHealPolicy(
-            null,
-            null,
-            null,
-            null,
-            null,
-            Map.of("standard_buckets", Priority.HIGH),
-            null,
-            null,
-            null));
-    assertThat(remapped.poll(30, TimeUnit.SECONDS))
-        .isEqualTo(new RemapPriorities(Priority.EMERGENCY, Priority.HIGH, Priority.HIGH));
   }
 
   @Test

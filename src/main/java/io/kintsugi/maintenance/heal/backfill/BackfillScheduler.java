@@ -12,10 +12,16 @@ import io.kintsugi.contract.origin.CatalogOutageContract.FindNeededOrigins;
 import io.kintsugi.contract.origin.CatalogOutageContract.TrimsEnqueued;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.util.List;
-import java.util.function.BooleanSupplier;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiFunction;
+import java.util.function.Function;
 import java.util.function.IntConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -30,11 +36,12 @@ final class BackfillScheduler {
   private static final int RESTRIPE_PAGE_SEGMENTS = 5_000;
 
   private final RuntimeEnvironment env;
-  private final BooleanSupplier cancelled;
+  private final Runnable beforePage;
 
-  BackfillScheduler(RuntimeEnvironment env, BooleanSupplier cancelled) {
+  /// @param beforePage may throw to end the sweep
+  BackfillScheduler(RuntimeEnvironment env, Runnable beforePage) {
     this.env = env;
-    this.cancelled = cancelled;
+    this.beforePage = beforePage;
   }
 
   /// Segment counts of one sweep.
@@ -78,40 +85,23 @@ final class BackfillScheduler {
           onNeededCount.accept(count);
           return count == 0
               ? Future.succeededFuture(RebuildCounts.NONE)
-              : queueRebuilds(outOrigins, candidates, null, new RebuildCounts(0, 0, 0, count));
-        });
-  }
-
-  private Future<RebuildCounts> queueRebuilds(
-      List<String> outOrigins,
-      List<CandidateOrigin> candidates,
-      @Nullable String after,
-      RebuildCounts total) {
-    return env.bus()
-        .request(
-            CatalogOutageContract.ENQUEUE_BACKFILLS,
-            new EnqueueBackfills(outOrigins, total.needed(), candidates, after, PAGE_SEGMENTS))
-        .compose(page -> {
-          var next = total.plus(page);
-          return page.nextAfter() == null || cancelled.getAsBoolean()
-              ? Future.succeededFuture(next)
-              : queueRebuilds(outOrigins, candidates, page.nextAfter(), next);
+              : sweep(
+                  CatalogOutageContract.ENQUEUE_BACKFILLS,
+                  after ->
+                      new EnqueueBackfills(outOrigins, count, candidates, after, PAGE_SEGMENTS),
+                  BackfillsEnqueued::nextAfter,
+                  new RebuildCounts(0, 0, 0, count),
+                  RebuildCounts::plus);
         });
   }
 
   Future<TrimCounts> queueTrims() {
-    return queueTrims(null, new TrimCounts(0, 0));
-  }
-
-  private Future<TrimCounts> queueTrims(@Nullable String after, TrimCounts total) {
-    return env.bus()
-        .request(CatalogOutageContract.ENQUEUE_TRIMS, new EnqueueTrims(after, PAGE_SEGMENTS))
-        .compose(page -> {
-          var next = total.plus(page);
-          return page.nextAfter() == null || cancelled.getAsBoolean()
-              ? Future.succeededFuture(next)
-              : queueTrims(page.nextAfter(), next);
-        });
+    return sweep(
+        CatalogOutageContract.ENQUEUE_TRIMS,
+        after -> new EnqueueTrims(after, PAGE_SEGMENTS),
+        TrimsEnqueued::nextAfter,
+        new TrimCounts(0, 0),
+        TrimCounts::plus);
   }
 
   /// Queues segments that can now get their bucket's layout. Returns how many still lack it.
@@ -130,24 +120,42 @@ final class BackfillScheduler {
                     usable.test(origin),
                     origin.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES))
             .toList();
-    return queueRestripes(candidates, paused, null, 0);
-  }
-
-  private Future<Long> queueRestripes(
-      List<CandidateOrigin> candidates, boolean paused, @Nullable String after, long total) {
-
-    return env.bus()
-        .request(
-            CatalogRestripeContract.ENQUEUE_RESTRIPES,
-            new EnqueueRestripes(after, RESTRIPE_PAGE_SEGMENTS, candidates, paused))
-        .compose(page -> {
+    return sweep(
+        CatalogRestripeContract.ENQUEUE_RESTRIPES,
+        after -> new EnqueueRestripes(after, RESTRIPE_PAGE_SEGMENTS, candidates, paused),
+        CatalogRestripeContract.RestripesEnqueued::nextAfter,
+        0L,
+        (pending, page) -> {
           if (page.enqueued() > 0) {
             LOG.info("Queued restripes segments={}", page.enqueued());
           }
-          long pending = total + page.pending();
-          return page.nextAfter() == null || cancelled.getAsBoolean()
-              ? Future.succeededFuture(pending)
-              : queueRestripes(candidates, paused, page.nextAfter(), pending);
+          return pending + page.pending();
         });
+  }
+
+  /// Takes a fifth of the time until it has found work, unless it queues rebuilds.
+  private <Q extends Record, P extends Record, T> Future<T> sweep(
+      RpcMethod<Q, P> method,
+      Function<@Nullable String, Q> request,
+      PagingLoop.NextCursor<P, String> next,
+      T initial,
+      BiFunction<T, P, T> add) {
+    var total = new AtomicReference<>(initial);
+    PagingLoop.PageReader<String, P> reader =
+        after -> {
+          beforePage.run();
+          long startNanos = env.nanos();
+          return env.bus()
+              .request(method, request.apply(after))
+              .compose(page -> {
+                boolean found = !initial.equals(total.updateAndGet(sum -> add.apply(sum, page)));
+                var pause = Duration.ofNanos(4 * (env.nanos() - startNanos));
+                return found || next.of(page) == null || initial instanceof RebuildCounts
+                    ? Future.succeededFuture(page)
+                    : Future.<P>future(rested -> env.after(pause, () -> rested.complete(page)));
+              });
+        };
+    return PagingLoop.forEach(reader, next, Future::succeededFuture)
+        .map(_ -> Objects.requireNonNull(total.get()));
   }
 }

@@ -31,6 +31,7 @@ import io.kintsugi.contract.origin.OutageContract.SetLost;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.maintenance.heal.backfill.OutagePolicy.Availability;
 import io.kintsugi.maintenance.heal.backfill.OutagePolicy.Decision;
@@ -73,9 +74,6 @@ public final class OutageMonitor {
   /// Writers cache a bucket's settings for this long.
   private static final Duration BUCKET_UPDATE_DELAY = Duration.ofSeconds(1);
 
-  /// A repeated restripe sweep first pauses for this multiple of the previous one's duration.
-  private static final int SWEEP_PAUSE_FACTOR = 10;
-
   /// Exceeds the timeout of the slowest query.
   private static final Duration STALL_LIMIT = Duration.ofHours(1);
 
@@ -99,6 +97,8 @@ public final class OutageMonitor {
   private @Nullable HealPolicy policy;
   private @Nullable SweepInputs lastSweepInputs;
   private Instant lastSweepAt = Instant.EPOCH;
+  private Instant nextSweepAt = Instant.EPOCH;
+  private Set<String> sweptOutOrigins = Set.of();
   private boolean trimsDue = true;
 
   /// The first trim runs shortly after startup, to finish the work of the previous process.
@@ -139,13 +139,16 @@ public final class OutageMonitor {
                 env, TaskKind.BACKFILL, () -> queueRestripes().onSuccess(_ -> onTasksQueued.run()))
             .stalledAfter(STALL_LIMIT);
     layoutFollower = new LayoutFollower(env, planning);
-    backfillScheduler =
-        new BackfillScheduler(
-            env,
-            () -> {
-              sweeps.monitor().recordProgress();
-              return sweeps.isStopped();
-            });
+    backfillScheduler = new BackfillScheduler(env, this::continueSweep);
+  }
+
+  /// A sweep of a large store takes long, and the repairs of a failed disk must not wait for it.
+  private void continueSweep() {
+    sweeps.monitor().recordProgress();
+    if (sweeps.isStopped() || !outOrigins().equals(sweptOutOrigins)) {
+      lastSweepInputs = null;
+      throw KintsugiException.cancelled("The sweep was superseded");
+    }
   }
 
   /// Reports the sweeps for as long as this node plans.
@@ -170,7 +173,9 @@ public final class OutageMonitor {
   public void start() {
     nextTrimAt = env.monotonicNow().plus(INITIAL_TRIM_DELAY);
     env.bus()
-        .subscribe(CatalogContract.LAYOUT_CHANGED, _ -> scheduleRestripes(BUCKET_UPDATE_DELAY));
+        .subscribe(
+            CatalogContract.LAYOUT_CHANGED,
+            _ -> scheduleRestripes(env.monotonicNow().plus(BUCKET_UPDATE_DELAY)));
     checks.every(CHECK_INTERVAL).whenIdle(IdlePacer.IDLE_INTERVAL).start();
     env.bus()
         .subscribe(
@@ -438,6 +443,7 @@ public final class OutageMonitor {
       return;
     }
     var outOrigins = outOrigins();
+    sweptOutOrigins = outOrigins;
     var usable = new HashSet<String>();
     origins.stream().filter(this::isUsable).forEach(origin -> usable.add(origin.id()));
     var inputs =
@@ -449,7 +455,7 @@ public final class OutageMonitor {
     var last = lastSweepInputs;
     neededCountValid &= last != null && last.outOrigins().equals(outOrigins);
     var now = env.monotonicNow();
-    boolean periodicDue = !now.isBefore(lastSweepAt.plus(MAX_SWEEP_INTERVAL));
+    boolean periodicDue = !now.isBefore(nextSweepAt);
     boolean urgent =
         last == null
             || !last.outOrigins().equals(outOrigins)
@@ -462,6 +468,7 @@ public final class OutageMonitor {
               .onSuccess(_ -> {
                 lastSweepInputs = inputs;
                 lastSweepAt = env.monotonicNow();
+                nextSweepAt = Schedules.afterCostlyRun(now, lastSweepAt).plus(MAX_SWEEP_INTERVAL);
                 onTasksQueued.run();
               }));
     } else if (!now.isBefore(nextRestripeAt)) {
@@ -492,7 +499,7 @@ public final class OutageMonitor {
   /// that are being written or have another task.
   private Future<Void> queueRestripes() {
     nextRestripeAt = Instant.MAX;
-    long startNanos = env.nanos();
+    var start = env.monotonicNow();
     boolean paused = isRestripePaused();
     return backfillScheduler
         .queueRestripes(origins, this::isUsable, paused)
@@ -502,14 +509,13 @@ public final class OutageMonitor {
               origins.stream().anyMatch(origin -> origin.flags().contains(OriginState.DRAINING));
           if (pending.failed() || (!paused && (pending.result() > 0 || draining))) {
             scheduleRestripes(
-                MIN_SWEEP_INTERVAL.plusNanos((env.nanos() - startNanos) * SWEEP_PAUSE_FACTOR));
+                Schedules.afterCostlyRun(start, env.monotonicNow()).plus(MIN_SWEEP_INTERVAL));
           }
         })
         .mapEmpty();
   }
 
-  private void scheduleRestripes(Duration delay) {
-    var at = env.monotonicNow().plus(delay);
+  private void scheduleRestripes(Instant at) {
     if (at.isBefore(nextRestripeAt)) {
       nextRestripeAt = at;
     }

@@ -26,6 +26,7 @@ import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.Schedules;
 import io.kintsugi.maintenance.heal.repair.ShardObservation;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -54,10 +55,6 @@ public final class RebalanceCoordinator {
   private static final Duration REMOVED_SWEEP_INTERVAL = Duration.ofMinutes(30);
   private static final int REMOVED_SWEEP_PAGE_SIZE = 5_000;
 
-  /// The usage query can be slow on large pools, so it is followed by a pause this many times as
-  /// long.
-  private static final int USAGE_QUERY_PAUSE_FACTOR = 10;
-
   /// Exceeds the timeouts of the slow queries of one check.
   private static final Duration STALL_LIMIT = Duration.ofHours(1);
 
@@ -83,6 +80,7 @@ public final class RebalanceCoordinator {
   private @Nullable String removedSweepCursor;
 
   private Instant nextRebalanceAt = Instant.EPOCH;
+  private Instant nextDrainAt = Instant.EPOCH;
   private int roundsWithoutProgress;
 
   private long lastMovedSegments = -1;
@@ -195,11 +193,13 @@ public final class RebalanceCoordinator {
     if (!running.isEmpty() || removedSweepCursor != null) {
       IdlePacer.reportActivity(env);
     }
+    var previous = draining;
     draining =
         running.stream()
             .map(Drain::originId)
             .filter(id -> !id.equals(CatalogRegistryContract.REBALANCE))
             .collect(Collectors.toUnmodifiableSet());
+    nextDrainAt = draining.equals(previous) ? nextDrainAt : Instant.EPOCH;
     var rebalance =
         running.stream()
             .filter(drain -> drain.originId().equals(CatalogRegistryContract.REBALANCE))
@@ -226,7 +226,8 @@ public final class RebalanceCoordinator {
   }
 
   private Future<?> queueDrainMoves(List<OriginState> origins) {
-    if (draining.isEmpty()) {
+    var start = env.monotonicNow();
+    if (draining.isEmpty() || start.isBefore(nextDrainAt)) {
       return Future.succeededFuture();
     }
     return fetchMinCopies()
@@ -237,7 +238,13 @@ public final class RebalanceCoordinator {
                 origins,
                 origin -> OriginRank.acceptsShards(origin) && !draining.contains(origin.id()),
                 minCopies))
-        .onSuccess(response -> blockedSegments = response.waiting());
+        .onSuccess(response -> blockedSegments = response.waiting())
+        .andThen(response -> {
+          // Only a search through all locations can tell that nothing is left to queue.
+          if (response.failed() || response.result().enqueued() == 0) {
+            nextDrainAt = Schedules.afterCostlyRun(start, env.monotonicNow());
+          }
+        });
   }
 
   /// Returns the minimum copy count of the Replicated strategy, or null if it is unavailable.
@@ -283,11 +290,10 @@ public final class RebalanceCoordinator {
     if (now.isBefore(nextRebalanceAt) || !idle.getAsBoolean()) {
       return Future.succeededFuture();
     }
-    long startNanos = env.nanos();
     return env.bus()
         .request(CatalogRegistryContract.COUNT_USAGE, new CountUsage())
         .compose(counted -> {
-          nextRebalanceAt = now.plusNanos((env.nanos() - startNanos) * USAGE_QUERY_PAUSE_FACTOR);
+          nextRebalanceAt = Schedules.afterCostlyRun(now, env.monotonicNow());
           var usage = new HashMap<String, SpaceUsage>();
           counted.origins().forEach(origin -> usage.put(origin.originId(), origin.usage()));
           imbalance = PoolImbalance.compute(origins, usage, rebalance.targetOriginId());

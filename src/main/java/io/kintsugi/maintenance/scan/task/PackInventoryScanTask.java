@@ -2,6 +2,7 @@ package io.kintsugi.maintenance.scan.task;
 
 import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackPage;
 import io.kintsugi.contract.catalog.CatalogPackContract.PackRef;
 import io.kintsugi.contract.catalog.CatalogPackContract.PackSummary;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
@@ -10,6 +11,8 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Pack;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.PagingLoop;
+import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -24,8 +27,8 @@ import org.slf4j.LoggerFactory;
 /// contain its last live record; otherwise its records are checked individually.
 final class PackInventoryScanTask implements ScanTask {
   private static final Logger LOG = LoggerFactory.getLogger(PackInventoryScanTask.class);
-  private static final int NAMES_PER_PAGE = 64;
-  private static final int PACKS_PER_COVERAGE_UPDATE = 1000;
+  private static final int NAMES_PER_PAGE = 8;
+  private static final int PACKS_PER_UPDATE = 1000;
 
   private final ScanTaskContext context;
   private final String originId;
@@ -55,32 +58,29 @@ final class PackInventoryScanTask implements ScanTask {
         .compose(currentOrigins -> {
           origins = currentOrigins;
           // Read the catalog first: every record it lists is already on the origin.
-          return loadSummaries(null);
+          return PagingLoop.forEach(this::listExpected, PackPage::nextAfter, this::loadSummaries);
         })
         .compose(_ -> listPacks())
         .compose(storedPacks -> compare(storedPacks))
-        .compose(_ -> recordCoverage(0))
+        .compose(_ -> recordCoverage())
         .map(_ -> new Outcome(counters, List.of()));
   }
 
-  private Future<Void> loadSummaries(@Nullable PackRef after) {
-    if (cancelled) {
-      return ScanTaskContext.cancelledFuture();
-    }
+  private Future<PackPage> listExpected(@Nullable PackRef after) {
+    var request = new ListPacks(originId, after, NAMES_PER_PAGE);
+    return cancelled
+        ? ScanTaskContext.cancelledFuture()
+        : context.env().bus().request(CatalogPackContract.LIST_PACKS, request);
+  }
+
+  private Future<?> loadSummaries(PackPage page) {
+    var names = page.packs().stream().map(PackRef::pack).toList();
+    var request = new SummarizePacks(originId, names, context.spec().scope());
     var bus = context.env().bus();
-    return bus.request(
-            CatalogPackContract.LIST_PACKS, new ListPacks(originId, after, NAMES_PER_PAGE))
-        .compose(page -> {
-          var names = page.packs().stream().map(PackRef::pack).toList();
-          return bus.request(
-                  CatalogPackContract.SUMMARIZE_PACKS,
-                  new SummarizePacks(originId, names, context.spec().scope()))
-              .compose(response -> {
-                summaries.addAll(response.packs());
-                allInScope &= response.allInScope();
-                var next = page.nextAfter();
-                return next == null ? Future.succeededFuture() : loadSummaries(next);
-              });
+    return bus.request(CatalogPackContract.SUMMARIZE_PACKS, request)
+        .onSuccess(response -> {
+          summaries.addAll(response.packs());
+          allInScope &= response.allInScope();
         });
   }
 
@@ -165,19 +165,15 @@ final class PackInventoryScanTask implements ScanTask {
         });
   }
 
-  private Future<Void> recordCoverage(int from) {
-    if (!allInScope || from >= coveredPacks.size()) {
-      return Future.succeededFuture();
-    }
-    int to = Math.min(coveredPacks.size(), from + PACKS_PER_COVERAGE_UPDATE);
-    var request =
-        new RecordPacksVerified(
-            originId, coveredPacks.subList(from, to), context.coverageDepth(originId), watermark);
-    return context
-        .env()
-        .bus()
-        .request(CatalogPackContract.RECORD_PACKS_VERIFIED, request)
-        .compose(_ -> recordCoverage(to));
+  private Future<Void> recordCoverage() {
+    var depth = context.coverageDepth(originId);
+    return SequentialFutures.forEach(
+        SequentialFutures.partition(
+            allInScope ? coveredPacks : List.<String>of(), PACKS_PER_UPDATE),
+        packs -> {
+          var request = new RecordPacksVerified(originId, packs, depth, watermark);
+          return context.env().bus().request(CatalogPackContract.RECORD_PACKS_VERIFIED, request);
+        });
   }
 
   @Override

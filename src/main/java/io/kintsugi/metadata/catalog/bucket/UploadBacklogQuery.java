@@ -19,8 +19,7 @@ record UploadBacklogQuery(CounterUpdater counters) {
 
   Future<UploadBacklog> get(GetUploadBacklog request) {
     return counters
-        .catchUp()
-        .compose(_ -> counters.read(tx -> Database.run(tx, SQL, SegmentPlacement.DEFERRED_SUFFIX)))
+        .readCurrent(tx -> Database.run(tx, SQL, SegmentPlacement.DEFERRED_SUFFIX))
         .map(rows -> {
           var row = rows.iterator().next();
           return new UploadBacklog(row.getLong(0), row.getLong(1));

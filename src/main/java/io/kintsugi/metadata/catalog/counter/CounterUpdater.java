@@ -9,7 +9,6 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Duration;
@@ -99,22 +98,16 @@ public final class CounterUpdater {
   public void start(RuntimeEnvironment env, Duration pause, BooleanSupplier isUnfenced) {
     var pacer = new IdlePacer(env);
     SequentialFutures.repeat(() ->
-        (bucketsToRefresh.isEmpty() ? sleep(pacer, pause) : sleep(env, PAUSE_WHILE_REFRESHING))
+        Future.<Void>future(elapsed -> {
+              if (bucketsToRefresh.isEmpty()) {
+                pacer.after(pause, elapsed::complete);
+              } else {
+                env.after(PAUSE_WHILE_REFRESHING, elapsed::complete);
+              }
+            })
             .compose(_ -> isUnfenced.getAsBoolean() ? runInBackground() : Future.succeededFuture())
-            .recover(_ -> sleep(env, PAUSE_AFTER_FAILURE))
+            .recover(_ -> Future.future(done -> env.after(PAUSE_AFTER_FAILURE, done::complete)))
             .map(true));
-  }
-
-  private static Future<Void> sleep(RuntimeEnvironment env, Duration delay) {
-    Promise<Void> elapsed = Promise.promise();
-    env.after(delay, elapsed::complete);
-    return elapsed.future();
-  }
-
-  private static Future<Void> sleep(IdlePacer pacer, Duration delay) {
-    Promise<Void> elapsed = Promise.promise();
-    pacer.after(delay, elapsed::complete);
-    return elapsed.future();
   }
 
   private Future<Void> runInBackground() {
@@ -135,6 +128,11 @@ public final class CounterUpdater {
     return catchUp()
         .timeout(MAX_PACING_DELAY.toMillis(), TimeUnit.MILLISECONDS)
         .transform(_ -> Future.succeededFuture(response));
+  }
+
+  /// Like [#read], after [#catchUp].
+  public <T> Future<T> readCurrent(Function<SqlConnection, Future<T>> query) {
+    return catchUp().compose(_ -> read(query));
   }
 
   /// Runs a query on one snapshot of the counters. Call [#catchUp] first.

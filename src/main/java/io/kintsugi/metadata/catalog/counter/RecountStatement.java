@@ -14,8 +14,9 @@ import java.util.UUID;
 /// owner twice does no harm and it need not know what has changed. Garbage is counted under the id
 /// of its segment.
 ///
-/// One owner can have 10,000 segments. The owners beyond about 10,000 further segments go back to
-/// the head of the queue, where every report that is waiting still finds them.
+/// One owner can have 10,000 segments, so `counted_segment` remembers the share of each if there
+/// are more than 16. Such an owner is counted whole only if its own id is given. The owners beyond
+/// about 10,000 further segments go back to the head of the queue, where reports still find them.
 final class RecountStatement {
   /// Yields the segments of `o.owner_id`, in two parts so that each can use an index.
   static final String OWNED_SEGMENTS =
@@ -33,27 +34,35 @@ final class RecountStatement {
       """;
 
   /// Joins only by index lookups, because the planner cannot estimate the intermediate results.
-  /// [SegmentPlacement] describes the text of a placement.
+  /// [SegmentPlacement] describes the text of a placement. `saved_segments` counts `replaced` only
+  /// to run after it.
   private static final String SQL =
       """
       WITH weighed AS MATERIALIZED (
-        SELECT owner_id, %3$s AS weight FROM (
-          SELECT DISTINCT owner_id FROM (SELECT DISTINCT unnest($1::uuid[])) changed(id), LATERAL (
+        SELECT *, CASE WHEN only_ids IS NULL THEN %3$s ELSE 0 END AS weight FROM (
+          SELECT owner_id, CASE WHEN bool_and(id <> owner_id) AND EXISTS (
+                   SELECT FROM counted_segment WHERE owner_id = found.owner_id OFFSET 0)
+                 THEN array_agg(id) END AS only_ids
+            FROM (SELECT DISTINCT unnest($1::uuid[])) changed(id), LATERAL (
             SELECT id UNION ALL SELECT owner_id FROM segment WHERE write_id = id AND owner_id <> id
                AND NOT ($2 AND EXISTS (SELECT FROM version WHERE version_id = owner_id OFFSET 0))
-          ) found(owner_id)) o
+          ) found(owner_id) GROUP BY owner_id) o
       ), ranked AS MATERIALIZED (
-        SELECT owner_id, sum(weight) OVER (ORDER BY weight, owner_id) - weight < 10000 AS due
-          FROM weighed
+        SELECT *, sum(weight) OVER (ORDER BY weight, owner_id) - weight < 10000 AS due FROM weighed
       ), owner AS MATERIALIZED (
-        SELECT owner_id FROM ranked WHERE due
-      ), placed AS (
-        SELECT o.owner_id, s.live, s.created, coalesce(l.length, 0) AS shard_bytes,
+        SELECT * FROM ranked WHERE due
+      ), previous AS MATERIALIZED (
+        SELECT c.*, only_ids FROM owner o,
+          LATERAL (SELECT * FROM counted_owner WHERE owner_id = o.owner_id OFFSET 0) c
+      ), placed AS MATERIALIZED (
+        SELECT o.owner_id, s.created, coalesce(l.length, 0) AS shard_bytes,
+               CASE WHEN weight >= 16 OR only_ids IS NOT NULL THEN s.write_id END AS write_id,
                concat_ws(' ', CASE WHEN s.live THEN s.k::text ELSE 'dead' END, l.shards,
                  (SELECT string_agg(origin_id || '/' || origin_incarnation, ' '
                                     ORDER BY origin_id COLLATE "C")
                     FROM location l WHERE s.live AND l.write_id = s.write_id AND %s)) AS placement
-          FROM owner o, LATERAL (%s) s, LATERAL (
+          FROM owner o, LATERAL (SELECT * FROM (%s) s WHERE only_ids IS NULL
+            UNION ALL SELECT * FROM segment WHERE write_id = ANY(only_ids) OFFSET 0) s, LATERAL (
             SELECT string_agg(copies, ' ' ORDER BY copies) AS shards, max(length) AS length FROM (
               SELECT max(length) AS length, string_agg(origin_id || '/' || origin_incarnation ||
                        CASE WHEN (shard_index, attempt_id) IN (
@@ -64,14 +73,32 @@ final class RecountStatement {
                GROUP BY shard_index) shard) l
          WHERE s.live OR l.shards IS NOT NULL
         UNION ALL
-        SELECT o.owner_id, false, NULL, length, 'dead ' || origin_id || '/' || origin_incarnation
+        SELECT o.owner_id, NULL, length, NULL, 'dead ' || origin_id || '/' || origin_incarnation
           FROM owner o, LATERAL (
             SELECT * FROM garbage_shard l WHERE write_id = o.owner_id AND NOT %1$s
              ORDER BY shard_index) g
+         WHERE only_ids IS NULL
+      ), replaced AS (
+        DELETE FROM counted_segment WHERE ctid = ANY(ARRAY(SELECT c.ctid FROM previous o, LATERAL (
+          SELECT ctid FROM counted_segment WHERE owner_id = o.owner_id AND only_ids IS NULL
+          UNION ALL SELECT (SELECT ctid FROM counted_segment WHERE owner_id = o.owner_id AND write_id = id)
+            FROM unnest(only_ids) id OFFSET 0) c))
+        RETURNING *
+      ), saved_segments AS (
+        INSERT INTO counted_segment SELECT owner_id, write_id, md5(placement)::uuid, shard_bytes
+          FROM placed WHERE write_id IS NOT NULL AND (SELECT count(*) FROM replaced) >= 0
+      ), kept AS (
+        SELECT owner_id, unnest(placement_ids) AS id, verified, unnest(segments) AS n,
+               unnest(shard_bytes) AS bytes FROM previous WHERE only_ids IS NOT NULL
+        UNION ALL SELECT owner_id, placement_id, NULL, -1, -shard_bytes FROM replaced
+         WHERE owner_id NOT IN (SELECT owner_id FROM owner WHERE only_ids IS NULL)
       ), held AS MATERIALIZED (
-        SELECT owner_id, md5(placement)::uuid AS placement_id, placement, live,
-               min(created) AS created, count(*)::int AS segments, sum(shard_bytes)::bigint AS shard_bytes
-          FROM placed GROUP BY owner_id, placement, live
+        SELECT owner_id, md5(placement)::uuid AS placement_id, placement, placement NOT LIKE 'dead%%' AS live,
+               min(created) AS created, sum(n)::int AS segments, sum(shard_bytes)::bigint AS shard_bytes
+          FROM (SELECT owner_id, placement, created, 1 AS n, shard_bytes FROM placed
+                UNION ALL SELECT owner_id, (SELECT placement FROM placement_count WHERE placement_id = id),
+                                 verified, n, bytes FROM kept) share
+         GROUP BY owner_id, placement HAVING sum(n) > 0
       ), current AS MATERIALIZED (
         SELECT h.*, v.bucket_id, coalesce(v.size_bytes, 0) AS size_bytes,
                md5(int4send(v.bucket_id) || array_send(live_ids))::uuid AS group_id
@@ -89,9 +116,6 @@ final class RecountStatement {
           LEFT JOIN LATERAL (
             SELECT bucket_id, size_bytes FROM version
              WHERE version_id = h.owner_id AND deleted_seq IS NULL AND NOT marker OFFSET 0) v ON true
-      ), previous AS MATERIALIZED (
-        SELECT c.* FROM owner o,
-          LATERAL (SELECT * FROM counted_owner WHERE owner_id = o.owner_id OFFSET 0) c
       ), removed_owners AS (
         DELETE FROM counted_owner WHERE owner_id = ANY (ARRAY(
           SELECT owner_id FROM current WHERE bucket_id IS NULL AND placement_ids = '{}'))
@@ -162,6 +186,7 @@ final class RecountStatement {
   /// @param firstPass whether each version gets its own turn, so that its segments need not count
   ///   it
   static Future<Boolean> run(SqlConnection tx, List<UUID> ids, boolean firstPass) {
+    tx.query("SET LOCAL kintsugi.counts_segments = on").execute();
     return ids.isEmpty()
         ? Future.succeededFuture(false)
         : Database.run(tx, SQL, ids.toArray(UUID[]::new), firstPass)

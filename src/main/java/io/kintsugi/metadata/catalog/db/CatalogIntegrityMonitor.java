@@ -17,6 +17,7 @@ import io.vertx.core.Future;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +47,7 @@ public final class CatalogIntegrityMonitor {
   private static final int COMPARISON_PAUSE_FACTOR = 10;
 
   /// The listing index answers for vacuumed pages without reading them, so it still has a key whose
-  /// row is lost.
+  /// row is lost. The lost version `$3` is still counted, and still has its first segment.
   private static final String FIND_LOST_KEY =
       """
       SELECT FROM bucket b, unnest($2::text[]) AS u(key), LATERAL (
@@ -55,6 +56,9 @@ public final class CatalogIntegrityMonitor {
              SELECT version_id FROM object WHERE bucket_id = b.bucket_id AND key = u.key))
         OFFSET 0) lost
        WHERE b.name = $1
+      UNION ALL SELECT FROM counted_owner c JOIN segment s ON write_id = $3 AND s.owner_id = $3 AND live
+       WHERE c.owner_id = $3 AND c.bucket_id IS NOT NULL
+         AND (SELECT key FROM version WHERE version_id = $3) IS NULL
       """;
 
   private final Context context;
@@ -120,33 +124,39 @@ public final class CatalogIntegrityMonitor {
             : check(Depth.PAGES, !hasUncheckedPages));
   }
 
-  /// Throws UNAVAILABLE until all pages have been checked since the start.
-  public void requirePagesChecked() {
-    if (hasUncheckedPages) {
-      throw KintsugiException.unavailable(
-          "The database is still being checked for damage after the start", FailureReason.CATALOG);
-    }
+  /// Describes the check that follows a start, or returns null once it has passed.
+  public @Nullable String pendingCheck() {
+    return hasUncheckedPages
+        ? "The database is still being checked for damage after the start"
+        : null;
   }
 
-  /// Passes on the failure of a lookup, unless an unchecked page has lost the key.
-  public <T> Future<T> onLookupFailed(Database db, String bucket, String key, Throwable cause) {
+  /// Passes on the failure of a lookup, unless an unchecked page has lost the key or version.
+  public <T> Future<T> onLookupFailed(
+      Database db, String bucket, String key, @Nullable String versionId, Throwable cause) {
     if (!KintsugiException.from(cause).is(FailureCode.NOT_FOUND)) {
       return Future.failedFuture(cause);
     }
     if (!hasUncheckedPages) {
       checkKeys();
     }
-    return requireNoLostKey(db, bucket, List.of(key)).compose(_ -> Future.failedFuture(cause));
+    var id = versionId == null ? null : SqlIds.uuidOrNull(versionId);
+    return requireNoLostRow(db, bucket, List.of(key), id).compose(_ -> Future.failedFuture(cause));
   }
 
   /// Fences the catalog if an unchecked page has lost one of the keys. A write that took it for
   /// absent would not journal the end of its version, which a rebuild would then bring back.
   public Future<Void> requireNoLostKey(Database db, String bucket, List<String> keys) {
+    return requireNoLostRow(db, bucket, keys, null);
+  }
+
+  private Future<Void> requireNoLostRow(
+      Database db, String bucket, List<String> keys, @Nullable UUID versionId) {
     if (!hasUncheckedPages || !SqlIds.isStorable(bucket)) {
       return Future.succeededFuture();
     }
     var storable = keys.stream().filter(SqlIds::isStorable).toArray(String[]::new);
-    return db.query(FIND_LOST_KEY, bucket, storable)
+    return db.query(FIND_LOST_KEY, bucket, storable, versionId)
         .compose(lost ->
             lost.size() > 0
                 ? db.reportDamage("the catalog has lost rows of objects")
@@ -192,14 +202,21 @@ public final class CatalogIntegrityMonitor {
     if (compared == null) {
       return Future.succeededFuture(Long.MAX_VALUE);
     }
-    if (comparisonDuration.compareTo(CHEAP_CHECK) <= 0) {
-      return checks.submit(this::compareTables).map(_ -> comparedHorizon);
+    if (isComparisonCheap()) {
+      // The comparison ahead of this one may turn out to be costly.
+      return checks
+          .submit(() -> isComparisonCheap() ? compareTables() : Future.<Void>succeededFuture())
+          .map(_ -> comparedHorizon);
     }
     if (env.nanos() - nextComparisonNanos >= 0) {
       postponeComparison();
       checks.submit(this::compareTables);
     }
     return Future.succeededFuture(comparedHorizon);
+  }
+
+  private boolean isComparisonCheap() {
+    return comparisonDuration.compareTo(CHEAP_CHECK) <= 0;
   }
 
   private void postponeComparison() {

@@ -7,7 +7,6 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import io.vertx.sqlclient.Pool;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -193,10 +192,9 @@ public final class Database {
   }
 
   private Future<Void> backOff(int attempt) {
-    Promise<Void> promise = Promise.promise();
-    var millis = RETRY_DELAYS.get(attempt).toMillis();
-    env.after(Duration.ofMillis(millis + env.random().nextLong(millis)), promise::complete);
-    return promise.future();
+    var delay = RETRY_DELAYS.get(attempt);
+    var jittered = delay.plusMillis(env.random().nextLong(delay.toMillis()));
+    return Future.future(elapsed -> env.after(jittered, elapsed::complete));
   }
 
   /// BEGIN is pipelined with the first statements to save a round trip.

@@ -3,7 +3,6 @@ package io.kintsugi.metadata.catalog.db;
 import io.kintsugi.common.sql.DatabaseSurvey;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.contract.node.DatabaseContract.DatabaseReport;
-import io.kintsugi.contract.node.DatabaseContract.GetDatabaseStatus;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
@@ -31,15 +30,15 @@ public final class DatabaseStatusCache {
     this.external = external;
   }
 
-  public Future<DatabaseReport> get(GetDatabaseStatus request) {
+  public Future<DatabaseReport> get(@Nullable String pendingCheck) {
     if (external == null) {
-      return Future.succeededFuture(new DatabaseReport(null));
+      return Future.succeededFuture(new DatabaseReport(null, pendingCheck));
     }
     if (latest == null || env.nanos() - startedNanos > MAX_AGE.toNanos()) {
       startedNanos = env.nanos();
       latest =
           Future.fromCompletionStage(DatabaseSurvey.run(external, SURVEY_TIMEOUT), context)
-              .map(survey -> new DatabaseReport(survey.toStatus()));
+              .map(survey -> new DatabaseReport(survey.toStatus(), null));
     }
     return latest;
   }

@@ -8,6 +8,8 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
 import io.kintsugi.contract.metadata.KeyRingContract;
 import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.metadata.catalog.changelog.CatalogFence;
@@ -57,8 +59,9 @@ public record CatalogDispatcher(
               if (mode != FenceMode.IGNORE_FENCE) {
                 fence.requireUnfenced();
               }
-              if (needsCheckedPages) {
-                integrity.requirePagesChecked();
+              var pendingCheck = integrity.pendingCheck();
+              if (needsCheckedPages && pendingCheck != null) {
+                throw KintsugiException.unavailable(pendingCheck, FailureReason.CATALOG);
               }
               var response =
                   needsRoom ? space.ifRoom(() -> handler.apply(request)) : handler.apply(request);

@@ -44,8 +44,7 @@ public final class SafeModeRepository {
       """;
 
   private static final String SELECT_SAFE_MODE =
-      "SELECT reason, last_sample, (SELECT count(*) FROM (SELECT FROM location l"
-          + " WHERE l.origin_id = $1 LIMIT 1000) n) FROM origin_safe_mode WHERE origin_id = $1";
+      "SELECT reason, last_sample, count_shards($1, 1000) FROM origin_safe_mode WHERE origin_id = $1";
 
   /// Counts referenced shards only far enough to show that orphans are a small fraction.
   private static final String GARBAGE_STATS =
@@ -66,10 +65,7 @@ public final class SafeModeRepository {
              coalesce(s.orphans, 0), coalesce(s.quarantined, 0), coalesce(s.quarantined_bytes, 0),
              coalesce(c.files, 0), coalesce(c.bytes, 0),
              CASE WHEN s.unreferenced + s.quarantined > $2
-                  THEN (SELECT count(*) FROM (SELECT FROM location l
-                         WHERE l.origin_id = o.origin_id
-                         LIMIT 5 * (s.unreferenced + s.quarantined)) n)
-                  ELSE 0 END,
+                  THEN count_shards(o.origin_id, 5 * (s.unreferenced + s.quarantined)) ELSE 0 END,
              b.reason
         FROM origin o LEFT JOIN garbage d USING (origin_id) LEFT JOIN seen s USING (origin_id)
         LEFT JOIN gc_stats c USING (origin_id) LEFT JOIN origin_safe_mode b USING (origin_id)

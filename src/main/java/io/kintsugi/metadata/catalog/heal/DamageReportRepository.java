@@ -13,6 +13,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.heal.HealMode;
 import io.kintsugi.contract.model.shard.ShardStatus;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.PriorityCodec;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -23,7 +24,6 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -147,13 +147,25 @@ public final class DamageReportRepository {
       """
           .formatted(UploadTasks.IS_DEFERRED, UploadTasks.RANK);
 
-  private static final String REMAP_TASKS =
-      "UPDATE heal_task t SET priority = p2.priority FROM segment s"
-          + SegmentSql.JOIN_OWNERS
-          + " JOIN heal_priority p2 ON p2.class = b.class"
-          + " WHERE s.write_id = t.write_id AND t.state = 'open' AND NOT t.requested"
-          + " AND t.priority <> p2.priority AND "
-          + UploadTasks.IS_REPAIR;
+  private static final String SAVE_PRIORITIES =
+      """
+      UPDATE heal_priority p SET priority = n
+        FROM (VALUES ('critical', $1::int), ('important', $2::int), ('standard', $3::int)) v(class, n)
+       WHERE p.class = v.class AND priority <> n
+      """;
+
+  private static final String REMAP_PAGE =
+      """
+      WITH page AS (
+        SELECT task_id, write_id FROM heal_task WHERE state = 'open' AND write_id > $1
+         ORDER BY write_id LIMIT 2000 FOR NO KEY UPDATE
+      ), remapped AS (
+        UPDATE heal_task t SET priority = p2.priority
+          FROM page JOIN segment s USING (write_id) %s JOIN heal_priority p2 ON p2.class = b.class
+         WHERE t.task_id = page.task_id AND NOT t.requested AND t.priority <> p2.priority AND %s)
+      SELECT max(write_id::text)::uuid FROM page
+      """
+          .formatted(SegmentSql.JOIN_OWNERS, UploadTasks.IS_REPAIR);
 
   private final Database db;
 
@@ -195,13 +207,10 @@ public final class DamageReportRepository {
   }
 
   private static List<Long> existingTaskIds(RowSet<Row> rows) {
-    var taskIds = new ArrayList<Long>();
-    for (var row : rows) {
-      if (!row.getBoolean("fresh")) {
-        taskIds.add(row.getLong("task_id"));
-      }
-    }
-    return taskIds;
+    return rows.stream()
+        .filter(row -> !row.getBoolean("fresh"))
+        .map(row -> row.getLong(0))
+        .toList();
   }
 
   private static UnnestParameters toParameters(List<Damage> damages) {
@@ -238,16 +247,22 @@ public final class DamageReportRepository {
         : Database.run(tx, REFRESH_REDUNDANCY, (Object) taskIds.toArray(Long[]::new)).mapEmpty();
   }
 
+  /// Reads the queue only if the mapping has changed, because every start sends it.
   public Future<EmptyResponse> remapPriorities(RemapPriorities request) {
-    return db.inTransaction(tx ->
-        Database.run(
-                tx,
-                "UPDATE heal_priority SET priority = CASE class WHEN 'critical' THEN $1::int"
-                    + " WHEN 'important' THEN $2::int ELSE $3::int END",
-                PriorityCodec.encode(request.critical()),
-                PriorityCodec.encode(request.important()),
-                PriorityCodec.encode(request.standard()))
-            .compose(_ -> Database.run(tx, REMAP_TASKS))
-            .map(_ -> new EmptyResponse()));
+    return db.query(
+            SAVE_PRIORITIES,
+            PriorityCodec.encode(request.critical()),
+            PriorityCodec.encode(request.important()),
+            PriorityCodec.encode(request.standard()))
+        .compose(changed -> changed.rowCount() == 0 ? Future.succeededFuture() : remapTasks())
+        .map(new EmptyResponse());
+  }
+
+  private Future<Void> remapTasks() {
+    return PagingLoop.<UUID, RowSet<Row>>forEach(
+        id ->
+            db.inTransaction(tx -> Database.run(tx, REMAP_PAGE, id == null ? new UUID(0, 0) : id)),
+        page -> page.iterator().next().getUUID(0),
+        Future::succeededFuture);
   }
 }

@@ -186,8 +186,17 @@ public final class HealClaimRepository {
   private static final String LIST_ACTIVE =
       LIST + IS_CLAIMED + " AND t.status = 'Running' ORDER BY t.claimed, t.task_id LIMIT $1";
 
+  /// A status has no index, so it is looked for among the newest, next and last finished tasks.
   private static final String LIST_AUTOMATIC =
-      LIST + " AND t.cause <> 'request' ORDER BY t.task_id DESC LIMIT $1";
+      LIST
+          + """
+           AND t.cause <> 'request' AND ($2 IS NULL OR t.task_id = ANY(ARRAY(
+            (SELECT task_id FROM heal_task ORDER BY task_id DESC LIMIT 10000)
+            UNION (SELECT task_id FROM heal_task WHERE state = 'done' ORDER BY completed DESC LIMIT 10000)
+            UNION (SELECT task_id FROM heal_task WHERE completed IS NULL
+                    ORDER BY redundancy, priority DESC, created, task_id LIMIT 10000))))
+          ORDER BY t.task_id DESC LIMIT $1
+          """;
 
   private static final String CLOSE_OBSOLETE =
       "UPDATE heal_task t SET state = 'done', outcome = 'gone', completed = now(), owner = NULL,"

@@ -100,16 +100,18 @@ public final class CatalogObjectHandlers {
         request ->
             objects
                 .find(request)
-                .recover(
-                    cause -> integrity.onLookupFailed(db, request.bucket(), request.key(), cause)));
+                .recover(cause ->
+                    integrity.onLookupFailed(
+                        db, request.bucket(), request.key(), request.versionId(), cause)));
     dispatcher.handle(
         CatalogContract.HEAD_OBJECT,
         CHECK_FENCE,
         request ->
             objects
                 .head(request)
-                .recover(
-                    cause -> integrity.onLookupFailed(db, request.bucket(), request.key(), cause)));
+                .recover(cause ->
+                    integrity.onLookupFailed(
+                        db, request.bucket(), request.key(), request.versionId(), cause)));
     var deleter = new ObjectDeleter(databases.general(), dispatcher.env());
     // Lost keys are looked for afterwards, so that the requests keep their order.
     dispatcher.handle(

@@ -29,13 +29,13 @@ public final class VersionListQuery {
       """
       WITH RECURSIVE b AS (SELECT bucket_id FROM bucket WHERE name = $1), walk AS (
         (SELECT o.*, 1 AS n FROM b, LATERAL (
-           SELECT bucket_id, key, version_id,
+           SELECT bucket_id, key,
                   CASE WHEN $6 = '' THEN 0 ELSE strpos(substr(key, length($5) + 1), $6) END AS at
              FROM object WHERE bucket_id = b.bucket_id AND key >= $2 AND (key < $3 OR $3 = '')
             ORDER BY key LIMIT 1) o)
         UNION ALL
         SELECT o.*, walk.n + 1 FROM walk, b, LATERAL (
-           SELECT bucket_id, key, version_id,
+           SELECT bucket_id, key,
                   CASE WHEN $6 = '' THEN 0 ELSE strpos(substr(key, length($5) + 1), $6) END AS at
              FROM object
             WHERE bucket_id = b.bucket_id AND (key < $3 OR $3 = '')
@@ -46,7 +46,8 @@ public final class VersionListQuery {
       )
       """;
 
-  /// For the marker key `$8`, selects only versions older than sequence number `$9`.
+  /// For the marker key `$8`, selects only versions older than sequence number `$9`. Keys and
+  /// versions are enumerated from the indexes alone, so that a lost row shows instead of vanishing.
   private static final String PAGE =
       KEYS
           + """
@@ -58,16 +59,20 @@ public final class VersionListQuery {
                  v.attributes ->> 'owner' AS owner, v.attributes ->> 'import:id' AS imported_id,
                  w.bucket_id IS DISTINCT FROM (SELECT bucket_id FROM b) OR w.at = 0
                    AND (v.bucket_id, v.key) IS DISTINCT FROM (w.bucket_id, w.key) AS misdirected
-            FROM (SELECT * FROM walk ORDER BY n) w
+            FROM (SELECT *, CASE WHEN at = 0 THEN coalesce(
+                    (SELECT version_id FROM object WHERE (bucket_id, key) = (k.bucket_id, k.key) AND NOT marker),
+                    (SELECT version_id FROM object WHERE (bucket_id, key) = (k.bucket_id, k.key))
+                  ) END AS version_id FROM walk k ORDER BY n) w
             LEFT JOIN LATERAL (
-              SELECT * FROM version WHERE version_id = w.version_id
-              UNION ALL
-              (SELECT p.* FROM b, version p
-                WHERE p.bucket_id = b.bucket_id AND p.key = w.key AND p.noncurrent
-                  AND p.seq < CASE WHEN w.key = $8 THEN $9 ELSE 9223372036854775807 END
-                ORDER BY p.seq DESC LIMIT $4)
+              SELECT c.* FROM (SELECT) one LEFT JOIN version c ON version_id = w.version_id
+              UNION ALL SELECT p.* FROM (
+                SELECT seq FROM version WHERE bucket_id = w.bucket_id AND key = w.key AND noncurrent
+                   AND seq < CASE WHEN w.key = $8 THEN $9 ELSE 9223372036854775807 END
+                 ORDER BY seq DESC LIMIT $4) listed LEFT JOIN LATERAL (
+                SELECT * FROM version
+                 WHERE (bucket_id, key, seq) = (w.bucket_id, w.key, listed.seq) AND noncurrent LIMIT 1) p ON true
             ) v ON w.at = 0
-           WHERE w.at > 0 OR w.key <> $8 OR v.seq < $9
+           WHERE w.key <> $8 OR v.seq < $9 OR v.seq IS NULL
            ORDER BY w.n, v.seq DESC LIMIT $4
           """;
 

@@ -33,7 +33,7 @@ public final class CatalogOriginHandlers {
     var usage = new OriginUsageQuery(counters);
     registerIdentities(dispatcher, databases, origins, usage);
     registerRegistry(dispatcher, databases, usage);
-    registerOutages(dispatcher, databases);
+    registerOutages(dispatcher, databases, counters);
     var traffic = new OriginTrafficRepository(databases.general());
     dispatcher.handle(CatalogTrafficContract.LOAD_TRAFFIC, CHECK_FENCE, traffic::load);
     dispatcher.handle(CatalogTrafficContract.SAVE_TRAFFIC, CHECK_FENCE, traffic::save);
@@ -77,7 +77,7 @@ public final class CatalogOriginHandlers {
 
   private static void registerRegistry(
       CatalogDispatcher dispatcher, CatalogDatabases databases, OriginUsageQuery usage) {
-    var definitions = new OriginDefinitionRepository(databases.general());
+    var definitions = new OriginDefinitionRepository(databases.general(), usage);
     dispatcher.handle(CatalogRegistryContract.LIST_DEFINITIONS, IGNORE_FENCE, definitions::list);
     var recorded = new RecordedOriginRepository(databases.general());
     dispatcher.handle(CatalogRegistryContract.LIST_RECORDED_ORIGINS, IGNORE_FENCE, recorded::list);
@@ -100,7 +100,8 @@ public final class CatalogOriginHandlers {
     dispatcher.handle(CatalogRegistryContract.COUNT_USAGE, CHECK_FENCE, _ -> usage.countUsage());
   }
 
-  private static void registerOutages(CatalogDispatcher dispatcher, CatalogDatabases databases) {
+  private static void registerOutages(
+      CatalogDispatcher dispatcher, CatalogDatabases databases, CounterUpdater counters) {
     var outages = new OriginOutageRepository(databases.general());
     dispatcher.handle(CatalogOutageContract.LIST_OUTAGES, CHECK_FENCE, outages::list);
     dispatcher.handle(CatalogOutageContract.RECORD_OUTAGES, CHECK_FENCE, outages::record);
@@ -108,6 +109,6 @@ public final class CatalogOriginHandlers {
     dispatcher.handle(
         CatalogOutageContract.FIND_NEEDED_ORIGINS,
         CHECK_FENCE,
-        new OriginOutageRepository(databases.counts())::findNeeded);
+        request -> OriginOutageRepository.findNeeded(counters, request));
   }
 }

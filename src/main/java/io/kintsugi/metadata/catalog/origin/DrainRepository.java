@@ -55,13 +55,12 @@ public final class DrainRepository {
                                    AND d.attempt_id = x.attempt_id))
           """;
 
-  /// Counts each origin's sole copies before it is removed, which must not rely on the counters.
+  /// Counts an origin's sole copies before it is removed, if the counters are unavailable.
   /// Copies on origins that are merely down do not count here either.
   static final String COUNT_REMAINING =
-      "SELECT l.origin_id, count(*), sum(l.length)::bigint FROM location l"
+      "SELECT count(*) FROM location l"
           + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
-          + IS_SOLE_COPY.replace(" AND a.is_out", "")
-          + " GROUP BY l.origin_id";
+          + IS_SOLE_COPY.replace(" AND a.is_out", "");
 
   private static final String LIST =
       "SELECT origin_id, state, target_origin_id, started_at, moved_segments, moved_bytes FROM"
@@ -287,6 +286,12 @@ public final class DrainRepository {
     if (!request.cause().isMove()) {
       throw KintsugiException.invalid("The move cause must be drain or rebalance");
     }
+    return usage
+        .mayHaveSoleCopy(request.sourceOriginIds())
+        .compose(any -> any ? search(request) : Future.succeededFuture(new MovesEnqueued(0, 0)));
+  }
+
+  private Future<MovesEnqueued> search(EnqueueMoves request) {
     var candidates = new UnnestParameters(TEXT, TEXT, BOOL, TEXT);
     request
         .candidates()

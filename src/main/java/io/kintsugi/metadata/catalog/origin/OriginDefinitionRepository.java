@@ -65,8 +65,10 @@ public final class OriginDefinitionRepository {
           + " UPDATE origin SET state = 'removed' WHERE origin_id = $1";
 
   private final Database db;
+  private final OriginUsageQuery usage;
 
-  public OriginDefinitionRepository(Database db) {
+  OriginDefinitionRepository(Database db, OriginUsageQuery usage) {
+    this.usage = usage;
     this.db = db;
   }
 
@@ -195,10 +197,8 @@ public final class OriginDefinitionRepository {
         // Serialize removals, so that two origins cannot each rely on the other's copies.
         Database.run(tx, "SELECT FROM origin ORDER BY origin_id FOR UPDATE")
             .compose(_ -> requireNoTree(tx, request))
-            .compose(
-                _ -> Database.run(tx, DrainRepository.COUNT_REMAINING, (Object) new String[] {id}))
-            .compose(rows -> {
-              long segments = rows.size() == 0 ? 0 : rows.iterator().next().getLong(1);
+            .compose(_ -> countSoleCopies(tx, id))
+            .compose(segments -> {
               if (segments > 0 && !request.force()) {
                 throw KintsugiException.conflict(
                         "Cannot remove the origin: %d segments still have a shard on %s"
@@ -218,6 +218,15 @@ public final class OriginDefinitionRepository {
                   .compose(_ -> JournaledTables.append(tx))
                   .map(_ -> new OriginDropped(segments));
             }));
+  }
+
+  private Future<Long> countSoleCopies(SqlConnection tx, String id) {
+    return usage
+        .countRemaining(List.of(id))
+        .map(left -> left.getOrDefault(id, OriginUsageQuery.SoleCopies.NONE).shards())
+        .recover(_ ->
+            Database.run(tx, DrainRepository.COUNT_REMAINING, (Object) new String[] {id})
+                .map(rows -> rows.iterator().next().getLong(0)));
   }
 
   private static Future<?> requireNoTree(SqlConnection tx, DropOrigin request) {

@@ -15,6 +15,7 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.OriginChanges.LostMarkSet;
 import io.kintsugi.core.changelog.OriginChanges.OriginReference;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.counter.CounterUpdater;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -25,7 +26,6 @@ import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlClient;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.ZoneOffset;
-import java.util.List;
 
 /// Stores origin outages. Only an operator's lost mark is written to the change log, since observed
 /// outages can be detected again.
@@ -56,29 +56,13 @@ public final class OriginOutageRepository {
 
   /// Finds origins that have the only copy of a shard. If all copies are on the given origins, only
   /// the one that went down last counts, so that successive failures are not treated as
-  /// simultaneous. `OFFSET 0` makes the search stop at the first such shard.
+  /// simultaneous.
   private static final String FIND_NEEDED =
       """
-      SELECT u.id FROM unnest($1::text[]) AS u(id) LEFT JOIN origin_outage a ON a.origin_id = u.id
-       WHERE EXISTS (
-         SELECT FROM location l JOIN origin o USING (origin_id) JOIN segment s USING (write_id)
-          WHERE l.origin_id = u.id AND s.live AND\
-      """
-          + " "
-          + IS_VALID_LOCATION
-          + """
-
-                AND NOT EXISTS (
-                  SELECT FROM location x JOIN origin q ON q.origin_id = x.origin_id
-                    LEFT JOIN origin_outage b ON b.origin_id = x.origin_id
-                   WHERE x.write_id = l.write_id AND x.shard_index = l.shard_index
-                     AND x.attempt_id <> l.attempt_id AND x.state = 'durable' AND q.state = 'ready'
-                     AND q.incarnation = x.origin_incarnation
-                     AND (NOT x.origin_id = ANY($1)
-                          OR (b.since, b.origin_id) > (a.since, a.origin_id)) OFFSET 0)
-              OFFSET 0)
-           ORDER BY 1
-          """;
+      SELECT DISTINCT (array_agg(origin_id ORDER BY since DESC, origin_id DESC))[1]
+        FROM counted_copy LEFT JOIN origin_outage USING (origin_id)
+       GROUP BY placement_id, shard HAVING bool_and(origin_id = ANY($1::text[])) ORDER BY 1
+      """;
 
   private final Database db;
 
@@ -147,16 +131,17 @@ public final class OriginOutageRepository {
         client, "DELETE FROM origin_outage WHERE origin_id = $1", origin.originId());
   }
 
-  public Future<NeededOrigins> findNeeded(FindNeededOrigins request) {
-    if (request.originIds().isEmpty()) {
-      return Future.succeededFuture(new NeededOrigins(List.of()));
-    }
-    return db.query(FIND_NEEDED, (Object) request.originIds().toArray(String[]::new))
-        .map(rows -> new NeededOrigins(SqlRows.strings(rows)));
+  /// Takes all for needed while the counters cannot tell, so that repairs do not wait for them.
+  static Future<NeededOrigins> findNeeded(CounterUpdater counters, FindNeededOrigins request) {
+    Object ids = request.originIds().toArray(String[]::new);
+    return counters
+        .readCurrent(tx -> Database.run(tx, FIND_NEEDED, ids))
+        .map(rows -> new NeededOrigins(SqlRows.strings(rows)))
+        .otherwise(new NeededOrigins(request.originIds()));
   }
 
   private static OutageList toOutages(RowSet<Row> rows) {
-    var outages =
+    return new OutageList(
         SqlRows.map(
             rows,
             row ->
@@ -164,7 +149,6 @@ public final class OriginOutageRepository {
                     row.getString(0),
                     row.getOffsetDateTime(1).toInstant(),
                     row.getBoolean(2),
-                    row.getBoolean(3)));
-    return new OutageList(outages);
+                    row.getBoolean(3))));
   }
 }

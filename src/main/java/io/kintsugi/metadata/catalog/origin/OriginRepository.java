@@ -38,10 +38,21 @@ public final class OriginRepository {
   /// Counts live segments that are readable now but would not be without origin `$1`. Readability
   /// is evaluated twice: with all shards, and without those that are damaged or marked lost.
   /// Origins that are only down count as available. The scan is skipped if there is no other outage
-  /// and no open heal task.
+  /// and no open heal task, and reads only the segments that the counters do not show to be safe.
   private static final String COUNT_DEPENDENT_SEGMENTS =
       """
-      WITH shard AS (
+      WITH risk AS (
+        SELECT count(DISTINCT shard) FILTER (WHERE stays) < k AS without_damage
+          FROM (SELECT *, origin_id <> $1 AND marked_lost IS NOT TRUE AS stays
+                  FROM counted_copy LEFT JOIN origin_outage USING (origin_id)) c
+         GROUP BY placement_id, k HAVING bool_or(origin_id = $1) AND count(DISTINCT shard) >= k
+           AND count(DISTINCT shard) FILTER (WHERE stays AND NOT damaged) < k
+      ), suspect AS (
+        TABLE uncounted_segment
+        UNION SELECT write_id FROM segment WHERE EXISTS (SELECT FROM risk WHERE without_damage)
+        UNION SELECT (SELECT write_id FROM heal_task WHERE task_id = d.task_id) FROM heal_damage d
+               WHERE origin_id <> $1 AND evidence <> 'ABSENT' AND EXISTS (TABLE risk)
+      ), shard AS (
         SELECT l.write_id, l.shard_index, s.k, l.origin_id <> $1 AS other,
                NOT EXISTS (SELECT FROM origin_outage a
                             WHERE a.origin_id = l.origin_id AND a.origin_id <> $1 AND a.marked_lost)
@@ -50,22 +61,21 @@ public final class OriginRepository {
                               AND d.shard_index = l.shard_index AND d.attempt_id = l.attempt_id
                               AND d.evidence IN ('MISSING', 'CORRUPT', 'STALE')
                               AND NOT d.manifest_only) AS intact
-          FROM location l JOIN segment s USING (write_id) JOIN origin o USING (origin_id)
+          FROM suspect x, LATERAL (SELECT * FROM segment WHERE write_id = x.write_id OFFSET 0) s,
+               LATERAL (SELECT * FROM location WHERE write_id = s.write_id OFFSET 0) l
+               JOIN origin o USING (origin_id)
          WHERE s.live AND s.m > 0 AND (EXISTS (SELECT FROM origin_outage WHERE origin_id <> $1)
-                                       OR EXISTS (SELECT FROM heal_task WHERE state = 'open')) AND\
+                                       OR EXISTS (SELECT FROM heal_task WHERE state = 'open'))
+           AND %s OFFSET 0
+      )
+      SELECT count(*) FROM (
+        SELECT FROM shard GROUP BY write_id, k
+        HAVING (count(DISTINCT shard_index) >= k
+                AND count(DISTINCT shard_index) FILTER (WHERE other) < k)
+            OR (count(DISTINCT shard_index) FILTER (WHERE intact) >= k
+                AND count(DISTINCT shard_index) FILTER (WHERE intact AND other) < k)) x
       """
-          + " "
-          + OriginOutageRepository.IS_VALID_LOCATION
-          + """
-            OFFSET 0
-          )
-          SELECT count(*) FROM (
-            SELECT FROM shard GROUP BY write_id, k
-            HAVING (count(DISTINCT shard_index) >= k
-                    AND count(DISTINCT shard_index) FILTER (WHERE other) < k)
-                OR (count(DISTINCT shard_index) FILTER (WHERE intact) >= k
-                    AND count(DISTINCT shard_index) FILTER (WHERE intact AND other) < k)) x
-          """;
+          .formatted(OriginOutageRepository.IS_VALID_LOCATION);
 
   private final Database db;
   private final RuntimeEnvironment env;

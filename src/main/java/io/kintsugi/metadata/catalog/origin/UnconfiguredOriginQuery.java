@@ -5,12 +5,13 @@ import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigins;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.IntStream;
 
 /// Finds the origins that are in use but have neither a runtime definition nor an owner.
 ///
@@ -39,26 +40,20 @@ final class UnconfiguredOriginQuery {
   }
 
   Future<UnconfiguredOrigins> list(ListUnconfiguredOrigins request) {
+    var inUse = new ArrayList<UnconfiguredOrigin>();
     return db.query(CANDIDATES)
-        .compose(rows -> filterInUse(SqlRows.map(rows, UnconfiguredOriginQuery::toOrigin)))
-        .map(UnconfiguredOrigins::new);
-  }
-
-  private Future<List<UnconfiguredOrigin>> filterInUse(List<UnconfiguredOrigin> candidates) {
-    var inUse = candidates.stream().map(this::isInUse).toList();
-    return Future.all(inUse)
-        .map(_ ->
-            IntStream.range(0, candidates.size())
-                .filter(i -> inUse.get(i).result())
-                .mapToObj(candidates::get)
-                .toList());
+        .compose(rows ->
+            SequentialFutures.forEach(
+                SqlRows.map(rows, UnconfiguredOriginQuery::toOrigin),
+                origin -> isInUse(origin).map(used -> used && inUse.add(origin))))
+        .map(_ -> new UnconfiguredOrigins(inUse));
   }
 
   /// An origin counts as in use as long as the counters cannot show the opposite.
   private Future<Boolean> isInUse(UnconfiguredOrigin origin) {
     return origin.holdsFiles()
         ? Future.succeededFuture(true)
-        : usage.hasSoleCopy(origin.id()).otherwise(true);
+        : usage.mayHaveSoleCopy(List.of(origin.id()));
   }
 
   private static UnconfiguredOrigin toOrigin(Row row) {

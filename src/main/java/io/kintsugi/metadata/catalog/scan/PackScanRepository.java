@@ -118,10 +118,9 @@ public final class PackScanRepository {
 
   /// Excluding system buckets has no effect if they are all empty.
   private static final String ALL_IN_SCOPE =
-      "SELECT NOT EXISTS (SELECT FROM bucket b WHERE "
+      "SELECT NOT EXISTS (SELECT FROM bucket b JOIN bucket_usage USING (bucket_id) WHERE "
           + IS_SYSTEM_BUCKET
-          + " AND (EXISTS (SELECT FROM object o WHERE o.bucket_id = b.bucket_id) OR EXISTS"
-          + " (SELECT FROM upload u WHERE u.bucket_id = b.bucket_id AND u.state = 'open')))";
+          + " AND objects + uploads > 0)";
 
   private static final String JOIN_VERSION = " LEFT JOIN version v ON v.version_id = s.owner_id";
 
@@ -162,18 +161,15 @@ public final class PackScanRepository {
     CatalogErrors.requireAtMost(MAX_SUMMARIES, request.packs(), "packs");
     var packs = request.packs().toArray(String[]::new);
     return coversAllData(request.scope())
-        .compose(allInScope -> {
-          return db.query(
-                  allInScope ? SUMMARIES : SUMMARIES_IN_SCOPE,
-                  withScopeParameters(allInScope, request.scope(), request.originId(), packs))
-              .map(rows -> {
-                var summaries = SqlRows.map(rows, row -> summarize(row));
-                return new PackSummaries(summaries, allInScope);
-              });
-        });
+        .compose(allInScope ->
+            db.query(
+                    allInScope ? SUMMARIES : SUMMARIES_IN_SCOPE,
+                    withScopeParameters(allInScope, request.scope(), request.originId(), packs))
+                .map(rows -> SqlRows.map(rows, PackScanRepository::toSummary))
+                .map(summaries -> new PackSummaries(summaries, allInScope)));
   }
 
-  private static PackSummary summarize(Row row) {
+  private static PackSummary toSummary(Row row) {
     var incarnation = row.getString(1);
     return new PackSummary(
         row.getString(0),

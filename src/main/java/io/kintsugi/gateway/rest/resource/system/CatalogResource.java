@@ -15,6 +15,7 @@ import io.kintsugi.contract.metadata.JournalContract.JournalView;
 import io.kintsugi.contract.metadata.JournalContract.RebuildView;
 import io.kintsugi.contract.metadata.JournalContract.StartRebuild;
 import io.kintsugi.contract.metadata.JournalContract.StoreFounded;
+import io.kintsugi.contract.node.DatabaseContract;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
@@ -28,6 +29,8 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to found a store, inspect the catalog's journal and rebuild the catalog from the
 /// origins.
@@ -86,9 +89,14 @@ public final class CatalogResource {
   }
 
   private Future<RestResponse> get() {
+    var pendingCheck =
+        env.bus()
+            .request(DatabaseContract.GET_STATUS, new DatabaseContract.GetDatabaseStatus(), 500)
+            .map(DatabaseContract.DatabaseReport::pendingCheck)
+            .otherwiseEmpty();
     return env.bus()
         .request(JournalContract.GET_JOURNAL, new GetJournal())
-        .map(view -> RestResponse.data(toJson(view)));
+        .compose(view -> pendingCheck.map(check -> RestResponse.data(toJson(view, check))));
   }
 
   private Future<RestResponse> rebuild(RestRequest httpRequest) {
@@ -98,7 +106,7 @@ public final class CatalogResource {
     }
     return env.bus()
         .request(JournalContract.START_REBUILD, request)
-        .map(view -> RestResponse.data(toJson(view)));
+        .map(view -> RestResponse.data(toJson(view, null)));
   }
 
   private static StartRebuild parseRequest(JsonFieldReader body) {
@@ -109,7 +117,8 @@ public final class CatalogResource {
         Objects.requireNonNullElse(body.texts("discard_journals"), List.of()));
   }
 
-  private static JsonObject toJson(JournalView view) {
+  private static JsonObject toJson(JournalView view, @Nullable String pendingCheck) {
+    var warnings = Stream.of(view.warning(), pendingCheck).filter(Objects::nonNull);
     var rebuild = view.rebuild();
     return new JsonObject()
         .put("state", view.state().label())
@@ -117,7 +126,7 @@ public final class CatalogResource {
         .put("journal_seq", view.durableSeq())
         .put("copies", view.copies())
         .put("origins", new JsonArray(view.origins()))
-        .put("warning", view.warning())
+        .put("warning", warnings.reduce((a, b) -> a + "; " + b).orElse(null))
         .put("rebuild", rebuild == null ? null : toJson(rebuild));
   }
 

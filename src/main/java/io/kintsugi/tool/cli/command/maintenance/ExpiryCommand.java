@@ -187,7 +187,7 @@ public final class ExpiryCommand extends Subcommand {
   }
 
   private int printSweep(JsonNode sweep) {
-    if (sweep.path("state").asText().equals("idle")) {
+    if (sweep.path("state").asText().equals("idle") && !sweep.hasNonNull("error")) {
       return printMessage(sweep, "No sweep has run since the node started.");
     }
     return root()

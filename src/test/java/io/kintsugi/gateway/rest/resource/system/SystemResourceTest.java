@@ -322,7 +322,7 @@ class SystemResourceTest extends RestFixture {
   @Test
   void blockedCommitsAreNeverHealthyEvenWithoutMetrics() {
     var blocked = new DatabaseStatus(CommitMode.BLOCKED, "no standby", List.of(), null);
-    stubs.respondWith(DatabaseContract.GET_STATUS, new DatabaseReport(blocked));
+    stubs.respondWith(DatabaseContract.GET_STATUS, new DatabaseReport(blocked, null));
 
     var health = client.get("/api/v1/health").json();
 

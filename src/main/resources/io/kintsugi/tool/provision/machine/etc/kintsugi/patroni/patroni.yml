@@ -93,6 +93,7 @@ postgresql:
     ssl_cert_file: /etc/kintsugi/patroni/postgres.pem
     ssl_key_file: /etc/kintsugi/patroni/postgres.key
     synchronous_commit: "on"
+    # `install` raises this to an eighth of the memory.
     shared_buffers: 256MB
     jit: "off"
     # Commits wait this long for a synchronous standby that has vanished.
