@@ -47,7 +47,9 @@ final class RemoteVerificationMonitor {
   void tick(ScanPolicy policy) {
     var start = env.monotonicNow();
     boolean checkDue = !start.isBefore(nextCheck);
-    if (start.isBefore(restsUntil) || !(checkDue || outdated)) {
+    if (start.isBefore(restsUntil)
+        || !(checkDue || outdated)
+        || !env.awaitNodeStart().isComplete()) {
       return;
     }
     restsUntil = Instant.MAX;

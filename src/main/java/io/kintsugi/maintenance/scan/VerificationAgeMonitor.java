@@ -55,7 +55,9 @@ final class VerificationAgeMonitor {
     var now = env.clock().instant();
     boolean checkDue =
         !start.isBefore(nextCheck) || !policy.maxVerificationAgeMillis().equals(maxAges);
-    if (start.isBefore(restsUntil) || !(checkDue || outdated)) {
+    if (start.isBefore(restsUntil)
+        || !(checkDue || outdated)
+        || !env.awaitNodeStart().isComplete()) {
       return;
     }
     maxAges = policy.maxVerificationAgeMillis();

@@ -369,9 +369,8 @@ public final class OutageMonitor {
   }
 
   private void cacheOutages(CatalogOutageContract.OutageList rows) {
-    var all = new HashMap<String, Outage>();
-    rows.outages().forEach(outage -> all.put(outage.originId(), outage));
-    storedOutages = all;
+    storedOutages = new HashMap<>();
+    rows.outages().forEach(outage -> storedOutages.put(outage.originId(), outage));
   }
 
   private Future<Void> classifyOrigins(List<OriginState> currentOrigins) {
@@ -439,7 +438,7 @@ public final class OutageMonitor {
   }
 
   private void sweepIfDue(HealPolicy currentPolicy) {
-    if (sweeps.isRunning()) {
+    if (sweeps.isRunning() || !env.awaitNodeStart().isComplete()) {
       return;
     }
     var outOrigins = outOrigins();

@@ -105,6 +105,7 @@ public final class CounterUpdater {
                 env.after(PAUSE_WHILE_REFRESHING, elapsed::complete);
               }
             })
+            .compose(_ -> env.awaitNodeStart())
             .compose(_ -> isUnfenced.getAsBoolean() ? runInBackground() : Future.succeededFuture())
             .recover(_ -> Future.future(done -> env.after(PAUSE_AFTER_FAILURE, done::complete)))
             .map(true));

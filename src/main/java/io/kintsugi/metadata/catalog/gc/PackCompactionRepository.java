@@ -130,15 +130,11 @@ public final class PackCompactionRepository {
             request.packs().stream().map(SealedPack::name).toArray(String[]::new),
             request.packs().stream().map(SealedPack::sizeBytes).toArray(Long[]::new),
             request.livePercent())
-        .map(rows -> {
-          var packs =
-              SqlRows.map(
-                  rows,
-                  row ->
-                      new SparsePack(
-                          row.getString(0), row.getLong(1), row.getLong(2), row.getLong(3)));
-          return new SparsePacks(packs);
-        });
+        .map(rows -> new SparsePacks(SqlRows.map(rows, PackCompactionRepository::toPack)));
+  }
+
+  private static SparsePack toPack(Row row) {
+    return new SparsePack(row.getString(0), row.getLong(1), row.getLong(2), row.getLong(3));
   }
 
   /// Updates the locations. Follows the global lock order: GC lease, session, segments.

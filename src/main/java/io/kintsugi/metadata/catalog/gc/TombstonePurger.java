@@ -86,7 +86,6 @@ final class TombstonePurger {
   }
 
   static UUID[] ids(RowSet<Row> rows) {
-    var ids = SqlRows.uuids(rows);
-    return ids.stream().distinct().toArray(UUID[]::new);
+    return SqlRows.uuids(rows).stream().distinct().toArray(UUID[]::new);
   }
 }
