@@ -100,7 +100,39 @@ components:
           required: [scanner, heal, gc, catalog, origins, journal, services]
           additionalProperties: false
         machine_loss: {$ref: "#/components/schemas/MachineLoss"}
+        safety: {$ref: "#/components/schemas/Safety"}
       required: [status, version, uptime_seconds, subsystems]
+      additionalProperties: false
+
+    Safety:
+      type: object
+      description: Whether the data is safe. It does not affect the status or the HTTP status code.
+      properties:
+        level:
+          type: string
+          enum: [safe, info, warning, unknown, critical, lost]
+          description: The severity of the worst finding
+        summary: {type: string}
+        detail: {type: string, description: The losses that every object survives; may be empty}
+        findings:
+          type: array
+          description: The 50 worst, in that order
+          items: {$ref: "#/components/schemas/SafetyFinding"}
+      required: [level, summary, detail, findings]
+      additionalProperties: false
+
+    SafetyFinding:
+      type: object
+      properties:
+        code: {type: string, description: Later versions may add codes}
+        severity: {type: string, enum: [info, warning, unknown, critical, lost]}
+        message: {type: string}
+        remedy: {type: string}
+        subjects:
+          type: array
+          description: Up to 100 of the buckets, origins or other things that it is about
+          items: {type: string}
+      required: [code, severity, message, remedy, subjects]
       additionalProperties: false
 
     MachineLoss:
@@ -127,6 +159,7 @@ components:
         timestamp: {type: string, format: date-time}
         version: {type: string}
         machine_loss: {$ref: "#/components/schemas/MachineLoss"}
+        safety: {$ref: "#/components/schemas/Safety"}
         absent:
           type: array
           description: Optional components that this host does not have

@@ -408,6 +408,9 @@ components:
         corrupt: {type: integer, description: Corrupt replicas}
         unrecoverable: {type: integer, description: Those of them that no other replica can heal}
         unreadable: {type: integer, description: Paths that the latest verification had to skip}
+        finding:
+          description: The most serious problem of the tree
+          anyOf: [{$ref: "#/components/schemas/SafetyFinding"}, {type: "null"}]
         verifying: {type: boolean}
         verified_at:
           type: [string, "null"]

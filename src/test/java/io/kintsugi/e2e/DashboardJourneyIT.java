@@ -189,7 +189,7 @@ class DashboardJourneyIT {
         .atMost(Duration.ofMinutes(2))
         .untilAsserted(() -> {
           assertThat(contentOf(".stats")).contains("6 of 6", "Empty").doesNotContain(" 0 heals");
-          assertThat(contentOf("#verdict")).contains("No damage is known", "or of 1 node");
+          assertThat(contentOf("#verdict")).contains("or of 1 node").doesNotContain("reduced");
         });
   }
 }

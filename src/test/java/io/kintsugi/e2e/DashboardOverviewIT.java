@@ -21,28 +21,20 @@ import org.openqa.selenium.Keys;
 /// Tests the overview's verdict, and the controls of tasks, origins and the pool, and what all
 /// tables and dialogs share.
 class DashboardOverviewIT extends DashboardFixture {
-  /// Evaluates the verdict for a healthy system, after the statements at `CHANGE` have changed its
+  /// The inputs of the overview for a healthy system. The statements at `CHANGE` change its
   /// responses `d` or, to make one fail, its inputs `i`.
   private static final String ASSESS =
       """
-      const bucket = {bucket: 'b', objects: 9, layout: {k: 4, m: 2}, survives_losses: 2, objects_by_spare: {2: 9}};
-      const origin = {id: 'disk-1', health: 'healthy', flags: [], total_bytes: 100, free_bytes: 50};
-      const tree = {name: 't', origins: ['a', 'b'], unreachable_origins: [], corrupt: 0, unrecoverable: 0, unreadable: 0,
-        verified_at: '2026-01-01T00:00:00Z', replicas: {files: 5, fewest_copies: 2, missing: 0, conflicts: 0}};
-      const parts = {heal: {status: 'healthy'}, scanner: {status: 'healthy'}, trees: {status: 'healthy'}};
+      const origin = {id: 'disk-1', health: 'healthy'};
       const d = {
-        durability: {objects: 9, buckets: [bucket], shared_devices: []}, trees: {trees: [tree]},
-        health: {components: parts}, status: {subsystems: {heal: {status: 'Idle'}}},
+        health: {components: {}, safety: {level: 'safe'}}, status: {subsystems: {heal: {status: 'Idle'}}},
         healPolicy: {auto_heal_enabled: true}, origins: {origins: [origin]}, outages: {origins: []},
-        queue: {queued: 0, waiting: 0, running: 0, unrecoverable: 0, completed: 1},
-        capacity: {layouts: [{capacity_bytes: 100, usable_bytes: 50}]}, alerts: {alerts: []}, tasks: {tasks: []}};
+        queue: {queued: 0, waiting: 0, running: 0, unrecoverable: 0, completed: 1}};
       const i = {connected: true, ...Object.fromEntries(Object.entries(d).map(([name, data]) => [name, {data}]))};
-      const alert = (severity, more) => d.alerts.alerts.push({severity, title: 'Title', ...more});
-      const lose = (shards) => Object.assign(bucket, {survives_losses: 2 - shards, objects_by_spare: {[2 - shards]: 9}});
       const outage = (state) => d.outages.origins.push({id: 'disk-1', state, rebuild_in_seconds: 60}) && (origin.health = 'unhealthy');
-      const error = new Error('No answer');
       CHANGE;
-      const verdict = module.assessSafety(i);
+      const inputs = module.withoutOutdated(i);
+      return module.currentVerdict(inputs).level + '|' + (module.assessHealing(inputs).value ?? 'unknown');
       """;
 
   @BeforeAll
@@ -65,77 +57,25 @@ class DashboardOverviewIT extends DashboardFixture {
       quoteCharacter = '`',
       textBlock =
           """
-          0 | success | Your data is safe. | Empty
-          alert('info') | success | Your data is safe. | Empty
-          alert('critical', {acknowledged: true}) | danger | 1 critical alert is open. | Empty
-          alert('critical', {clear_since: 'now'}) | info | Your data is intact, but 1 alert is still closing. | Empty
-          alert('critical', {rule: 'OriginDown', labels: {origin: 'disk-1'}}) | info | Your data is intact, but 1 alert is still closing. | Empty
-          alert('critical', {rule: 'OriginDown', labels: {origin: 'disk-2'}}) | danger | 1 critical alert is open. | Empty
-          alert('critical', {rule: 'OriginDown', labels: {origin: 'disk-1'}}); outage('down') | danger | 1 critical alert is open. | Waiting
-          alert('critical', {rule: 'OriginDown', labels: {origin: 'disk-1'}}); origin.marker = 'blank' | danger | 1 critical alert is open. | Empty
-          alert('critical', {rule: 'OriginDown', labels: {origin: 'disk-1'}}); i.origins.error = error | danger | 1 critical alert is open. | Empty
-          alert('critical', {rule: 'DeviceFailing', labels: {origin: 'disk-1'}}) | danger | 1 critical alert is open. | Empty
-          alert('warning', {rule: 'HealingStopped'}) | info | Your data is intact, but 1 alert is still closing. | Empty
-          outage('out'); origin.health = 'healthy' | success | Your data is safe. | Empty
-          alert('warning') | warning | Your data is intact, but 1 alert is open. | Empty
-          d.status.subsystems.heal.status = 'Stopped' | warning | Your data is intact, but scanning and healing are stopped. | Stopped
-          d.healPolicy.auto_heal_enabled = false | warning | Your data is intact, but automatic healing is off. | Off
-          d.tasks.tasks.push({state: 'paused'}) | info | Your data is intact, but 1 task is paused. | Empty
-          d.tasks.tasks.push({state: 'stalled'}) | warning | Your data is intact, but 1 task keeps failing. | Empty
-          outage('down') | warning | Your data is intact, but disk-1 is unavailable. | Waiting
-          outage('down'); origin.health = 'healthy' | success | Your data is safe. | Empty
-          outage('down'); lose(1) | warning | Your data is readable, but 9 objects have reduced redundancy. | Waiting
-          outage('out'); Object.assign(d.outages, {blocked_by: 'X', message: 'X: no'}) | warning | Your data is intact, but disk-1 is out of service. | Blocked
-          lose(2); alert('critical'); d.queue.queued = 9 | danger | Your data is readable, but one more failure would lose some of it. | 9 segments
-          lose(3) | danger | 9 objects cannot be read. | Empty
-          d.queue.unrecoverable = 2 | danger | 2 segments cannot be rebuilt. | Stuck
-          origin.free_bytes = 2 | warning | Your data is intact, but disk-1 is almost full. | Empty
-          origin.total_bytes = origin.free_bytes = null | success | Your data is safe. | Empty
-          origin.safe_mode_reason = 'Corrupt' | warning | Your data is intact, but disk-1 is in safe mode. | Empty
-          d.capacity.layouts[0].usable_bytes = 3 | danger | The pool is 97% full. | Empty
-          parts.scanner.status = 'degraded' | warning | Your data is intact, but the component "Scanner" is degraded. | Empty
-          parts.catalog = parts.database = {status: 'unhealthy'} | danger | The database is down. | unknown
-          parts.journal = {status: 'unhealthy'}; i.durability.error = error | danger | The catalog is out of service. | Empty
-          i.durability.error = error | secondary | The state of your data is unknown. | Empty
-          i.trees.error = error | secondary | The state of your data is unknown. | Empty
-          i.trees.error = error; delete parts.trees | success | Your data is safe. | Empty
-          i.alerts.error = error | secondary | Your data is intact, but the state of alerts is unknown. | Empty
-          i.outages = {} | secondary | Your data is intact, but not everything has been checked yet. | unknown
-          i.alerts.error = error; lose(1) | secondary | The state of alerts is unknown. | Empty
-          i.connected = false | secondary | The state of your data is unknown. | Empty
-          d.durability.buckets = [] | success | Your data is safe. | Empty
-          d.durability.buckets = d.trees.trees = [] | info | No objects are stored yet. | Empty
-          d.durability.buckets = []; tree.unreachable_origins = ['a', 'b'] | danger | The tree t cannot be reached. | Empty
-          tree.unreachable_origins = ['a'] | warning | The tree t cannot reach a. | Empty
-          tree.unreachable_origins = ['a']; tree.replicas = null | danger | The tree t cannot reach a, so some of its files may be unavailable. | Empty
-          tree.corrupt = tree.unrecoverable = 1 | danger | The tree t has 1 corrupt file without an intact copy. | Empty
-          tree.replicas.missing = 2 | warning | The tree t has 2 files with too few copies. | Empty
-          tree.replicas.conflicts = 1 | warning | The tree t has 1 file that differs between its sources. | Empty
-          tree.replicas.fewest_copies = 1 | info | No damage is known, but the tree t has files that exist only once. | Empty
-          tree.verified_at = null | info | No damage is known, but the tree t has not been verified yet. | Empty
+          0 | safe | Empty
+          i.connected = false | unknown | Empty
+          i.health.error = new Error('No answer') | unknown | Empty
+          i.health = {} | unknown | Empty
+          delete d.health.components | unknown | Empty
+          delete d.health.safety | unknown | Empty
+          d.status.subsystems.heal.status = 'Stopped' | safe | Stopped
+          d.healPolicy.auto_heal_enabled = false | safe | Off
+          outage('down') | safe | Waiting
+          outage('down'); origin.health = 'healthy' | safe | Empty
+          outage('out'); d.outages.blocked_by = 'X' | safe | Blocked
+          d.queue.queued = 9 | safe | 9 segments
+          d.queue.unrecoverable = 2 | safe | Stuck
+          d.health.components.database = {status: 'unhealthy'} | safe | unknown
+          i.outages = {} | safe | unknown
           """)
-  void verdictFollowsFromAllItsInputs(String change, String tone, String headline, String queue) {
-    var result =
-        "return [verdict.tone, verdict.headline, module.assessHealing(module.withoutOutdated(i)).value ?? 'unknown'].join('|')";
-    assertThat(evaluate("safety.js", ASSESS.replace("CHANGE", change) + result, ""))
-        .isEqualTo(String.join("|", tone, headline, queue));
-  }
-
-  @ParameterizedTest
-  @CsvSource(
-      delimiter = '|',
-      quoteCharacter = '`',
-      textBlock =
-          """
-          lose(3); tree.verified_at = null | 9 objects cannot be read. Too many of their shards are damaged. The tree t has not been verified yet.
-          lose(1); tree.unreachable_origins = ['a', 'b'] | The tree t cannot be reached. 9 objects have reduced redundancy.
-          lose(2); tree.unreachable_origins = ['a', 'b'] | The tree t cannot be reached. One more failure would lose objects.
-          bucket.survives_node_losses = 0; tree.corrupt = 1 | The tree t has 1 corrupt copy. Every object survives the loss of 2 more origins, but not that of a node.
-          """)
-  void damageIsNotFollowedByAReassurance(String change, String text) {
-    var result = "return verdict.headline + ' ' + verdict.detail";
-    assertThat(evaluate("safety.js", ASSESS.replace("CHANGE", change) + result, ""))
-        .isEqualTo(text);
+  void verdictIsTheNodesUnlessItsRequestFails(String change, String level, String queue) {
+    assertThat(evaluate("safety.js", ASSESS.replace("CHANGE", change), ""))
+        .isEqualTo(level + "|" + queue);
   }
 
   @Test
@@ -312,9 +252,11 @@ class DashboardOverviewIT extends DashboardFixture {
     var pulled = Files.move(disk, temp.resolve("pulled"));
     try {
       checkUntil("unhealthy");
+      open("alerts");
+      browser.awaitText("#findings", "disk-4 is unavailable");
       open("");
       browser.awaitText("#verdict", "disk-4 is unavailable. The rebuild starts in 2");
-      browser.awaitText("#verdict", "It needs a spare origin");
+      browser.awaitText("#verdict", "A rebuild needs a spare origin");
       browser.awaitText(".stats", "Heal queue\nWaiting");
       browser.assertAccessible();
       browser.click("Mark as lost");
@@ -381,7 +323,7 @@ class DashboardOverviewIT extends DashboardFixture {
     open("");
     browser.awaitText("#tree-safety", "Not verified");
     browser.click("Verify now");
-    browser.awaitText("#tree-safety", "1 conflict");
+    browser.awaitText("#tree-safety", "Conflicts");
     browser.awaitText("#verdict", "notes has 1 file that differs between its sources");
     admin("DELETE", "/api/v1/trees/notes", null);
   }

@@ -11,7 +11,7 @@ final class DashboardRequests {
   /// Each line has a page and some of its paths. Relative ones are under `/api/v1`.
   private static final String PAGES =
       """
-      overview session durability durability/trees health origins pool/capacity tasks /admin/catalog
+      overview session durability durability/trees health origins pool/capacity /admin/catalog
       overview buckets keys monitoring/channels /admin/cluster-key monitoring/alerts?state=firing
       buckets buckets trees durability bucket-exposure?names=generated,versioned
       bucket buckets/generated/settings buckets/generated/cors pool/layouts?bucket=generated users
@@ -25,7 +25,7 @@ final class DashboardRequests {
       scans /admin/scan?limit=10
       tasks tasks /admin/heal?limit=20 /status/health
       expiry /admin/policy/retention /admin/policy/retention/sweep gc
-      alerts monitoring/alerts?state=firing monitoring/alerts?state=resolved
+      alerts /status/health monitoring/alerts?state=firing monitoring/alerts?state=resolved
       rules monitoring/rules monitoring/metric-names monitoring/silences monitoring/alerts
       users users groups access-policies keys tokens login
       keys keys tokens users

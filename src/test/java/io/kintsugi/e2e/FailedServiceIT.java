@@ -113,7 +113,7 @@ class FailedServiceIT {
   void dashboardVerdictNamesTheFailedServices(@TempDir Path downloads) {
     try (var browser = new HeadlessBrowser(downloads)) {
       browser.driver().get(healthy.httpUrl());
-      browser.awaitText("#verdict", "The component \"Services\" is degraded");
+      browser.awaitText("#verdict", "The component \"services\" is degraded");
       browser.awaitText("#verdict", "grpc on broken");
       browser.driver().executeScript("location.hash = '#/origins'");
       browser.awaitText("#nodes", "grpc: failed to start");

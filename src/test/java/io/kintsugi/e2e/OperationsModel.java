@@ -71,6 +71,15 @@ final class OperationsModel implements AutoCloseable {
       "SELECT write_id || '/' || shard_index FROM lost_shard JOIN segment USING (write_id) WHERE"
           + " live";
 
+  /// A segment with more parity than its bucket asks for can spare a shard.
+  private static final String DEGRADED_SEGMENTS =
+      """
+      SELECT concat_ws(' ', 'buckets', b.name, write_id, shard_index)
+        FROM lost_shard JOIN segment s USING (write_id)
+        JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id)
+       WHERE s.live AND s.m <= b.m
+      """;
+
   /// Small objects are replicated, so only their parity follows the bucket.
   private static final String SEGMENTS_WITH_OTHER_LAYOUT =
       """
@@ -300,6 +309,7 @@ final class OperationsModel implements AutoCloseable {
     discard(root(id));
     Files.createDirectory(root(id));
     rest.post(ORIGINS + "/" + id + "/check", "");
+    assertVerdictAdmitsFaults();
     rest.post(ORIGINS + "/" + id + "/replace", "");
     eventually(() ->
         assertThat(rest.get(ORIGINS + "/" + id).path("health").asText()).isEqualTo("healthy"));
@@ -475,11 +485,42 @@ final class OperationsModel implements AutoCloseable {
       versions.assertMatches(store.client());
     }
     credentials.assertMatches(node);
+    assertVerdictAdmitsFaults();
     assertThat(database.query(BucketUsageAudit.MISMATCHES)).as("usage counters").isEmpty();
     eventually(() ->
         assertThat(database.query(CounterAudit.MISMATCHES)).as("placement counters").isEmpty());
     assertThat(rest.get(ORIGINS).path("origins").findValuesAsText("id"))
         .containsExactlyInAnyOrderElementsOf(currentOrigins());
+  }
+
+  /// Asserts that the verdict is never better than the faults that the node has detected. Those
+  /// count that it knows both before and after the verdict, because it heals meanwhile.
+  private void assertVerdictAdmitsFaults() throws Exception {
+    var faults = listDetectedFaults();
+    var verdict = rest.get("/status/health").path("safety");
+    faults.retainAll(listDetectedFaults());
+    var admitted = new ArrayList<String>();
+    for (var finding : verdict.path("findings")) {
+      if (finding.path("code").asText().matches("origin-.*|objects-.*|input-missing")) {
+        finding.path("subjects").forEach(subject -> admitted.add(subject.asText()));
+      }
+    }
+    for (var fault : faults) {
+      var words = fault.split(" ", -1);
+      assertThat(verdict.path("level").asText()).as("%s: %s", fault, verdict).isNotIn("safe", "info");
+      assertThat(admitted).as("%s: %s", fault, verdict).containsAnyOf(words[0], words[1]);
+    }
+  }
+
+  /// Each fault starts with the name of the verdict's input, and that of the bucket or origin.
+  private List<String> listDetectedFaults() throws Exception {
+    var faults = new ArrayList<>(database.query(DEGRADED_SEGMENTS));
+    for (var origin : rest.get(ORIGINS).path("origins")) {
+      if (!origin.path("health").asText().equals("healthy")) {
+        faults.add("origins " + origin.path("id").asText());
+      }
+    }
+    return faults;
   }
 
   /// Asserts that all background work ends, leaving every object intact and in its bucket's layout.
@@ -554,6 +595,7 @@ final class OperationsModel implements AutoCloseable {
   private void awaitHealed() throws Exception {
     if (hasUndetectedDamage) {
       scan("Deep");
+      assertVerdictAdmitsFaults();
       hasUndetectedDamage = false;
     }
     eventually(() -> assertThat(database.query(LOST_SHARDS)).as("lost shards").isEmpty());

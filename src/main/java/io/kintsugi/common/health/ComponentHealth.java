@@ -2,6 +2,7 @@ package io.kintsugi.common.health;
 
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.UnconfiguredOrigin;
 import io.kintsugi.contract.metrics.NodeSnapshot;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.model.task.SubsystemStatus;
 import io.kintsugi.contract.node.ClusterContract.MachineLossVerdict;
@@ -14,10 +15,10 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The health of one node component, as reported by the two health endpoints.
@@ -35,21 +36,11 @@ public record ComponentHealth(
   private static final int MAX_FINDINGS = 3;
 
   /// Ordered from best to worst.
-  public enum Condition {
-    HEALTHY("healthy"),
-    UNKNOWN("unknown"),
-    DEGRADED("degraded"),
-    UNHEALTHY("unhealthy");
-
-    private final String label;
-
-    Condition(String label) {
-      this.label = label;
-    }
-
-    public String label() {
-      return label;
-    }
+  public enum Condition implements LabeledEnum {
+    HEALTHY,
+    UNKNOWN,
+    DEGRADED,
+    UNHEALTHY
   }
 
   /// Converts the status of a background subsystem. Its failure only degrades the node, because
@@ -119,14 +110,9 @@ public record ComponentHealth(
   /// @param missingNodes the registered nodes that cannot be reached
   public static ComponentHealth services(
       List<ServiceState> failed, List<String> missingNodes, Instant now) {
-    var problems =
-        Stream.concat(
-                failed.stream()
-                    .map(service ->
-                        "%s on %s: %s"
-                            .formatted(service.name(), service.node(), service.problem())),
-                missingNodes.stream().map(node -> "node " + node + " is unreachable"))
-            .toList();
+    var problems = new ArrayList<String>();
+    failed.forEach(one -> problems.add(one.name() + " on " + one.node() + ": " + one.problem()));
+    missingNodes.forEach(node -> problems.add("node " + node + " is unreachable"));
     return problems.isEmpty()
         ? healthy("services", now)
         : new ComponentHealth(
@@ -171,12 +157,7 @@ public record ComponentHealth(
       return new ComponentHealth(
           "storage", RunState.FAILED, Condition.UNHEALTHY, now, "no origin is usable");
     }
-    var full =
-        usable.stream()
-            .filter(
-                origin -> origin.reportsCapacity() && origin.freeBytes() < origin.totalBytes() / 20)
-            .map(OriginState::id)
-            .toList();
+    var full = usable.stream().filter(ComponentHealth::isAlmostFull).map(OriginState::id).toList();
     return healthy("storage", now)
         .withWarning(full.isEmpty() ? null : "more than 95% used: " + String.join(", ", full));
   }
@@ -199,12 +180,7 @@ public record ComponentHealth(
 
   /// Summarizes the shard origins as one component, which is unhealthy if none is usable.
   public static ComponentHealth origins(List<OriginState> origins, Instant now) {
-    var problems =
-        origins.stream()
-            .filter(origin -> !isHealthy(origin))
-            .map(ComponentHealth::describeProblem)
-            .sorted()
-            .toList();
+    var problems = describeProblems(origins);
     if (problems.isEmpty() && !origins.isEmpty()) {
       return new ComponentHealth("origins", RunState.RUNNING, Condition.HEALTHY, now, null);
     }
@@ -230,35 +206,28 @@ public record ComponentHealth(
           ? this
           : withWarning("the state of the file origins is unknown");
     }
-    var problems =
-        files.origins().stream()
-            .filter(origin -> !isHealthy(origin))
-            .map(ComponentHealth::describeProblem)
-            .sorted()
-            .toList();
-    if (problems.isEmpty()) {
-      return this;
-    }
+    var problems = describeProblems(files.origins());
     var summary = problems.size() + " of " + files.origins().size() + " file origins: ";
-    var prefix = errorMessage == null ? "" : errorMessage + "; ";
-    boolean healthy = condition == Condition.HEALTHY;
-    return new ComponentHealth(
-        name,
-        healthy ? RunState.DEGRADED : status,
-        healthy ? Condition.DEGRADED : condition,
-        lastCheck,
-        prefix + summary + String.join("; ", problems));
+    return withProblems(summary, problems);
   }
 
   /// Adds the origins that are in use but not in the configuration.
   public ComponentHealth withUnconfiguredOrigins(List<UnconfiguredOrigin> origins) {
-    if (origins.isEmpty()) {
+    var problems = origins.stream().map(origin -> origin.id() + " is " + origin.reason()).toList();
+    return withProblems("", problems);
+  }
+
+  private ComponentHealth withProblems(String summary, List<String> problems) {
+    if (problems.isEmpty()) {
       return this;
     }
-    var problems = origins.stream().map(origin -> origin.id() + " is " + origin.reason()).toList();
     var newStatus = condition == Condition.HEALTHY ? RunState.DEGRADED : status;
     return new ComponentHealth(name, newStatus, condition, lastCheck, errorMessage)
-        .withWarning(String.join("; ", problems));
+        .withWarning(summary + String.join("; ", problems));
+  }
+
+  static boolean isAlmostFull(OriginState origin) {
+    return origin.reportsCapacity() && origin.freeBytes() < origin.totalBytes() / 20;
   }
 
   private static boolean isHealthy(OriginState origin) {
@@ -267,6 +236,11 @@ public record ComponentHealth(
 
   private static boolean isUsable(OriginState origin) {
     return origin.health() != HealthStatus.UNHEALTHY && origin.owned();
+  }
+
+  private static List<String> describeProblems(List<OriginState> origins) {
+    var impaired = origins.stream().filter(origin -> !isHealthy(origin));
+    return impaired.map(ComponentHealth::describeProblem).sorted().toList();
   }
 
   private static String describeProblem(OriginState origin) {

@@ -1,5 +1,8 @@
 package io.kintsugi.common.health;
 
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.health.ComponentHealth.Condition;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract.ListUnconfiguredOrigins;
 import io.kintsugi.contract.catalog.CatalogNodeContract;
@@ -33,6 +36,8 @@ import io.kintsugi.contract.node.MemberContract.NodeInfo;
 import io.kintsugi.contract.node.MemberContract.ServiceState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
@@ -43,11 +48,9 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -77,19 +80,20 @@ public final class HealthSurvey {
 
   /// The result of a survey.
   ///
-  /// @param absent the optional hardware that the host does not have
+  /// @param components those of `/status/health`
+  /// @param resources the database and the storage, which only `/api/v1/health` lists apart
+  /// @param origins the shard and file origins, as far as they are known
   /// @param verdict null on a single node
   public record HealthSnapshot(
       List<ComponentHealth> components,
+      List<ComponentHealth> resources,
+      List<OriginState> origins,
+      @Nullable DatabaseReport database,
       @Nullable NodeInfo node,
       @Nullable Policies policies,
-      List<String> absent,
       @Nullable MachineLossVerdict verdict) {
-    public ComponentHealth.Condition worst() {
-      return components.stream()
-          .map(ComponentHealth::condition)
-          .max(Comparator.naturalOrder())
-          .orElse(ComponentHealth.Condition.UNKNOWN);
+    public boolean has(String component) {
+      return components.stream().anyMatch(each -> each.name().equals(component));
     }
 
     /// Degradation takes precedence over the configured run state.
@@ -100,165 +104,126 @@ public final class HealthSurvey {
     }
   }
 
-  private record OptionalResponse<T>(@Nullable T value) {}
-
   public HealthSurvey(RuntimeEnvironment env) {
     this.env = env;
   }
 
-  /// Checks the components of `/status/health`. Never fails.
+  /// Checks the components. Never fails.
   public Future<HealthSnapshot> check() {
     var scanner = checkSubsystem("scanner", ScanContract.STATUS);
-    var gauges =
-        tryRequest(
-            MetricsContract.QUERY_METRICS,
-            new QueryMetrics(
-                TIMEOUT_MILLIS, List.of(UNRECOVERABLE, CATALOG_FREE, COMMITS_BLOCKED)));
-    var heal =
-        checkSubsystem("heal", HealContract.STATUS)
-            .compose(component ->
-                gauges.map(
-                    response -> component.withWarning(unrecoverableWarning(response.value()))));
+    var heal = checkSubsystem("heal", HealContract.STATUS);
     var gc = checkSubsystem("gc", GcContract.STATUS);
     var metrics = checkSubsystem("metrics", MetricsContract.STATUS);
     var journal = checkSubsystem("journal", JournalContract.STATUS).map(this::describeJournal);
     var trees = checkSubsystem("trees", TreeMaintenanceContract.STATUS);
-    var database = tryRequest(DatabaseContract.GET_STATUS, new GetDatabaseStatus());
-    var catalog =
-        checkCritical(
-                "catalog",
-                CatalogOriginContract.GET_CLUSTER,
-                new GetCluster(),
-                _ -> ComponentHealth.healthy("catalog", env.clock().instant()))
-            .compose(component ->
-                Future.all(gauges, database)
-                    .map(_ ->
-                        component
-                            .withWarning(
-                                blockedCommitsWarning(
-                                    gauges.result().value(), database.result().value()))
-                            .withWarning(lowSpaceWarning(gauges.result().value()))));
-    var files = tryRequest(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
-    var unconfigured =
-        tryRequest(
-            CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, new ListUnconfiguredOrigins());
-    var writeRejection = findWriteRejection();
-    var origins =
-        checkCritical(
-                "origins",
-                OriginContract.LIST_ORIGINS,
-                new ListOrigins(),
-                list -> ComponentHealth.origins(list.origins(), env.clock().instant()))
-            .compose(
-                shards -> files.map(fileOrigins -> shards.withFileOrigins(fileOrigins.value())))
-            .compose(component ->
-                Future.all(unconfigured, catalog)
-                    .map(_ -> {
-                      var found = unconfigured.result().value();
-                      return found == null
-                          ? component.withWarning(
-                              unknownWarning("the list of unconfigured origins", catalog.result()))
-                          : component.withUnconfiguredOrigins(found.origins());
-                    }))
-            .compose(component ->
-                writeRejection
-                    .map(reason -> component.withWarning(reason.value()))
-                    .otherwise(_ ->
-                        component.withWarning(
-                            unknownWarning("whether the pool accepts writes", component))));
-    var node = tryRequest(MemberContract.GET_NODE, new GetNode());
-    var policies = tryRequest(RuntimeSettingsContract.GET_POLICIES, new GetPolicies());
+    var names = List.of(UNRECOVERABLE, CATALOG_FREE, COMMITS_BLOCKED);
+    var gauges = request(MetricsContract.QUERY_METRICS, new QueryMetrics(TIMEOUT_MILLIS, names));
+    var database = request(DatabaseContract.GET_STATUS, new GetDatabaseStatus());
+    var cluster = request(CatalogOriginContract.GET_CLUSTER, new GetCluster());
+    var shards = request(OriginContract.LIST_ORIGINS, new ListOrigins());
+    var files = request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
+    var origins = checkOrigins(shards, files, cluster);
+    var node = request(MemberContract.GET_NODE, new GetNode());
+    var policies = request(RuntimeSettingsContract.GET_POLICIES, new GetPolicies());
     var survey = ServiceSurvey.listAll(env);
     var listedNodes = listMissingNodes();
-    var missingNodes = listedNodes.otherwise(List.of());
-    var services =
-        checkServices(survey, missingNodes, policies)
-            .compose(component ->
-                catalog.map(source ->
-                    component.withWarning(
-                        listedNodes.failed()
-                            ? unknownWarning("the list of nodes", source)
-                            : null)));
     var verdict =
         env.bus().isClustered()
-            ? tryRequest(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss())
-            : Future.succeededFuture(new OptionalResponse<MachineLossVerdict>(null));
-    return Future.all(
-            List.of(
-                scanner, heal, gc, metrics, journal, trees, catalog, origins, node, services,
-                verdict))
-        .map(_ ->
-            new HealthSnapshot(
-                Stream.of(
-                        scanner.result(),
-                        heal.result(),
-                        gc.result(),
-                        metrics.result(),
-                        journal.result(),
-                        trees.result(),
-                        catalog.result(),
-                        origins.result(),
-                        services.result(),
-                        ComponentHealth.cluster(verdict.result().value(), env.clock().instant()))
-                    .filter(Objects::nonNull)
-                    .filter(
-                        component -> !isLeftOut(component, survey.result(), missingNodes.result()))
-                    .toList(),
-                node.result().value(),
-                policies.result().value(),
-                List.of(),
-                verdict.result().value()));
-  }
-
-  /// Adds the database, the storage and optional hardware, for `/api/v1/health`. Never fails.
-  public Future<HealthSnapshot> checkWithHardware() {
-    var checked = check();
-    var groups = tryRequest(MetricsContract.GET_SNAPSHOT, new GetSnapshot(List.of("scst")));
-    var origins = tryRequest(OriginContract.LIST_ORIGINS, new ListOrigins());
-    var database =
-        checkCritical(
-            "database",
-            CatalogOriginContract.GET_CLUSTER,
-            new GetCluster(),
-            _ -> ComponentHealth.healthy("database", env.clock().instant()));
-    return Future.all(checked, groups, origins, database)
+            ? request(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss())
+            : Future.<MachineLossVerdict>succeededFuture();
+    var subsystems = Future.join(scanner, heal, gc, metrics, journal, trees);
+    var members = Future.join(node, policies, survey, listedNodes, verdict);
+    // The result of a failed request is null.
+    return Future.join(subsystems, members, gauges, database, origins)
+        .otherwiseEmpty()
         .map(_ -> {
           var now = env.clock().instant();
-          var scst = ComponentHealth.hardware("scst", groups.result().value(), now);
-          var basic = checked.result();
-          var all = new ArrayList<>(basic.components());
-          boolean blocked =
-              all.stream()
-                  .map(ComponentHealth::errorMessage)
-                  .anyMatch(text -> text != null && text.contains(COMMITS_WAIT));
-          all.add(database.result().withWarning(blocked ? COMMITS_WAIT : null));
-          all.add(ComponentHealth.storage(origins.result().value(), now));
-          // Only the metrics service examines the hardware.
-          if (all.stream().anyMatch(component -> component.name().equals("metrics"))) {
-            scst.ifPresent(all::add);
-          }
+          var blocked = blockedCommitsWarning(gauges.result(), database.result());
+          var catalog = checkCritical("catalog", cluster).withWarning(blocked);
+          var missingNodes = requireNonNullElse(listedNodes.result(), List.<String>of());
+          var components =
+              Stream.of(
+                  scanner.result(),
+                  heal.result().withWarning(unrecoverableWarning(gauges.result())),
+                  gc.result(),
+                  metrics.result(),
+                  journal.result(),
+                  trees.result(),
+                  catalog.withWarning(lowSpaceWarning(gauges.result())),
+                  origins.result(),
+                  checkServices(survey.result(), missingNodes, policies.succeeded())
+                      .withWarning(
+                          listedNodes.failed() ? unknownWarning("the list of nodes", catalog) : null),
+                  ComponentHealth.cluster(verdict.result(), now));
+          var known = Stream.of(shards, files).filter(Future::succeeded);
           return new HealthSnapshot(
-              all,
-              basic.node(),
-              basic.policies(),
-              scst.isEmpty() ? List.of("scst") : List.of(),
-              basic.verdict());
+              components
+                  .filter(each -> each != null && !isLeftOut(each, survey.result(), missingNodes))
+                  .toList(),
+              List.of(
+                  checkCritical("database", cluster).withWarning(blocked),
+                  ComponentHealth.storage(shards.result(), now)),
+              known.flatMap(list -> list.result().origins().stream()).toList(),
+              database.result(),
+              node.result(),
+              policies.result(),
+              verdict.result());
         });
   }
 
-  /// Returns why the pool rejects all writes, if it does.
-  private Future<OptionalResponse<String>> findWriteRejection() {
-    var request = new PlacementRequest(1, List.of(), null, 0, 0, null, null, null);
-    return env.bus()
-        .request(OriginRegistryContract.EXPLAIN_PLACEMENT, request, TIMEOUT_MILLIS)
-        .map(explanation -> new OptionalResponse<String>(explanation.rejectionReason()));
+  /// Completes once all of the given requests have.
+  private Future<ComponentHealth> checkOrigins(
+      Future<Origins> shards, Future<Origins> files, Future<?> cluster) {
+    var unconfigured =
+        request(CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, new ListUnconfiguredOrigins());
+    var write = new PlacementRequest(1, List.of(), null, 0, 0, null, null, null);
+    var placement = request(OriginRegistryContract.EXPLAIN_PLACEMENT, write);
+    return Future.join(shards, files, cluster, unconfigured, placement)
+        .otherwiseEmpty()
+        .map(_ -> {
+          var health =
+              shards.succeeded()
+                  ? ComponentHealth.origins(shards.result().origins(), env.clock().instant())
+                  : checkCritical("origins", shards);
+          health = health.withFileOrigins(files.result());
+          if (unconfigured.succeeded()) {
+            health = health.withUnconfiguredOrigins(unconfigured.result().origins());
+          } else if (cluster.succeeded()) {
+            health = health.withWarning("the list of unconfigured origins is unknown");
+          }
+          return health.withWarning(
+              placement.succeeded()
+                  ? placement.result().rejectionReason()
+                  : unknownWarning("whether the pool accepts writes", health));
+        });
+  }
+
+  /// The components of `/api/v1/health`, and the optional hardware that the host does not have.
+  public record ComponentReport(List<ComponentHealth> components, List<String> absent) {
+    /// The worst condition, where unknown counts as degraded.
+    public Condition overall() {
+      var worst = Collections.max(components.stream().map(ComponentHealth::condition).toList());
+      return worst == Condition.UNKNOWN ? Condition.DEGRADED : worst;
+    }
+  }
+
+  /// Adds the resources and optional hardware to the components of a check. Never fails.
+  public Future<ComponentReport> addHardware(Future<HealthSnapshot> checked) {
+    var groups = request(MetricsContract.GET_SNAPSHOT, new GetSnapshot(List.of("scst")));
+    return Future.all(checked, groups.otherwiseEmpty())
+        .map(_ -> {
+          var scst = ComponentHealth.hardware("scst", groups.result(), env.clock().instant());
+          var all = new ArrayList<>(checked.result().components());
+          all.addAll(checked.result().resources());
+          // Only the metrics service examines the hardware.
+          scst.filter(_ -> checked.result().has("metrics")).ifPresent(all::add);
+          return new ComponentReport(all, scst.isEmpty() ? List.of("scst") : List.of());
+        });
   }
 
   /// Reports a check that has failed, unless its source is down, which says more.
   private static @Nullable String unknownWarning(String subject, ComponentHealth source) {
-    return source.condition() == ComponentHealth.Condition.UNHEALTHY
-        ? null
-        : subject + " is unknown";
+    return source.condition() == Condition.UNHEALTHY ? null : subject + " is unknown";
   }
 
   /// Returns whether a component is silent because no node is configured to run it. That is only
@@ -267,7 +232,7 @@ public final class HealthSurvey {
       ComponentHealth component, List<ServiceState> survey, List<String> missingNodes) {
     var verticle = OPTIONAL_SERVICES.get(component.name());
     return verticle != null
-        && component.condition() == ComponentHealth.Condition.UNKNOWN
+        && component.condition() == Condition.UNKNOWN
         && missingNodes.isEmpty()
         && survey.stream()
             .noneMatch(service ->
@@ -275,27 +240,21 @@ public final class HealthSurvey {
                     || (service.name().equals("member") && service.problem() != null));
   }
 
-  private Future<ComponentHealth> checkServices(
-      Future<List<ServiceState>> survey,
-      Future<List<String>> missingNodes,
-      Future<OptionalResponse<Policies>> policies) {
-    return Future.all(survey, missingNodes, policies)
-        .map(_ -> {
-          var services = new ArrayList<>(survey.result());
-          services.removeIf(service -> service.problem() == null);
-          if (policies.result().value() == null) {
-            services.add(new ServiceState(env.node(), "settings", "not responding"));
-          }
-          return ComponentHealth.services(services, missingNodes.result(), env.clock().instant());
-        });
+  private ComponentHealth checkServices(
+      List<ServiceState> survey, List<String> missingNodes, boolean settingsKnown) {
+    var services = new ArrayList<>(survey);
+    services.removeIf(service -> service.problem() == null);
+    if (!settingsKnown) {
+      services.add(new ServiceState(env.node(), "settings", "not responding"));
+    }
+    return ComponentHealth.services(services, missingNodes, env.clock().instant());
   }
 
   private Future<List<String>> listMissingNodes() {
     if (!env.bus().isClustered()) {
       return Future.succeededFuture(List.of());
     }
-    return env.bus()
-        .request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows(), TIMEOUT_MILLIS)
+    return request(CatalogNodeContract.LIST_NODE_ROWS, new ListNodeRows())
         .map(nodes ->
             nodes.rows().stream()
                 // A row without an address is a former name of a node that ran alone.
@@ -308,11 +267,11 @@ public final class HealthSurvey {
 
   /// A journal that is moving degrades a cluster, but a load balancer must keep sending requests.
   private ComponentHealth describeJournal(ComponentHealth journal) {
-    return env.bus().isClustered() && journal.condition() == ComponentHealth.Condition.UNKNOWN
+    return env.bus().isClustered() && journal.condition() == Condition.UNKNOWN
         ? new ComponentHealth(
             journal.name(),
             RunState.FAILED,
-            ComponentHealth.Condition.DEGRADED,
+            Condition.DEGRADED,
             journal.lastCheck(),
             "no reachable node runs the journal: PUTs do not need it and are journaled later;"
                 + " deletes, multipart uploads and bucket changes wait")
@@ -360,29 +319,21 @@ public final class HealthSurvey {
 
   private Future<ComponentHealth> checkSubsystem(
       String name, RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> call) {
-    return env.bus()
-        .request(call, new SubsystemStatus.GetStatus(), TIMEOUT_MILLIS)
+    return request(call, new SubsystemStatus.GetStatus())
         .map(subsystem -> ComponentHealth.of(name, subsystem))
         .otherwise(cause ->
             ComponentHealth.unresponsive(
                 name, KintsugiException.from(cause), false, env.clock().instant()));
   }
 
-  private <Q extends Record, A extends Record> Future<ComponentHealth> checkCritical(
-      String name, RpcMethod<Q, A> call, Q request, Function<A, ComponentHealth> toHealth) {
-    return env.bus()
-        .request(call, request, TIMEOUT_MILLIS)
-        .map(toHealth)
-        .otherwise(cause ->
-            ComponentHealth.unresponsive(
-                name, KintsugiException.from(cause), true, env.clock().instant()));
+  private ComponentHealth checkCritical(String name, Future<?> completed) {
+    var now = env.clock().instant();
+    return completed.succeeded()
+        ? ComponentHealth.healthy(name, now)
+        : ComponentHealth.unresponsive(name, KintsugiException.from(completed.cause()), true, now);
   }
 
-  private <Q extends Record, A extends Record> Future<OptionalResponse<A>> tryRequest(
-      RpcMethod<Q, A> call, Q request) {
-    return env.bus()
-        .request(call, request, TIMEOUT_MILLIS)
-        .map(response -> new OptionalResponse<A>(response))
-        .otherwise(_ -> new OptionalResponse<A>(null));
+  private <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> call, Q request) {
+    return env.bus().request(call, request, TIMEOUT_MILLIS);
   }
 }

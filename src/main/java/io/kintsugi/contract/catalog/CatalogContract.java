@@ -595,6 +595,22 @@ public final class CatalogContract {
       objectsByRedundancy = Map.copyOf(objectsByRedundancy);
       unreachableOrigins = List.copyOf(unreachableOrigins);
     }
+
+    /// Counts the objects that tolerate fewer losses than given; for 0, the unreadable ones.
+    public long countBelow(int losses) {
+      return objectsByRedundancy.entrySet().stream()
+          .mapToLong(entry -> Integer.parseInt(entry.getKey()) < losses ? entry.getValue() : 0)
+          .sum();
+    }
+
+    public long countWithoutSpare() {
+      return objectsByRedundancy.getOrDefault("0", 0L);
+    }
+
+    /// Counts the objects that lack redundancy for another reason than a pending upload.
+    public long countDegraded() {
+      return countBelow(layout.m()) - awaitingUpload.otherwiseIntact();
+    }
   }
 
   private CatalogContract() {}

@@ -7,7 +7,10 @@ import io.kintsugi.contract.alert.AlertContract;
 import io.kintsugi.contract.alert.AlertRule;
 import io.kintsugi.contract.alert.AlertSeverity;
 import io.kintsugi.contract.alert.AlertState;
+import io.kintsugi.contract.metadata.RuntimeSettingsContract;
 import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.monitoring.alert.delivery.NotificationPlanner;
@@ -47,6 +50,7 @@ final class AlertEvaluator {
   private final Runnable onNotificationsQueued;
   private final MetricsObserver metrics;
   private boolean criticalAlertFiring;
+  private boolean upToDate;
 
   AlertEvaluator(
       LeaseTerm term,
@@ -61,10 +65,11 @@ final class AlertEvaluator {
   }
 
   void start() {
-    new PeriodicJob(term, TaskKind.ALERT_EVALUATION, this::evaluate)
-        .firstAfter(Duration.ofMillis(config.evaluationMillis()))
-        .pausing(this::nextPause)
-        .start();
+    var job = new PeriodicJob(term, TaskKind.ALERT_EVALUATION, this::evaluate);
+    job.firstAfter(Duration.ofMillis(config.evaluationMillis())).pausing(this::nextPause).start();
+    term.bus().subscribe(OriginContract.ORIGIN_CHANGED, _ -> evaluateSoon(job));
+    term.bus().subscribe(OriginFileReadContract.FILE_ORIGIN_CHANGED, _ -> evaluateSoon(job));
+    term.bus().subscribe(RuntimeSettingsContract.POLICIES_CHANGED, _ -> evaluateSoon(job));
     new PeriodicJob(term, TaskKind.ALERT_PURGE, this::purge)
         .every(PURGE_INTERVAL)
         .withBackoff()
@@ -73,6 +78,14 @@ final class AlertEvaluator {
         .handle(
             RetentionContract.EXPIRE_ALERTS,
             request -> store.inTransaction(db -> db.alerts().expire(request)));
+  }
+
+  /// Lets a burst of changes share one evaluation. Those of a start wait for the first regular one.
+  private void evaluateSoon(PeriodicJob job) {
+    if (upToDate) {
+      upToDate = false;
+      term.after(Duration.ofSeconds(2), job::runAgain);
+    }
   }
 
   /// Watches a critical alert closely, so that it does not outlast its cause by longer than its
@@ -89,6 +102,7 @@ final class AlertEvaluator {
   }
 
   private Future<?> evaluate() {
+    upToDate = true;
     long startNanos = term.nanos();
     return store
         .inTransaction(db -> db.rules().load())

@@ -116,8 +116,9 @@ final class MetricsObserver {
     if (wanted.isEmpty()) {
       return Future.succeededFuture(observations);
     }
-    return new HealthSurvey(env)
-        .checkWithHardware()
+    var survey = new HealthSurvey(env);
+    return survey
+        .addHardware(survey.check())
         .map(snapshot -> {
           var series = snapshot.components().stream().map(MetricsObserver::toSeries).toList();
           wanted.forEach(selector -> observations.values().put(selector, select(series, selector)));

@@ -201,12 +201,13 @@ final class ConditionCollector {
               .onSuccess(found -> survival = found));
     }
     poll("unconfigured-origins", this::pollUnconfiguredOrigins);
-    poll(
-        "file-origins",
-        () ->
-            request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
-                .onComplete(
-                    result -> fileOrigins = result.succeeded() ? result.result().origins() : null));
+    poll("file-origins", this::pollFileOrigins);
+    env.bus().subscribe(OriginFileReadContract.FILE_ORIGIN_CHANGED, _ -> pollFileOrigins());
+  }
+
+  private Future<?> pollFileOrigins() {
+    return request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
+        .onComplete(result -> fileOrigins = result.succeeded() ? result.result().origins() : null);
   }
 
   /// Polls a source without which a built-in rule can neither fire nor resolve.
@@ -414,7 +415,9 @@ final class ConditionCollector {
     sink.accept(ConditionGauge.BUCKETS_UNDERPROTECTED, Map.of(), (double) underprotected);
   }
 
-  void collect(GaugeSink sink) {
+  /// Collects the gauges that follow events, and that rules therefore read without sampling.
+  void collectLive(GaugeSink sink) {
+    settings.collect(sink);
     for (var origin : origins()) {
       var labels = Map.of("origin", origin.id(), "node", nodeOf(origin));
       sink.accept(ConditionGauge.ORIGIN_UP, labels, origin.online() ? 1 : 0);
@@ -440,6 +443,10 @@ final class ConditionCollector {
         sink.accept(ConditionGauge.ORIGIN_UP, Map.of("origin", id, "node", env.node()), 0);
       }
     }
+  }
+
+  void collect(GaugeSink sink) {
+    collectLive(sink);
     collectInputs(sink);
     collectCapacity(sink);
     collectNodes(sink);
@@ -464,7 +471,6 @@ final class ConditionCollector {
             ConditionGauge.TASK_FAILURE_AGE_SECONDS, Map.of("task", type), ageSeconds(time)));
     collectHealProgress(sink);
     jobs.collect(sink);
-    settings.collect(sink);
     notifications.collect(sink);
     if (verification != null) {
       sink.accept(ConditionGauge.VERIFICATION_AGE_RATIO, Map.of(), verification.ageRatio());
@@ -473,7 +479,8 @@ final class ConditionCollector {
     }
     var durability = collector.durability();
     if (durability != null) {
-      sink.accept(ConditionGauge.OBJECTS_DEGRADED, Map.of(), degradedObjects(durability));
+      double degraded = durability.buckets().stream().mapToDouble(b -> b.countDegraded()).sum();
+      sink.accept(ConditionGauge.OBJECTS_DEGRADED, Map.of(), degraded);
       sink.accept(
           ConditionGauge.OBJECTS_AWAITING_UPLOAD,
           Map.of(),
@@ -612,19 +619,6 @@ final class ConditionCollector {
             + collector.get(MetricDefinition.HEALS_RUNNING);
     boolean stalled = queued > 0 && ageSeconds(lastHealProgress) > HEAL_PROGRESS_WINDOW.toSeconds();
     sink.accept(ConditionGauge.HEAL_STALLED, Map.of(), stalled ? 1 : 0);
-  }
-
-  private static double degradedObjects(DurabilityReport report) {
-    double degraded = 0;
-    for (var bucket : report.buckets()) {
-      for (var entry : bucket.objectsByRedundancy().entrySet()) {
-        if (Integer.parseInt(entry.getKey()) < bucket.layout().m()) {
-          degraded += entry.getValue();
-        }
-      }
-      degraded -= bucket.awaitingUpload().otherwiseIntact();
-    }
-    return degraded;
   }
 
   /// A shard that was moved, compacted or found by a catalog rebuild looks as if it had never been

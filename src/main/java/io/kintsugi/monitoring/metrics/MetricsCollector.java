@@ -293,17 +293,8 @@ final class MetricsCollector {
 
   private void recordDurability(DurabilityReport durability) {
     lastDurability = durability;
-    long unreadable = 0;
-    long withoutSpare = 0;
-    for (var bucket : durability.buckets()) {
-      for (var entry : bucket.objectsByRedundancy().entrySet()) {
-        if (entry.getKey().startsWith("-")) {
-          unreadable += entry.getValue();
-        } else if (entry.getKey().equals("0")) {
-          withoutSpare += entry.getValue();
-        }
-      }
-    }
+    long unreadable = durability.buckets().stream().mapToLong(b -> b.countBelow(0)).sum();
+    long withoutSpare = durability.buckets().stream().mapToLong(b -> b.countWithoutSpare()).sum();
     set(MetricDefinition.OBJECTS_UNREADABLE, unreadable);
     set(MetricDefinition.OBJECTS_WITHOUT_SPARE, withoutSpare);
   }

@@ -1,5 +1,6 @@
 package io.kintsugi.monitoring.metrics;
 
+import io.kintsugi.contract.analytics.Aggregation;
 import io.kintsugi.contract.analytics.AnalyticsContract.AggregateQuery;
 import io.kintsugi.contract.metrics.MetricHistoryContract.HistoryQuery;
 import io.kintsugi.contract.metrics.MetricHistoryContract.Statistic;
@@ -15,6 +16,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -100,9 +102,17 @@ final class SeriesRequestHandler {
     if (env.nanos() - sampledNanos > MAX_SAMPLE_AGE.toNanos()) {
       return Future.failedFuture(KintsugiException.unavailable("Metrics are no longer sampled"));
     }
+    var live = new ArrayList<SeriesValue>();
+    if (selector.aggregation() == Aggregation.LAST && selector.labels().isEmpty()) {
+      conditions.collectLive((gauge, labels, value) -> {
+        if (gauge.name().equalsIgnoreCase(selector.metric())) {
+          live.add(new SeriesValue(labels, value, false));
+        }
+      });
+    }
     return isUserMetric(selector.metric())
         ? userMetrics.aggregate(selector)
-        : Future.succeededFuture(store.aggregate(selector));
+        : Future.succeededFuture(live.isEmpty() ? store.aggregate(selector) : live);
   }
 
   /// The node's own metrics take precedence, so that stored samples cannot affect built-in rules.

@@ -38,6 +38,7 @@ final class SettingsGauges {
 
   SettingsGauges(RuntimeEnvironment env) {
     this.env = env;
+    env.bus().subscribe(RuntimeSettingsContract.POLICIES_CHANGED, changed -> policies = changed);
   }
 
   Future<?> refresh() {

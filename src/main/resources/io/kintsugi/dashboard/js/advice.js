@@ -13,7 +13,7 @@ const CONTROLS = [
   [/^origins replace/, () => ['Replace']],
   [/^origins mark-lost/, () => ['Mark as lost']],
   [/^origins add/, () => ['Add origin', '#/origins']],
-  [/^POST \/admin\/system/, () => ['the button under Tasks', '#/tasks']],
+  [/^POST \/admin\/system|^system start/, () => ['the button under Tasks', '#/tasks']],
   [/^gc run --confirm-orphans/, () => ['Confirm orphans']],
   [/^(origins drain|tasks|scan|heal |gc)/, () => ['Tasks', '#/tasks']],
   [/^pool plan/, () => ['the capacity plan', '#/origins?tab=plan']],

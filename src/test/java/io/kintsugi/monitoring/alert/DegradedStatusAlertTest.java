@@ -129,7 +129,7 @@ class DegradedStatusAlertTest {
     var _ = survey();
     var config = new JsonObject().put("pollMillis", 20).put("sampleMillis", 50);
     vertx.deployVerticle(TestVerticles.metrics(config)).await();
-    eventually(() -> assertThat(survey().status()).isEqualTo(RunState.RUNNING));
+    eventually(() -> assertThat(survey().components()).noneMatch(ComponentHealth::isImpaired));
     eventually(() -> assertThat(observe().resources()).containsKeys("origin", "channel"));
     assertThat(firing()).isEmpty();
   }
@@ -307,7 +307,7 @@ class DegradedStatusAlertTest {
           .containsExactlyElementsOf(Stream.ofNullable(rule).toList());
     });
     if (rule == null) {
-      assertThat(survey().status()).isNotEqualTo(RunState.DEGRADED);
+      assertThat(survey().components()).noneMatch(ComponentHealth::isImpaired);
     }
     responses.put(call.address(), healthy);
     eventually(() -> assertThat(firing()).isEmpty());
@@ -332,8 +332,9 @@ class DegradedStatusAlertTest {
     return client.runOnContext(() -> new MetricsObserver(client.env()).query(rules));
   }
 
-  private HealthSurvey.HealthSnapshot survey() {
-    return client.runOnContext(() -> new HealthSurvey(client.env()).checkWithHardware());
+  private HealthSurvey.ComponentReport survey() {
+    var survey = new HealthSurvey(client.env());
+    return client.runOnContext(() -> survey.addHardware(survey.check()));
   }
 
   private static void eventually(ThrowingRunnable assertion) {

@@ -531,6 +531,26 @@ class MetricsVerticleTest {
   }
 
   @Test
+  void rulesSeeTheStateOfAnOriginBeforeItIsSampled() {
+    registerFakeSources();
+    origins = List.of(origin("disk-1", MarkerState.BLANK));
+    var never = JsonObject.of("pollMillis", 3_600_000, "sampleMillis", 3_600_000);
+    vertx.deployVerticle(TestVerticles.metrics(never)).await();
+    var selector = new SeriesSelector("origin_up", Map.of(), Aggregation.LAST, 0);
+    var request = new AggregateSeries(List.of(selector));
+    Supplier<List<Double>> up =
+        () ->
+            bus.request(MetricsContract.AGGREGATE_SERIES, request).await().values().getFirst().stream()
+                .map(series -> series.value())
+                .toList();
+    assertThat(pollUntil(up, List.of(0.0)::equals)).containsExactly(0.0);
+
+    bus.publish(OriginContract.ORIGIN_CHANGED, origin("disk-1", MarkerState.OURS));
+
+    assertThat(pollUntil(up, List.of(1.0)::equals)).containsExactly(1.0);
+  }
+
+  @Test
   void busCertificateFiresAndResolvesItsAlert() {
     var expires = new AtomicReference<>(Instant.now().plus(Duration.ofHours(29 * 24 + 1)));
     bus.handle(

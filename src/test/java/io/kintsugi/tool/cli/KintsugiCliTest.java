@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
@@ -276,7 +277,7 @@ class KintsugiCliTest {
   void unrecoverableHealExitsWithThree() throws Exception {
     var heal = "{\"heal_request_id\":\"heal-1\",\"status\":\"Unrecoverable\"}";
     assertThat(runWithData(heal, "heal", "status", "heal-1", "--watch").code()).isEqualTo(3);
-    assertThat(runWithData(heal, "heal", "status", "heal-1").code()).isZero();
+    assertThat(runWithData(heal, "heal", "status", "heal-1").code()).isEqualTo(3);
     assertThat(runWithData(heal, "tasks", "cancel", "heal-1").out())
         .startsWith("heal-1 Unrecoverable");
   }
@@ -444,11 +445,11 @@ class KintsugiCliTest {
           {"bucket": "b", "objects": 4, "survives_losses": 1, "warning": "Cannot reach nas"}]}
         """;
     assertThat(runStatus(new Response(200, durability)).out())
-        .contains("2.0 kB free of 5.0 kB", "unknown on s3", "7 (1.5 kB)")
+        .contains("2.0 kB free of 5.0 kB", "unknown on s3", "7 object versions (1.5 kB)")
         .contains("duration not measured yet", "about 2d5h, from a measured rebuild (longest: a)")
         .contains("5 segments and 900 B left, about 1h7m")
         .contains("100 B more fits as 2+1 (75% full); limited by a, b")
-        .contains("1 further shard loss (weakest bucket: b)", "Cannot reach nas");
+        .contains("1 further shard loss (weakest bucket: b)");
   }
 
   @Test
@@ -459,7 +460,7 @@ class KintsugiCliTest {
           {"bucket": "a", "objects": 3, "survives_losses": -1, "warning": "Cannot reach nas"}]}
         """;
     assertThat(runStatus(new Response(200, durability)).out())
-        .contains("UNREADABLE objects in bucket a", "Cannot reach nas");
+        .contains("UNREADABLE objects in bucket a");
     assertThat(runWithData(durability, "durability").out()).contains("UNREADABLE objects");
   }
 
@@ -481,6 +482,43 @@ class KintsugiCliTest {
   void statusShowsHealthWhileCatalogIsUnavailable() throws Exception {
     assertThat(runStatus(new Response(503, "{\"message\":\"fenced\"}")).out())
         .contains("Degraded", "Durability  unknown: fenced");
+    assertThat(runStatus(new Response(503, "{}")).code()).isEqualTo(1);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          status | {"safety": {"level": "lost"}}
+          status | {"buckets": [{"survives_losses": -1}]}
+          system health | {"status": "degraded", "safety": {"level": "lost"}}
+          durability | {"buckets": [{"survives_losses": -1}]}
+          scan status scan-1 | {"issues": [{"issue_type": "Unrecoverable"}]}
+          scan status scan-1 | {"issues_next": "more", "safety": {"level": "lost"}}
+          scan start --watch | {"status": "Completed", "complete": true, "issues": [{"issue_type": "Unrecoverable"}]}
+          heal list | {"automatic": [{"status": "Unrecoverable"}]}
+          heal queue | {"unrecoverable": 1}
+          trees durability | {"trees": [{"unrecoverable": 1}]}
+          trees verify album --status | {"corrupt": [{"status": "unrecoverable"}]}
+          buckets explain b/k | {"segments": [{"layout": {"k": 2}, "shards": [{"index": 0, "status": "verified"}, {"index": 0, "status": "verified"}]}]}
+          rebuild-catalog | {"rebuild": {"phase": "done", "ended": "now", "gaps": ["3-4"]}}
+          """)
+  void commandThatShowsLostDataExitsWithThree(String command, String data) throws Exception {
+    assertThat(runWithData(data, command.split(" ", -1)).code()).isEqualTo(3);
+    assertThat(runWithData(data, (command + " --json").split(" ", -1)).code()).isEqualTo(3);
+  }
+
+  @Test
+  void statusShowsFindingsWithoutTheirControlCharacters() throws Exception {
+    var health =
+        """
+        {"safety": {"level": "warning", "summary": "Intact.", "findings": [
+          {"severity": "warning", "message": "Healing is off.", "remedy": "Start\\u001b[2J"}]}}
+        """;
+    var result = runWithData(health, "status");
+    assertThat(result.code()).isZero();
+    assertThat(result.out()).contains("WARNING     Healing is off.").doesNotContain("\033");
   }
 
   @Test

@@ -87,7 +87,6 @@ final class GrpcCallDispatcher {
             env, authenticator, new AuditRecorder(env, "grpc"), contract.operations());
     scans = new ScanResource(env);
     streams = new ScanProgressStreams(env);
-    var health = new HealthResource(env, BuildVersion.TEXT);
     routes =
         Stream.of(
                 new SystemResource(env.bus()).routes(),
@@ -95,8 +94,8 @@ final class GrpcCallDispatcher {
                 new HealResource(env.bus()).routes(),
                 new PolicyResource(env.bus()).routes(),
                 new RetentionResource(env).routes(),
-                health.routes(),
-                new MetricsResource(env, health).routes())
+                new HealthResource(env, BuildVersion.TEXT).routes(),
+                new MetricsResource(env).routes())
             .flatMap(List::stream)
             .toList();
   }

@@ -54,6 +54,16 @@ public final class VerificationRefresh {
       """
           .formatted(SHARD_TIMES_OF.formatted("SELECT g.*"));
 
+  /// The repair of a small object reads all of it, and may move a copy to a pack that the running
+  /// scan never reads. Its age still counts from its write, because other copies may be unread.
+  private static final String MARK_HEALED =
+      """
+      UPDATE segment s SET verified = created
+       WHERE write_id = ANY($1::uuid[]) AND packed AND verified IS NULL AND EXISTS (
+         SELECT FROM heal_task t WHERE t.write_id = s.write_id AND t.state = 'open'
+            AND t.cause IN ('scan', 'read') OFFSET 0)
+      """;
+
   /// Updates the `$2` lowest times in each of the buckets `$1`, as far as about 5,000 segments
   /// allow. Returns the buckets in which all that were updated have overtaken the next one.
   private static final String SQL =
@@ -102,12 +112,13 @@ public final class VerificationRefresh {
   /// @param writeIds an array of UUIDs
   public static Future<?> copyToSegments(SqlConnection tx, Object writeIds) {
     AdvisoryLocks.lockExclusive(tx, "segment-verification");
-    return copyToLockedSegments(tx, writeIds);
+    return Database.run(tx, COPY_TO_SEGMENTS, writeIds);
   }
 
   /// The same for a repair, which may move a shard to a pack or an origin that no scan has read.
   public static Future<?> copyToLockedSegments(SqlConnection tx, Object writeIds) {
-    return Database.run(tx, COPY_TO_SEGMENTS, writeIds);
+    return Future.all(
+        Database.run(tx, COPY_TO_SEGMENTS, writeIds), Database.run(tx, MARK_HEALED, writeIds));
   }
 
   /// Returns the buckets whose minimum may still be too low. The transaction must hold the lock on

@@ -49,6 +49,11 @@ public abstract class Subcommand {
     return success ? CommandContext.EXIT_OK : CommandContext.EXIT_FAILED;
   }
 
+  /// Data loss takes precedence over the command's other outcomes.
+  protected static int exitCodeFor(int outcome, boolean dataLost) {
+    return dataLost ? CommandContext.EXIT_DATA_LOSS : outcome;
+  }
+
   /// Runs `textPrinter`, or prints `data` if `--json` is set.
   protected final int printResult(JsonNode data, Runnable textPrinter) {
     return root().print(data, textPrinter);

@@ -2,6 +2,8 @@ import { html } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
 import { ALERT_ADVICE, Advice } from '../advice.js';
 import { ActionButton, Card, Detail, DialogButton, Empty, Icon, Loaded, PageHeader, Status, Tabs, Time, toneOf } from '../components.js';
+import { Findings } from '../findings.js';
+import { current } from '../safety.js';
 import { Remedy } from '../remedies.js';
 import * as format from '../format.js';
 import { RuleDialog, Rules } from './alert-rules.js';
@@ -73,6 +75,19 @@ function Alerts({ tab, after }) {
     <//>`;
 }
 
+/** A rule fires only once its cause has lasted a while, whereas the verdict has it at once. */
+function PresentFindings() {
+  const health = current(useResource('/status/health', ['storage', 'system', 'alert']));
+  const findings = health?.safety?.findings.filter(({ code, severity }) => severity !== 'info' && !/^(alerts|shared)-/.test(code)) ?? [];
+  return findings.length > 0 && html`
+    <${Card} title="Problems right now" id="findings">
+      <div class="card-body">
+        <p class="detail mb-2">An alert follows if a problem lasts.</p>
+        <${Findings} findings=${findings} />
+      </div>
+    <//>`;
+}
+
 const SETTINGS = {
   rules: { List: Rules, Create: RuleDialog, label: 'Create rule' },
   silences: { List: Silences, Create: SilenceDialog, label: 'Create silence' },
@@ -91,5 +106,6 @@ export function AlertsPage({ query }) {
     <${Tabs} tabs=${names.map((name) => [`#/alerts?tab=${name}`, format.words(name)])} current="#/alerts?tab=${tab}" />
     <${Card} id="alerts">
       ${settings ? html`<${settings.List} />` : html`<${Alerts} tab=${tab} after=${query.get('after')} />`}
-    <//>`;
+    <//>
+    ${tab === 'active' && html`<${PresentFindings} />`}`;
 }

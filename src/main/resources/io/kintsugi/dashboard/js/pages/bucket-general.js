@@ -27,7 +27,7 @@ function QuotaDialog({ bucket: { name, quota, usage } }) {
   return html`
     <${FormDialog} title="Quota of ${name}" submitLabel="Save" done="Quota saved" onSubmit=${save}>
       <${Field} half name="max_bytes" label="Size" value=${size} placeholder="No limit; for example 500 GB" help="Now ${format.bytes(usage.bytes)}" />
-      <${Field} half name="max_objects" label="Objects" type="number" min="1" value=${count} placeholder="No limit"
+      <${Field} half name="max_objects" label="Object versions" type="number" min="1" value=${count} placeholder="No limit"
         help="Now ${format.count(usage.objects)}" />
       <p class="full detail">Old versions, delete markers and unfinished uploads count, and parity does not. Writes beyond a limit fail; nothing is deleted.</p>
     <//>`;

@@ -90,7 +90,7 @@ function AllBuckets({ filter }) {
     : html`${layoutName(bucket.layout)}<${Detail}>${bucket.layout_mode === 'auto' && 'Automatic'}<//>`);
   const columns = [
     ['Layout', layout],
-    ['Objects', (bucket) => withLimit(format.count, countedObjects(bucket), bucket.quota?.max_objects), 'number', countedObjects],
+    ['Versions', (bucket) => withLimit(format.count, countedObjects(bucket), bucket.quota?.max_objects), 'number', countedObjects],
     ['Size', (bucket) => withLimit(format.bytes, bucket.usage.bytes, bucket.quota?.max_bytes), 'number', (bucket) => bucket.usage.bytes],
     ['Survives', (bucket) => (report(bucket) ? html`<${Tolerance} bucket=${report(bucket)} />` : format.MISSING), '', (bucket) => report(bucket)?.survives_losses],
     ['Versioning', (bucket) => bucket.versioning ?? 'Off'],

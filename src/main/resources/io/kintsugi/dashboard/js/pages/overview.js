@@ -5,12 +5,12 @@ import { Advice } from '../advice.js';
 import { connection, recentEvents } from '../events.js';
 import { ActionButton, Card, Detail, Empty, Facts, Icon, Loaded, PageHeader, Progress, Stat, Status, Table, Time, toneOf } from '../components.js';
 import { FirstRun, Unfounded } from '../first-run.js';
-import { Remedy } from '../remedies.js';
-import { assessSafety, assessTree, awaitingRebuild, componentName, countObjects, current, fillTone, healingObstacle, sentence, usedShare, withoutOutdated } from '../safety.js';
+import { Findings } from '../findings.js';
+import { LEVEL_TONES, componentName, countObjects, current, currentVerdict, fillTone, healingObstacle, usedShare, withoutOutdated } from '../safety.js';
 import * as format from '../format.js';
 import { AlertList, OPEN_ALERTS } from './alerts.js';
 import { Tolerance, layoutName } from './bucket-layout.js';
-import { Estimate, HealQueue, MarkLostButton, RebuildTime, useHealing } from './healing.js';
+import { Estimate, HealQueue, useHealing } from './healing.js';
 import { ScanButton } from './scans.js';
 
 const MAX_ALERTS = 4;
@@ -19,26 +19,9 @@ const MAX_ROWS = 12;
 const OLD_REPORT_SECONDS = 60;
 const VERDICT_ICONS = { success: 'shield-check', warning: 'shield-exclamation', danger: 'shield-x', info: 'info-circle', secondary: 'question-circle' };
 
-function Concern({ concern, headline, inputs }) {
-  const { tone, detail, remedy, origins = [] } = concern;
-  const [outage] = remedy === 'rebuild' ? awaitingRebuild(inputs) : [];
-  const obstacle = healingObstacle(inputs);
-  return html`
-    <li class="tone-${tone}">
-      <div>
-        ${!(detail && sentence(concern) === headline) && html`<strong>${sentence(concern)} </strong>`}
-        ${outage && html`<${RebuildTime} outage=${outage} obstacle=${obstacle} />${' '}`}
-        <${Advice} text=${detail} />
-      </div>
-      <div class="actions">
-        ${outage && !obstacle && html`<${MarkLostButton} ids=${origins} />`}
-        <${Remedy} name=${outage ? 'origins' : remedy} subject=${{ origin: origins.length === 1 && origins[0] }} />
-      </div>
-    </li>`;
-}
-
 function Verdict({ inputs }) {
-  const { tone, headline, detail, concerns } = assessSafety(inputs);
+  const { level, summary: headline, detail, findings } = currentVerdict(inputs);
+  const tone = LEVEL_TONES[level];
   const machineLoss = inputs.connected && current(inputs.health)?.machine_loss;
   // Both times are the node's.
   const age = (Date.parse(current(inputs.health)?.timestamp) - Date.parse(current(inputs.durability)?.at)) / 1000;
@@ -50,8 +33,7 @@ function Verdict({ inputs }) {
         <p><${Advice} text=${detail} />${age > OLD_REPORT_SECONDS && ` Counted ${format.duration(age)} ago.`}</p>
         ${machineLoss && html`<p id="machine-loss">Survives the loss of any one machine: <a href="#/origins">${machineLoss.survives}</a>.</p>`}
       </div>
-      ${concerns.length > 0 && html`
-        <ul class="concerns">${concerns.map((concern) => html`<${Concern} key=${concern.clause} concern=${concern} headline=${headline} inputs=${inputs} />`)}</ul>`}
+      <${Findings} findings=${findings} headline=${headline} healing=${inputs} />
     </section>`;
 }
 
@@ -59,7 +41,7 @@ function Stored({ durability, trees }) {
   const inTrees = trees?.length > 0 && `, and ${format.plural(trees.length, 'tree')}`;
   return html`
     <${Stat} label="Stored" value=${format.bytes(durability?.bytes)}>
-      <${Detail}>${durability && html`${format.plural(durability.objects, 'object')} in ${format.plural(durability.buckets.length, 'bucket')}${inTrees}`}<//>
+      <${Detail}>${durability && html`${format.plural(durability.objects, 'object version')} in ${format.plural(durability.buckets.length, 'bucket')}${inTrees}`}<//>
     <//>`;
 }
 
@@ -103,15 +85,18 @@ function Verified({ bucket: { verified_share: share, verified_share_estimated: e
 const BUCKET_COLUMNS = [
   ['Bucket', (row) => html`<a class="name" href=${url`#/buckets?bucket=${row.bucket}`}>${row.bucket}</a>`, '', 'bucket'],
   ['Layout', (row) => layoutName(row.layout)],
-  ['Objects', (row) => format.count(row.objects), 'number', 'objects'],
+  ['Versions', (row) => format.count(row.objects), 'number', 'objects'],
   ['Size', (row) => format.bytes(row.bytes), 'number', 'bytes'],
   ['Survives', (row) => html`<${Tolerance} bucket=${row} />`, '', 'survives_losses'],
   ['Verified', (row) => html`<${Verified} bucket=${row} />`, 'text-nowrap', 'verified_share'],
 ];
 
+const treeLevel = (tree) => tree.finding?.severity ?? 'safe';
+
 function TreeState({ tree }) {
-  const { tone, label } = assessTree(tree);
-  return html`<${Status} tone=${tone}>${tone === 'success' && tree.replicas.files ? `Survives ${label}` : label}<//>`;
+  const copies = tree.replicas?.fewest_copies;
+  const intact = copies ? `Survives ${format.plural(copies - 1, 'loss', 'losses')}` : 'No files';
+  return html`<${Status} tone=${LEVEL_TONES[treeLevel(tree)]}>${tree.finding ? format.words(tree.finding.code.replace('tree-', '')) : intact}<//>`;
 }
 
 const TREE_COLUMNS = [
@@ -132,7 +117,7 @@ function RiskTable({ rows, risk, noun, ...table }) {
 }
 
 const bucketRisk = (bucket) => (bucket.objects ? 1000 - bucket.survives_losses + (countObjects(bucket).reduced ? 0.5 : 0) : 0);
-const treeRisk = (tree) => ['success', 'info', 'warning', 'danger'].indexOf(assessTree(tree).tone);
+const treeRisk = (tree) => Object.keys(LEVEL_TONES).indexOf(treeLevel(tree));
 
 function Activity() {
   const entries = describeEvents(recentEvents.use()).slice(0, MAX_EVENTS);
@@ -173,7 +158,7 @@ function Components({ health, obstacle }) {
     <//>`;
 }
 
-/** Loads the inputs of `assessSafety`. The cards show the same ones. */
+/** Loads the verdict, which is a part of the health, and what the cards show. */
 function useSafetyInputs() {
   const connected = connection.use() !== 'disconnected';
   return withoutOutdated({
@@ -181,11 +166,10 @@ function useSafetyInputs() {
     ...useHealing(),
     durability: useResource('/api/v1/durability', ['task', 'storage', 'system', 'alert'], 5_000),
     trees: useResource('/api/v1/durability/trees', ['task', 'storage'], 5_000),
-    health: useResource('/api/v1/health', ['system', 'storage', 'alert'], 5_000),
+    health: useResource('/api/v1/health', ['task', 'system', 'storage', 'alert'], 5_000),
     origins: useResource('/api/v1/origins', ['storage']),
     capacity: useResource('/api/v1/pool/capacity', ['storage', 'alert']),
     alerts: useResource(OPEN_ALERTS, ['alert']),
-    tasks: useResource('/api/v1/tasks', ['system']),
   });
 }
 

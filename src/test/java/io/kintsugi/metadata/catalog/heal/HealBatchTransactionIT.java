@@ -9,8 +9,11 @@ import static io.kintsugi.contract.catalog.CatalogHealContract.GET_HEAL_QUEUE;
 import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
+import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
@@ -76,6 +79,17 @@ class HealBatchTransactionIT {
   }
 
   /// Commits a replicated object and reports its first replica as missing.
+  @Test
+  void smallObjectThatIsHealedDuringItsFirstScanCountsAsVerified() {
+    putDamaged("k", true);
+
+    catalog.call(COMPLETE_HEALS, new CompleteHeals(session, List.of(healed(claim(1, 0).getFirst()))));
+
+    assertThat(catalog.freshDurability().objects()).isPositive();
+    var samples = catalog.call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification());
+    assertThat(samples.byBucket()).containsEntry(bucket, new VerificationSample(1, 1));
+  }
+
   private void putDamaged(String key, boolean packed) {
     var unpacked = catalog.segment(session, 0, 0, 9, new ErasureLayout(1, 2));
     var locations = new ArrayList<ShardLocation>();

@@ -4,6 +4,7 @@ import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.capacity.BucketLayout;
 import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
+import io.kintsugi.common.health.SharedDevice;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
@@ -47,7 +48,6 @@ import io.kintsugi.gateway.rest.support.RestRoute;
 import io.kintsugi.gateway.rest.support.VersionEtags;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -241,7 +241,7 @@ public final class BucketResource {
                   .put("bytes", durability.bytes())
                   .put("at", ResponseEnvelope.time(durability.computedAt()))
                   .put("upload_backlog", backlog.result())
-                  .put("shared_devices", findSharedDevices(origins.result().origins()))
+                  .put("shared_devices", SharedDevice.findAll(origins.result().origins()))
                   .put("warnings", OriginTrustWarnings.forPool(origins.result().origins()))
                   .put(
                       "unencrypted_origins",
@@ -268,35 +268,6 @@ public final class BucketResource {
         }
       }
     }
-  }
-
-  /// Lists the devices that span several failure domains, which placement treats as independent.
-  private static List<JsonObject> findSharedDevices(List<OriginState> origins) {
-    var byDevice = new TreeMap<String, List<OriginState>>();
-    for (var origin : origins) {
-      if (origin.owned() && origin.device() != null) {
-        // Device numbers are unique only within a node.
-        byDevice
-            .computeIfAbsent(origin.node() + " " + origin.device(), _ -> new ArrayList<>())
-            .add(origin);
-      }
-    }
-    var shared = new ArrayList<JsonObject>();
-    byDevice
-        .values()
-        .forEach(members -> {
-          var device = members.getFirst().device();
-          if (members.stream().map(OriginState::domain).distinct().count() > 1) {
-            var ids = members.stream().map(OriginState::id).sorted().toList();
-            var warning =
-                ("Origins %s share device %s; if it fails, all their shards are lost at once. Move them"
-                        + " to separate disks, or give them the same domain.")
-                    .formatted(String.join(", ", ids), device);
-            shared.add(
-                new JsonObject().put("device", device).put("origins", ids).put("warning", warning));
-          }
-        });
-    return shared;
   }
 
   private static JsonObject toJson(

@@ -53,7 +53,7 @@ import org.jspecify.annotations.Nullable;
 /// Summarizes all background work of the cluster: the unfinished tasks that the features schedule
 /// themselves, followed by the periodic jobs. A source that does not respond yields one unknown
 /// task per kind.
-final class TaskCollector {
+public final class TaskCollector {
   private static final long TIMEOUT_MILLIS = 5_000;
 
   /// Per state. Further scans and heal requests are listed by their own endpoints.
@@ -63,7 +63,7 @@ final class TaskCollector {
 
   private final RuntimeEnvironment env;
 
-  TaskCollector(RuntimeEnvironment env) {
+  public TaskCollector(RuntimeEnvironment env) {
     this.env = env;
   }
 
@@ -85,8 +85,17 @@ final class TaskCollector {
             orUnknown(
                 request(JournalContract.GET_JOURNAL, new GetJournal()).map(this::rebuild),
                 TaskKind.CATALOG_REBUILD),
-            JobCollector.collect(env)
-                .map(reports -> reports.stream().flatMap(TaskCollector::tasksOf).toList())));
+            jobs()));
+  }
+
+  /// Leaves out the heals and moves, which are expensive to count.
+  public Future<List<TaskSummary>> collectScansAndJobs() {
+    return concat(Stream.of(scans(), jobs()));
+  }
+
+  private Future<List<TaskSummary>> jobs() {
+    return JobCollector.collect(env)
+        .map(reports -> reports.stream().flatMap(TaskCollector::tasksOf).toList());
   }
 
   /// A job that only starts other tasks, such as imports, is represented by those while it is well.

@@ -34,10 +34,11 @@ public final class HealthResource {
 
   public List<RestRoute> routes() {
     var readiness = new ReadinessCheck(env);
+    var alive = new RestResponse.RawJson(RestResponse.OK, JsonObject.of("status", "alive"));
     return List.of(
         RestRoute.get("/status/health", _ -> status()),
         RestRoute.get("/api/v1/health", new AnonymousCheck(env, this::components)),
-        RestRoute.get("/livez", _ -> alive()),
+        RestRoute.get("/livez", _ -> Future.succeededFuture(alive)),
         RestRoute.get(
             "/readyz",
             new AnonymousCheck(env, _ -> readiness.check().map(HealthResource::toResponse))));
@@ -52,7 +53,13 @@ public final class HealthResource {
   }
 
   private Future<RestResponse> status() {
-    return survey.check().map(snapshot -> RestResponse.data(status(snapshot)));
+    var checked = survey.check();
+    return assess(checked)
+        .map(safety -> RestResponse.data(status(checked.result()).put("safety", safety)));
+  }
+
+  private Future<JsonObject> assess(Future<HealthSnapshot> checked) {
+    return new SafetySurvey(env).assess(checked).map(JsonObject::mapFrom);
   }
 
   private JsonObject status(HealthSnapshot snapshot) {
@@ -81,43 +88,36 @@ public final class HealthResource {
   private static @Nullable JsonObject toJson(@Nullable MachineLossVerdict verdict) {
     return verdict == null
         ? null
-        : JsonObject.of(
-            "survives",
-            verdict.survives().label(),
-            "findings",
-            new JsonArray(verdict.findings().stream().map(JsonObject::mapFrom).toList()));
+        : JsonObject.of("survives", verdict.survives().label(), "findings", verdict.findings());
   }
 
   private Future<RestResponse> components(RestRequest httpRequest) {
-    return survey
-        .checkWithHardware()
-        .map(snapshot -> {
-          var worst = snapshot.worst();
-          // The overall status reports unknown as degraded.
-          var overall =
-              worst == ComponentHealth.Condition.UNKNOWN
-                  ? ComponentHealth.Condition.DEGRADED
-                  : worst;
+    var caller = httpRequest.principal();
+    boolean detailed = caller != null && AccessPolicy.allows(caller, Permission.MONITORING_READ);
+    var checked = survey.check();
+    var report = survey.addHardware(checked);
+    var safety = detailed ? assess(checked) : Future.succeededFuture();
+    return Future.all(report, safety)
+        .map(_ -> {
+          var snapshot = report.result();
+          var overall = snapshot.overall();
           var body =
               new JsonObject()
                   .put("status", overall.label())
                   .put("timestamp", ResponseEnvelope.time(env.clock().instant()));
-          var caller = httpRequest.principal();
-          if (caller != null && AccessPolicy.allows(caller, Permission.MONITORING_READ)) {
+          if (detailed) {
             body.put("version", version)
                 .put("components", components(snapshot))
-                .put("machine_loss", toJson(snapshot.verdict()))
+                .put("machine_loss", toJson(checked.result().verdict()))
+                .put("safety", safety.result())
                 .put("absent", new JsonArray(snapshot.absent()));
           }
-          int code =
-              overall == ComponentHealth.Condition.UNHEALTHY
-                  ? RestResponse.UNAVAILABLE
-                  : RestResponse.OK;
-          return new RestResponse.RawJson(code, body);
+          boolean up = overall != ComponentHealth.Condition.UNHEALTHY;
+          return new RestResponse.RawJson(up ? RestResponse.OK : RestResponse.UNAVAILABLE, body);
         });
   }
 
-  private static JsonObject components(HealthSnapshot snapshot) {
+  private static JsonObject components(HealthSurvey.ComponentReport snapshot) {
     var components = new JsonObject();
     for (var component : snapshot.components()) {
       components.put(
@@ -130,14 +130,5 @@ public final class HealthResource {
               .put("last_check", ResponseEnvelope.time(component.lastCheck())));
     }
     return components;
-  }
-
-  private Future<RestResponse> alive() {
-    return Future.succeededFuture(
-        new RestResponse.RawJson(RestResponse.OK, new JsonObject().put("status", "alive")));
-  }
-
-  Future<List<ComponentHealth>> checkComponents() {
-    return survey.check().map(HealthSnapshot::components);
   }
 }

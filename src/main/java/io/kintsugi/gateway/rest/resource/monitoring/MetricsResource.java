@@ -1,6 +1,9 @@
 package io.kintsugi.gateway.rest.resource.monitoring;
 
 import io.kintsugi.common.health.ComponentHealth;
+import io.kintsugi.common.health.HealthSurvey;
+import io.kintsugi.common.health.SafetyAssessment.SafetyVerdict;
+import io.kintsugi.common.health.SafetyFinding.Level;
 import io.kintsugi.common.health.ServiceSurvey;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.metrics.MetricsContract;
@@ -26,6 +29,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /// REST endpoints that export metrics as JSON, CSV or Prometheus text.
 public final class MetricsResource {
@@ -34,13 +38,11 @@ public final class MetricsResource {
   private static final long HOUR_MILLIS = Duration.ofHours(1).toMillis();
 
   private final RuntimeEnvironment env;
-  private final HealthResource health;
 
   private record MetricsQuery(QueryMetrics query, String format) {}
 
-  public MetricsResource(RuntimeEnvironment env, HealthResource health) {
+  public MetricsResource(RuntimeEnvironment env) {
     this.env = env;
-    this.health = health;
   }
 
   public List<RestRoute> routes() {
@@ -138,14 +140,34 @@ public final class MetricsResource {
   }
 
   private Future<RestResponse> prometheus() {
-    return withAnalytics(
-        env,
-        health
-            .checkComponents()
-            .compose(
-                components -> env.bus().request(MetricsContract.SCRAPE, scrapeRequest(components)))
+    var checked = new HealthSurvey(env).check();
+    // The verdict comes last, so that its queries do not show in the gauges of the pools.
+    var text =
+        checked
+            .map(snapshot -> scrapeRequest(snapshot.components()))
+            .compose(request -> env.bus().request(MetricsContract.SCRAPE, request))
             .map(MetricsContract.ScrapeResult::text)
-            .recover(this::exportFailedServices));
+            .recover(this::exportFailedServices)
+            .compose(own -> new SafetySurvey(env).assess(checked).map(v -> own + export(v)));
+    return withAnalytics(env, text);
+  }
+
+  private static String export(SafetyVerdict verdict) {
+    var series = new TreeSet<String>();
+    for (var finding : verdict.findings()) {
+      series.add(
+          "kintsugi_safety_finding{code=\"%s\",severity=\"%s\"} 1\n"
+              .formatted(finding.code(), finding.severity().label()));
+    }
+    return """
+    # HELP kintsugi_safety_level 0 safe, 1 info, 2 warning, 3 unknown, 4 critical, 5 lost
+    # TYPE kintsugi_safety_level gauge
+    kintsugi_safety_level %s
+    # HELP kintsugi_safety_finding 1 while the safety verdict has this finding
+    # TYPE kintsugi_safety_finding gauge
+    %s\
+    """
+        .formatted(List.of(Level.values()).indexOf(verdict.level()), String.join("", series));
   }
 
   /// Responds with a process's own Prometheus text, followed by that of analytics if it is running.

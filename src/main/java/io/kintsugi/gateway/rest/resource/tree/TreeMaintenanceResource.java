@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.resource.tree;
 
+import io.kintsugi.common.health.TreeDurability;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
@@ -61,6 +62,17 @@ public final class TreeMaintenanceResource {
   }
 
   private Future<RestResponse> durability() {
+    return listDurability()
+        .map(trees -> trees.stream().map(TreeMaintenanceResource::describe).toList())
+        .map(trees -> RestResponse.data(JsonObject.of("trees", trees)));
+  }
+
+  private static JsonObject describe(TreeDurability tree) {
+    var verifiedAt = ResponseEnvelope.timeOrNull(tree.verifiedAt());
+    return JsonObject.mapFrom(tree).put("verified_at", verifiedAt);
+  }
+
+  public Future<List<TreeDurability>> listDurability() {
     var trees = bus.request(TreeContract.LIST_TREES, new ListTrees());
     var origins = bus.request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
     return Future.all(trees, origins)
@@ -69,13 +81,13 @@ public final class TreeMaintenanceResource {
                 trees.result().trees().stream()
                     .map(tree -> durabilityOf(tree, origins.result().origins()))
                     .toList()))
-        .map(reports -> RestResponse.data(JsonObject.of("trees", reports.list())));
+        .map(reports -> reports.list());
   }
 
-  private Future<JsonObject> durabilityOf(Tree tree, List<OriginState> origins) {
+  private Future<TreeDurability> durabilityOf(Tree tree, List<OriginState> origins) {
     return bus.request(
             TreeMaintenanceContract.GET_MAINTENANCE_STATUS, new GetMaintenanceStatus(tree.name()))
-        .map(maintenance -> TreeDurabilityJson.of(tree, maintenance, origins));
+        .map(maintenance -> TreeDurability.of(tree, maintenance, origins));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {

@@ -85,7 +85,7 @@ public final class BucketsCommand extends CollectionCommand {
     var table =
         TextTable.of(buckets)
             .column("BUCKET", "name")
-            .column("OBJECTS", BucketsCommand::formatObjects)
+            .column("VERSIONS", BucketsCommand::formatObjects)
             .column("SIZE", QuotaFormat::formatSize)
             .column(
                 "LAYOUT",

@@ -27,17 +27,21 @@ public final class ExplainCommand extends Subcommand implements Callable<Integer
   public Integer call() {
     var object = argument.name();
     var data = fetchAllSegments(object.bucket(), object.key());
-    return printResult(
-        data,
-        () -> {
-          out()
-              .printf(
-                  "%s: %s, modified %s%n",
-                  object,
-                  UnitFormat.bytes(data.path("size").asLong()),
-                  data.path("modified").asText());
-          data.path("segments").forEach(this::printSegment);
-        });
+    boolean lost = data.path("segments").valueStream().anyMatch(ExplainCommand::isUnreadable);
+    return exitCodeFor(printResult(data, () -> print(data)), lost);
+  }
+
+  private static boolean isUnreadable(JsonNode segment) {
+    var shards = segment.path("shards").valueStream();
+    var intact = shards.filter(shard -> shard.path("status").asText().matches("verified|present"));
+    long indexes = intact.map(shard -> shard.path("index")).distinct().count();
+    return indexes < segment.at("/layout/k").asInt();
+  }
+
+  private void print(JsonNode data) {
+    var size = UnitFormat.bytes(data.path("size").asLong());
+    out().printf("%s: %s, modified %s%n", argument.name(), size, data.path("modified").asText());
+    data.path("segments").forEach(this::printSegment);
   }
 
   private JsonNode fetchAllSegments(String bucket, String key) {

@@ -198,16 +198,15 @@ public final class TreesCommand extends CollectionCommand {
     }
     var result = data;
     printResult(result, () -> TreeVerificationPrinter.print(out(), result));
-    return watch ? verificationExitCode(result) : CommandContext.EXIT_OK;
+    return exitCodeFor(
+        watch ? verificationExitCode(result) : CommandContext.EXIT_OK,
+        result.path("corrupt").findValuesAsText("status").contains("unrecoverable"));
   }
 
   /// Corruption is a failure even if it is already repaired, so that the result does not depend on
   /// whether the repair or the verification ends first.
   private static int verificationExitCode(JsonNode status) {
     var corrupt = status.path("corrupt");
-    if (corrupt.findValuesAsText("status").contains("unrecoverable")) {
-      return CommandContext.EXIT_DATA_LOSS;
-    }
     boolean intact = corrupt.isEmpty() && status.at("/verification/corrupt").asLong() == 0;
     return exitCodeFor(intact && TreeVerificationPrinter.isComplete(status));
   }
@@ -227,7 +226,8 @@ public final class TreesCommand extends CollectionCommand {
             .column("CORRUPT", "corrupt")
             .column("SKIPPED", "unreadable")
             .column("VERIFIED", tree -> tree.path("verified_at").asText("never"));
-    return printTable(data, table, "No trees.");
+    boolean lost = data.findValues("unrecoverable").stream().anyMatch(files -> files.asLong() > 0);
+    return exitCodeFor(printTable(data, table, "No trees."), lost);
   }
 
   @Command(description = "Lists writes and deletes that have not reached every origin.")

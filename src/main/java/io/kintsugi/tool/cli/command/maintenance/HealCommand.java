@@ -10,6 +10,7 @@ import io.kintsugi.tool.cli.output.TextTable;
 import java.io.PrintStream;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -97,12 +98,16 @@ public final class HealCommand extends Subcommand {
             heal.path("priority").asText("-"),
             heal.path("cause").asText("request"),
             heal.path("bucket").asText() + "/" + heal.path("object").asText()));
-    return printTable(data, table, "No heals.");
+    // A request keeps its result after the object has been restored, but a task does not.
+    var tasks = Stream.of("active", "automatic").flatMap(list -> data.path(list).valueStream());
+    boolean lost = tasks.anyMatch(task -> exitCode(task) == CommandContext.EXIT_DATA_LOSS);
+    return exitCodeFor(printTable(data, table, "No heals."), lost);
   }
 
   @Command(description = "Counts the heal tasks by state.")
   int queue() {
-    return printFields(api().get("/admin/heal/queue"));
+    var data = api().get("/admin/heal/queue");
+    return exitCodeFor(printFields(data), data.path("unrecoverable").asLong() > 0);
   }
 
   private static void print(PrintStream out, JsonNode heal) {

@@ -3,6 +3,7 @@ package io.kintsugi.tool.cli.command.maintenance;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.status.StatusCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.EstimateFormat;
@@ -24,12 +25,17 @@ import picocli.CommandLine.Parameters;
 public final class ScanCommand extends Subcommand {
 
   private TaskCommandSupport tasks() {
-    return new TaskCommandSupport(root(), "scan", ScanCommand::print, ScanCommand::exitCode);
+    return new TaskCommandSupport(root(), "scan", ScanCommand::print, this::exitCode);
   }
 
   /// A scan that could not check every shard counts as failed.
-  static int exitCode(JsonNode scan) {
-    return exitCodeFor(scan.path("complete").asBoolean());
+  private int exitCode(JsonNode scan) {
+    boolean lost = scan.findValuesAsText("issue_type").contains("Unrecoverable");
+    if (!lost && scan.hasNonNull("issues_next")) {
+      // The remaining issues may be too many to read.
+      lost = StatusCommand.isDataLost(api().get("/status/health"));
+    }
+    return exitCodeFor(exitCodeFor(scan.path("complete").asBoolean()), lost);
   }
 
   @Command(description = "Starts a scan.")

@@ -2,6 +2,7 @@ package io.kintsugi.tool.cli.command.maintenance;
 
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.command.access.AuditCommand;
+import io.kintsugi.tool.cli.command.status.StatusCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TextTable;
 import java.util.Map;
@@ -52,7 +53,11 @@ public final class SystemCommand extends Subcommand {
     }
     data.path("absent").forEach(name -> table.row(name.asText(), "absent", "-"));
     printTable(data, table);
-    return exitCodeFor(status.equals("healthy") || status.equals("degraded"));
+    if (!root().json()) {
+      StatusCommand.printSafety(out(), data);
+    }
+    int outcome = exitCodeFor(status.equals("healthy") || status.equals("degraded"));
+    return exitCodeFor(outcome, StatusCommand.isDataLost(data));
   }
 
   @Command(description = "Shows the state of the catalog and its journal.")

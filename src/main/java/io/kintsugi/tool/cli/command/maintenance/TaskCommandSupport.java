@@ -11,7 +11,7 @@ import java.util.function.ToIntFunction;
 /// The status and watch logic shared by the `scan` and `heal` commands.
 ///
 /// @param kind the path segment after `/admin/`
-/// @param exitCode maps a finished task to the process exit code
+/// @param exitCode maps a task to the exit code. Unless it is watched, only data loss counts
 record TaskCommandSupport(
     CommandContext root,
     String kind,
@@ -26,7 +26,9 @@ record TaskCommandSupport(
       return follow(id);
     }
     var data = root.api().get("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/status");
-    return root.print(data, () -> printer.accept(root.out(), data));
+    root.print(data, () -> printer.accept(root.out(), data));
+    int code = exitCode.applyAsInt(data);
+    return code == CommandContext.EXIT_DATA_LOSS ? code : CommandContext.EXIT_OK;
   }
 
   private int follow(String id) {

@@ -50,7 +50,8 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
     printer.showProgress(view.path("rebuild"));
     var result = view;
     printResult(result, () -> print(out(), result));
-    return exitCodeFor(result.at("/rebuild/phase").asText().equals("done"));
+    boolean done = result.at("/rebuild/phase").asText().equals("done");
+    return exitCodeFor(exitCodeFor(done), done && !result.at("/rebuild/gaps").isEmpty());
   }
 
   private void print(PrintStream out, JsonNode view) {

@@ -19,20 +19,21 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
   @Override
   public Integer call() {
     var data = api().get("/api/v1/durability");
-    return printResult(
-        data,
-        () -> {
-          print(out(), data, "");
-          for (var device : data.path("shared_devices")) {
-            println("WARNING: " + device.path("warning").asText());
-          }
-          if (!data.path("unencrypted_origins").isEmpty()) {
-            println(
-                "Readable without the cluster key: "
-                    + ValueFormat.join(data.path("unencrypted_origins")));
-          }
-          data.path("warnings").forEach(text -> println("WARNING: " + text.asText()));
-        });
+    return exitCodeFor(printResult(data, () -> printWithWarnings(data)), hasUnreadable(data));
+  }
+
+  public static boolean hasUnreadable(JsonNode durability) {
+    return durability.findValues("survives_losses").stream().anyMatch(spare -> spare.asInt() < 0);
+  }
+
+  private void printWithWarnings(JsonNode data) {
+    print(out(), data, "");
+    data.path("shared_devices").forEach(one -> println("WARNING: " + one.path("warning").asText()));
+    var unencrypted = data.path("unencrypted_origins");
+    if (!unencrypted.isEmpty()) {
+      println("Readable without the cluster key: " + ValueFormat.join(unencrypted));
+    }
+    data.path("warnings").forEach(text -> println("WARNING: " + text.asText()));
   }
 
   /// Returns the node and zone tolerance in a cluster, such as ` (nodes: 1)`.
@@ -62,7 +63,7 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
 
   public static void print(PrintStream out, JsonNode durability, String indent) {
     var table =
-        new TextTable("BUCKET", "LAYOUT", "OBJECTS", "SIZE", "ROOM", "SURVIVES", "VERIFIED");
+        new TextTable("BUCKET", "LAYOUT", "VERSIONS", "SIZE", "ROOM", "SURVIVES", "VERIFIED");
     for (var bucket : durability.path("buckets")) {
       int survives = bucket.path("survives_losses").asInt();
       table.row(

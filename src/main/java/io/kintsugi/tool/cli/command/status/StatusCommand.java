@@ -10,18 +10,17 @@ import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
+import java.io.PrintStream;
 import java.io.UncheckedIOException;
-import java.util.LinkedHashSet;
+import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import picocli.CommandLine.Command;
 
-/// `kintsugi status`: shows capacity, objects, durability and the health of each subsystem.
-@Command(name = "status", description = "Shows capacity, objects, durability and subsystem health.")
+/// `kintsugi status`: shows capacity, durability, the subsystems and the safety verdict.
+@Command(name = "status", description = "Shows whether the data is safe, capacity and health.")
 public final class StatusCommand extends Subcommand implements Callable<Integer> {
-  private static final int MAX_BUCKET_WARNINGS = 5;
-
   @Override
   public Integer call() {
     var api = api();
@@ -29,7 +28,25 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     status.set("capacity", fetchSection(() -> api.get("/api/v1/pool/capacity")));
     status.set("durability", fetchSection(() -> api.get("/api/v1/durability")));
     status.set("cluster_key", fetchSection(() -> api.get(ClusterKeyCommand.PATH)));
-    return printResult(status, () -> print(status));
+    printResult(status, () -> print(status));
+    var durability = status.path("durability");
+    return exitCodeFor(
+        exitCodeFor(!durability.has("error")),
+        isDataLost(status) || DurabilityCommand.hasUnreadable(durability));
+  }
+
+  public static boolean isDataLost(JsonNode health) {
+    return health.at("/safety/level").asText().equals("lost");
+  }
+
+  /// Prints the verdict of a health response, and each finding with its remedy.
+  public static void printSafety(PrintStream out, JsonNode health) {
+    out.printf("%n%s%n", health.at("/safety/summary").asText("The node gave no safety verdict."));
+    for (var finding : health.at("/safety/findings")) {
+      var severity = finding.path("severity").asText().toUpperCase(Locale.ROOT);
+      out.printf("  %-11s %s%n", severity, finding.path("message").asText());
+      out.printf("  %-11s %s%n", "", finding.path("remedy").asText());
+    }
   }
 
   /// The health must still be shown when the catalog is fenced or down.
@@ -42,16 +59,13 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
   }
 
   private void print(JsonNode status) {
-    out()
-        .printf(
-            "%s  version %s  up %s%n",
-            status.path("status").asText(),
-            status.path("version").asText("-"),
-            ValueFormat.format("uptime_seconds", status.path("uptime_seconds")));
+    var version = status.path("version").asText("-");
+    var uptime = ValueFormat.format("uptime_seconds", status.path("uptime_seconds"));
+    out().printf("%s  version %s  up %s%n", status.path("status").asText(), version, uptime);
     var durability = status.path("durability");
     status.at("/capacity/layouts").forEach(layout -> printLine("Usable", describeUsable(layout)));
     printSection("Capacity", status.path("capacity"), StatusCommand::describeCapacity);
-    printSection("Objects", durability, StatusCommand::describeObjects);
+    printSection("Stored", durability, StatusCommand::describeObjects);
     printSection("Durability", durability, StatusCommand::describeDurability);
     if (durability.path("objects").asLong() > 0) {
       printEstimates(status.at("/capacity/estimates"));
@@ -64,23 +78,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
         printLine("", finding.path("reason").asText() + " " + finding.path("remedy").asText());
       }
     }
-    var warnings = new LinkedHashSet<String>();
-    for (var bucket : durability.path("buckets")) {
-      if (!bucket.path("unreachable_origins").isEmpty()) {
-        // Advice on layouts must not push this off the list.
-        warnings.addFirst(bucket.path("warning").asText());
-      } else if (bucket.hasNonNull("warning")) {
-        warnings.add(bucket.path("warning").asText());
-      }
-    }
-    if (warnings.size() > MAX_BUCKET_WARNINGS) {
-      int omitted = warnings.size() - MAX_BUCKET_WARNINGS;
-      warnings.retainAll(warnings.stream().limit(MAX_BUCKET_WARNINGS).toList());
-      warnings.add(omitted + " more; see 'kintsugi durability'");
-    }
-    warnings.addAll(durability.path("shared_devices").findValuesAsText("warning"));
-    durability.path("warnings").forEach(warning -> warnings.add(warning.asText()));
-    warnings.forEach(warning -> printLine("Warning", warning));
+    durability.path("warnings").forEach(warning -> printLine("Warning", warning.asText()));
     if (!status.at("/cluster_key/copy_confirmed").asBoolean(true)) {
       printLine("Reminder", ClusterKeyCommand.reminder(status.path("cluster_key")));
     }
@@ -97,6 +95,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
               : state.path("error_message").asText("-"));
     }
     table.print(out(), "  ");
+    printSafety(out(), status);
   }
 
   private void printEstimates(JsonNode estimates) {
@@ -179,9 +178,9 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
   }
 
   private static String describeObjects(JsonNode durability) {
-    return "%d (%s)"
+    return "%s (%s)"
         .formatted(
-            durability.path("objects").asLong(),
+            UnitFormat.count(durability.path("objects").asLong(), "object version"),
             UnitFormat.bytes(durability.path("bytes").asLong()));
   }
 

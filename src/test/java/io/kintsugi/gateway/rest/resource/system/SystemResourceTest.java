@@ -3,6 +3,9 @@ package io.kintsugi.gateway.rest.resource.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.common.health.SafetyAssessmentTest;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogDirectoryContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
@@ -30,11 +33,14 @@ import io.kintsugi.contract.node.MemberContract.SetLogLevel;
 import io.kintsugi.contract.node.MemberContract.VerticleState;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
+import io.kintsugi.contract.origin.OutageContract;
 import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.contract.tree.TreeMaintenanceContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -134,6 +140,40 @@ class SystemResourceTest extends RestFixture {
                 .putNull("error_message"));
     assertThat(data.getJsonObject("subsystems").fieldNames())
         .contains("scanner", "heal", "metrics", "catalog", "origins");
+  }
+
+  @Test
+  void healthEndpointsAndMetricsGiveTheSameVerdict() {
+    var lost = SafetyAssessmentTest.bucket("photos", -1);
+    stubs.respondWith(
+        CatalogContract.GET_DURABILITY, new DurabilityReport(List.of(lost), 9, 9, Instant.EPOCH));
+    var status = client.get("/status/health");
+    var health = client.get("/api/v1/health");
+
+    openApi.assertConforms("GET", "/status/health", 200, status.json());
+    assertThat(health.status()).isEqualTo(200);
+    for (var body : List.of(status.data(), health.json())) {
+      assertThat(body.getJsonObject("safety").getMap())
+          .containsEntry("level", "lost")
+          .containsEntry("summary", "9 objects cannot be read, in photos.");
+    }
+    assertThat(client.get("/metrics").response().body())
+        .contains("\nkintsugi_safety_level 5\n")
+        .contains("kintsugi_safety_finding{code=\"objects-unreadable\",severity=\"lost\"} 1\n");
+  }
+
+  @Test
+  void inputThatHangsOrFailsIsAFinding() {
+    stubs.hang(CatalogContract.GET_DURABILITY);
+    stubs.hang(TreeContract.LIST_TREES);
+    Stream.of(
+            OutageContract.GET_OUTAGES,
+            OriginCapacityContract.GET_POOL_SPACE,
+            ScanContract.LIST_SCANS)
+        .forEach(call -> stubs.fail(call, KintsugiException.unavailable("gone")));
+
+    assertThat(client.get("/status/health").data().getJsonObject("safety").encode())
+        .contains("input-missing", "[\"buckets\",\"trees\"", "\"free space\",\"tasks\",\"outages\"]");
   }
 
   @Test
@@ -369,6 +409,7 @@ class SystemResourceTest extends RestFixture {
     var gone = KintsugiException.of(FailureCode.UNAVAILABLE, "gone");
     Stream.of(TreeMaintenanceContract.STATUS, MetricsContract.STATUS, MetricsContract.GET_SNAPSHOT)
         .forEach(call -> stubs.fail(call, gone));
+    stubs.fail(TreeContract.LIST_TREES, gone);
     configureServices("rest");
     var health = client.get("/api/v1/health").json();
     assertThat(health.getString("status")).isEqualTo("healthy");

@@ -1,0 +1,127 @@
+package io.kintsugi.common.health;
+
+import static java.util.Objects.requireNonNullElse;
+
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import io.kintsugi.common.filesystem.PathExclusions;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.tree.TreeContract.Source;
+import io.kintsugi.contract.tree.TreeContract.Tree;
+import io.kintsugi.contract.tree.TreeMaintenanceContract.CorruptReplica;
+import io.kintsugi.contract.tree.TreeMaintenanceContract.MaintenanceStatus;
+import io.kintsugi.contract.tree.TreeMaintenanceContract.MirrorProgress;
+import io.kintsugi.contract.tree.TreeMaintenanceContract.ReplicaCensus;
+import io.kintsugi.contract.tree.TreeMaintenanceContract.ReplicaHealState;
+import io.kintsugi.contract.tree.TreeMaintenanceContract.SourceProgress;
+import io.kintsugi.contract.tree.TreeMaintenanceContract.Verification;
+import io.kintsugi.core.Pure;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Summarizes how safe the files of a tree are.
+@Pure
+public record TreeDurability(
+    String name,
+    List<String> origins,
+    @JsonProperty("unreachable_origins") List<String> down,
+    long corrupt,
+    long unrecoverable,
+    long unreadable,
+    boolean verifying,
+    @JsonIgnore @Nullable Instant verifiedAt,
+    @Nullable Replicas replicas) {
+  /// The copies as of the latest mirror pass or verification.
+  public record Replicas(
+      long files,
+      @JsonProperty("fewest_copies") @Nullable Integer fewestCopies,
+      long missing,
+      long conflicts) {}
+
+  public static TreeDurability of(
+      Tree tree, MaintenanceStatus maintenance, List<OriginState> origins) {
+    var sources = tree.sources().stream().map(Source::originId).distinct().toList();
+    var online = origins.stream().filter(OriginState::online).map(OriginState::id).toList();
+    var latest = maintenance.verification();
+    var verification = latest != null && latest.covers(tree) ? latest : null;
+    var corrupt = maintenance.corruptReplicas().stream().map(CorruptReplica::state).toList();
+    return new TreeDurability(
+        tree.name(),
+        sources,
+        sources.stream().filter(id -> !online.contains(id)).toList(),
+        corrupt.size(),
+        corrupt.stream().filter(ReplicaHealState.UNRECOVERABLE::equals).count(),
+        verification == null ? 0 : countUnreadable(tree, verification),
+        latest != null && latest.ended() == null,
+        findVerifiedAt(verification),
+        countReplicas(tree, verification, maintenance.completedMirroring(), sources.size()));
+  }
+
+  /// Returns the tree's most serious problem, or null.
+  @JsonProperty
+  public @Nullable SafetyFinding finding() {
+    int copies = replicas == null ? 0 : requireNonNullElse(replicas.fewestCopies(), 0);
+    var outage = copies > down.size() ? "tree-source-down" : "tree-incomplete";
+    var counts = new LinkedHashMap<String, Long>();
+    counts.put("tree-files-lost", unrecoverable);
+    counts.put(down.size() < origins.size() ? outage : "tree-unreachable", (long) down.size());
+    counts.put("tree-corrupt", corrupt);
+    counts.put("tree-paths-skipped", unreadable);
+    counts.put("tree-copies-missing", replicas == null ? 0 : replicas.missing());
+    counts.put("tree-conflicts", replicas == null ? 0 : replicas.conflicts());
+    counts.put("tree-not-verified", verifiedAt == null || replicas == null ? 1L : 0L);
+    counts.put("tree-single-copies", copies == 1 ? 1L : 0L);
+    counts.values().removeIf(count -> count == 0);
+    var worst = counts.firstEntry();
+    return worst == null ? null : SafetyFinding.of(worst.getKey(), List.of(name), worst.getValue());
+  }
+
+  /// Does not count the paths that have been excluded since.
+  private static long countUnreadable(Tree tree, Verification verification) {
+    return verification.sources().stream().mapToLong(SourceProgress::unreadable).sum()
+        - verification.sources().stream()
+            .flatMap(source -> source.unreadablePaths().stream())
+            .filter(unreadable -> PathExclusions.isExcluded(tree.exclude(), unreadable.path()))
+            .count();
+  }
+
+  private static @Nullable Instant findVerifiedAt(@Nullable Verification verification) {
+    if (verification == null) {
+      return null;
+    }
+    if (verification.hasCompleted()) {
+      return verification.ended();
+    }
+    return verification.census() == null ? null : verification.census().countedAt();
+  }
+
+  /// Prefers a finished mirror pass, which makes the copies that a census found missing.
+  private static @Nullable Replicas countReplicas(
+      Tree tree, @Nullable Verification verification, @Nullable MirrorProgress pass, int origins) {
+    if (pass != null) {
+      Integer copies = pass.failed() == 0 ? origins : 1;
+      return new Replicas(pass.keys(), pass.keys() == 0 ? null : copies, pass.failed(), 0);
+    }
+    var census = verification == null ? null : verification.census();
+    // The replication factor applies only to writes; a read-only tree may be a plain union.
+    int wantedCopies = tree.writes() ? tree.replicationFactor() : 1;
+    return census == null ? null : countReplicas(census, wantedCopies);
+  }
+
+  private static Replicas countReplicas(ReplicaCensus census, int wantedCopies) {
+    long files = 0;
+    long missing = 0;
+    Integer fewestCopies = null;
+    for (int copies = census.filesByCopies().size(); copies > 0; copies--) {
+      long count = census.filesByCopies().get(copies - 1);
+      files += count;
+      missing += copies < wantedCopies ? count : 0;
+      if (count > 0) {
+        fewestCopies = copies;
+      }
+    }
+    return new Replicas(files, fewestCopies, missing, census.conflicts());
+  }
+}

@@ -1,0 +1,47 @@
+// Lists findings of the safety verdict, each with the control that deals with it.
+import { html } from './lib.js';
+import { Advice } from './advice.js';
+import { Remedy } from './remedies.js';
+import { LEVEL_TONES, awaitingRebuild, healingObstacle } from './safety.js';
+import { MarkLostButton, RebuildTime } from './pages/healing.js';
+
+/** Pairs of the start of a code and the name of its control. */
+const CONTROLS = Object.entries({
+  'healing-stopped': 'start-system',
+  'healing-off': 'enable-healing',
+  'objects-unreadable': 'scan',
+  'objects-without-spare': 'origins',
+  'origin-': 'origins',
+  'shared-device': 'origins',
+  'pool-': 'plan',
+  'buckets-': 'buckets',
+  'alerts-': 'alerts',
+  'cluster-': 'nodes',
+  'component-failed': 'system',
+});
+
+function Finding({ finding: { code, severity, message, remedy, subjects }, headline, healing }) {
+  const outages = code === 'origin-down' ? awaitingRebuild(healing).filter(({ id }) => subjects.includes(id)) : [];
+  const obstacle = healingObstacle(healing);
+  const [, control] = CONTROLS.find(([start]) => code.startsWith(start)) ?? [];
+  return html`
+    <li class="tone-${LEVEL_TONES[severity]}">
+      <div>
+        ${message !== headline && html`<strong>${message} </strong>`}
+        ${outages.length > 0 && html`<${RebuildTime} outage=${outages[0]} obstacle=${obstacle} />${' '}`}
+        <${Advice} text=${remedy} />
+      </div>
+      <div class="actions">
+        ${outages.length > 0 && !obstacle && html`<${MarkLostButton} ids=${outages.map(({ id }) => id).sort()} />`}
+        <${Remedy} name=${control} subject=${{ origin: code.startsWith('origin-') && subjects.length === 1 && subjects[0] }} />
+      </div>
+    </li>`;
+}
+
+/** @param healing the result of `useHealing`, for the countdown to a rebuild */
+export function Findings({ findings, headline, healing = {} }) {
+  return findings.length > 0 && html`
+    <ul class="concerns">
+      ${findings.map((finding) => html`<${Finding} key=${finding.code + finding.subjects[0]} finding=${finding} headline=${headline} healing=${healing} />`)}
+    </ul>`;
+}

@@ -1,0 +1,166 @@
+package io.kintsugi.common.health;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
+import io.kintsugi.common.health.SafetyFinding.Level;
+import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
+import io.kintsugi.contract.model.heal.OutageState;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.contract.model.task.TaskKind;
+import io.kintsugi.contract.model.task.TaskState;
+import io.kintsugi.contract.model.task.TaskSummary;
+import io.kintsugi.contract.node.DatabaseContract.DatabaseReport;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OutageContract.OriginOutage;
+import io.kintsugi.gateway.rest.RestBusStubs;
+import io.kintsugi.testing.TestPools;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.ResourceBundle;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/// Tests the rules of the safety verdict.
+public class SafetyAssessmentTest {
+  private static final Instant AT = Instant.EPOCH;
+
+  private final SafetyAssessment assessment = new SafetyAssessment();
+
+  /// Returns a 4+2 bucket whose nine objects have the given number of spare shards.
+  public static BucketDurability bucket(String name, int spare) {
+    return bucket(name, spare, 0, null);
+  }
+
+  private static BucketDurability bucket(
+      String name, int spare, int uploading, @Nullable Integer nodes) {
+    var counts = Map.of(String.valueOf(spare), 9L);
+    var uploads = new AwaitingUpload(uploading, 0, uploading);
+    var layout = new ErasureLayout(4, 2);
+    return new BucketDurability(
+        name, layout, 9, 9, spare, counts, AT, true, List.of(), nodes, null, uploads);
+  }
+
+  private void store(BucketDurability... buckets) {
+    assessment.addBuckets(new DurabilityReport(List.of(buckets), 9, 9, AT));
+  }
+
+  private List<String> codes() {
+    return assessment.toVerdict().findings().stream().map(SafetyFinding::code).toList();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          2 | 0 | 1 | SAFE | Your data is safe.
+          2 | 0 | 0 | WARNING | Your data is intact, but objects in b would not survive the loss of a node.
+          1 | 9 | | INFO | Your data is intact, but 9 objects are still being uploaded to remote origins.
+          0 | 9 | | WARNING | Your data is intact, but the newest objects in b have no spare shard yet.
+          1 | 8 | | WARNING | 1 object has reduced redundancy, in b.
+          0 | 8 | | CRITICAL | One more failure would lose objects in b.
+          -1 | 0 | | LOST | 9 objects cannot be read, in b.
+          """)
+  void bucketIsJudgedByItsRedundancy(
+      int spare, int uploading, @Nullable Integer nodes, Level level, String summary) {
+    store(bucket("a", 2), bucket("b", spare, uploading, nodes));
+    assertThat(assessment.toVerdict().level()).isEqualTo(level);
+    assertThat(assessment.toVerdict().summary()).isEqualTo(summary);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "2, 1, 1, 2, tree-files-lost",
+    "2, 0, 0, 2, tree-unreachable",
+    "1, 0, 0, 1, tree-incomplete",
+    "1, 0, 0, 2, tree-source-down",
+    "0, 1, 0, 2, tree-corrupt",
+    "0, 0, 0, 0, tree-not-verified",
+    "0, 0, 0, 1, tree-single-copies"
+  })
+  void treeIsJudgedByItsWorstProblem(int down, int corrupt, int lost, int copies, String code) {
+    store(bucket("a", 2));
+    var all = List.of("x", "y");
+    var replicas = copies == 0 ? null : new TreeDurability.Replicas(5, copies, 0, 0);
+    assessment.addTree(
+        new TreeDurability("t", all, all.subList(0, down), corrupt, lost, 0, false, AT, replicas));
+    assertThat(codes()).containsExactly(code);
+    assertThat(assessment.toVerdict().summary()).doesNotContain("Your data");
+  }
+
+  @Test
+  void missingInputEndsAllReassuranceButHidesNoLoss() {
+    store(bucket("a", 2));
+    assessment.add("input-missing", List.of("alerts"), "");
+    assertThat(assessment.toVerdict().summary()).isEqualTo("The state of alerts is unknown.");
+    assertThat(assessment.toVerdict().detail()).isEmpty();
+
+    assessment.addHealQueue(new HealQueueStats(0, 0, 0, 2, 0, 0));
+    assertThat(assessment.toVerdict().level()).isEqualTo(Level.LOST);
+  }
+
+  @Test
+  void sizeOfTheVerdictDoesNotFollowTheNumberOfBuckets() {
+    var buckets = IntStream.range(0, 10_000).mapToObj(i -> bucket("b" + i, -1));
+    store(buckets.toArray(BucketDurability[]::new));
+    assertThat(assessment.toVerdict().summary())
+        .isEqualTo("90,000 objects cannot be read, in b0, b1, b2, b3 and 9996 more.");
+    assertThat(assessment.toVerdict().toString()).hasSizeLessThan(2_000);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "HEALTHY, OUT, ''",
+    "HEALTHY, LOST, origin-out",
+    "UNHEALTHY, OUT, origin-out",
+    "UNHEALTHY, DOWN, origin-down",
+    "DEGRADED, RETURNING, origin-unhealthy"
+  })
+  void originIsJudgedByItsPresentState(HealthStatus health, OutageState outage, String code) {
+    assessment.addOrigins(
+        List.of(RestBusStubs.origin("d", health, MarkerState.OURS)),
+        List.of(new OriginOutage("d", outage, AT, null)));
+    assertThat(String.join(" ", codes())).isEqualTo(code);
+  }
+
+  @Test
+  void settingsComponentsSpaceAndTasksAreFindingsWithTheWorstFirst() {
+    var scanner = ComponentHealth.healthy("scanner", AT).withWarning("late");
+    var database = new DatabaseReport(null, "Checking the pages");
+    var stopped = RestBusStubs.policies(RunState.STOPPED);
+    assessment.addTasks(List.of(TaskSummary.of(TaskKind.DRAIN, "d", TaskState.PAUSED, null)));
+    assessment.addHealth(
+        new HealthSnapshot(List.of(scanner), List.of(), List.of(), database, null, stopped, null));
+    assessment.addPool(
+        TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
+    assertThat(codes())
+        .containsExactly(
+            "pool-full", "healing-stopped", "component-degraded", "tasks-paused", "database-unchecked");
+  }
+
+  @Test
+  void everyFindingHasItsTextsAndIsDocumented() throws IOException {
+    var rows = Files.readAllLines(Path.of("docs/reference/safety.md"));
+    for (var code : ResourceBundle.getBundle("safety-findings").keySet()) {
+      var finding = SafetyFinding.of(code, List.of("a"), 1);
+      assertThat(finding.message()).matches("[A-Z1][^{]*\\.");
+      assertThat(finding.remedy()).isNotBlank().doesNotContain("{");
+      assertThat(rows)
+          .filteredOn(row -> row.startsWith("| `" + finding.severity().label()))
+          .anyMatch(row -> row.contains("`" + code + "`"));
+    }
+  }
+}
