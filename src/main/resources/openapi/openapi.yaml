@@ -30,6 +30,7 @@ x-includes:
   - scan.yaml
   - heal.yaml
   - tasks.yaml
+  - requests.yaml
   - policy.yaml
   - retention.yaml
   - imports.yaml

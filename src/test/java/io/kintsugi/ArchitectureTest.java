@@ -113,6 +113,7 @@ class ArchitectureTest {
           "ProcessKeyRings.BY_KEY_FILE",
           "ReedSolomonCodec.CODECS",
           "TraceContext.LOCAL",
+          "TraceContext.WAITS",
           "VerifyBufferPool.SHARED",
           "GatewayMemoryLimiter.SHARED");
 
@@ -334,7 +335,10 @@ class ArchitectureTest {
     noClasses()
         .that()
         .resideInAnyPackage(
-            BASE + ".storage.driver..", BASE + ".gateway.web..", BASE + ".node.cluster..")
+            BASE + ".storage.driver..",
+            BASE + ".gateway.web..",
+            BASE + ".gateway.requests..",
+            BASE + ".node.cluster..")
         .should()
         .dependOnClassesThat(resideInAnyPackage(FEATURE_PACKAGES))
         .check(CODE);
@@ -375,9 +379,7 @@ class ArchitectureTest {
     noClasses()
         .that()
         .resideOutsideOfPackages(
-            BASE + ".gateway.rest..",
-            BASE + ".gateway.s3..",
-            BASE + ".gateway.web..",
+            BASE + ".gateway..",
             BASE + ".storage.driver..",
             BASE + ".common.s3client..",
             BASE + ".metadata.access.oidc..",

@@ -1083,7 +1083,7 @@ class AccessControlIT {
   @Order(Order.DEFAULT + 1)
   void noSecretAppearsInLogsErrorsOrListings() {
     var output = new ArrayList<>(errorBodies);
-    for (var listing : List.of("users", "tokens", "keys", "audit?limit=1000")) {
+    for (var listing : List.of("users", "tokens", "keys", "audit?limit=1000", "requests")) {
       output.add(admin("GET", "/api/v1/" + listing, null).encode());
     }
     // Skip the lines that hand the first credentials to the operator.

@@ -1,11 +1,14 @@
 package io.kintsugi.e2e;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.metadata.access.MinioIamFixture;
 import io.kintsugi.monitoring.alert.WebhookReceiver;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
+import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
@@ -113,6 +116,25 @@ class AdministrationDashboardIT extends DashboardFixture {
     browser.click("Details");
     browser.awaitText("dialog", browserToken.getString("id"));
     click("//dialog//button[@aria-label='Close']");
+  }
+
+  @Test
+  void requestsPageShowsRefusalsAfterwardsAndSuccessesLive() {
+    call("wrong", "GET", "/api/v1/buckets/photos/content?key=" + URLEncoder.encode(MARKUP, UTF_8), null);
+    open("requests");
+    browser.awaitText("#requests tbody", "photos/" + MARKUP);
+    browser.awaitText("#requests tbody", "Invalid or expired authentication token");
+    browser.assertAccessible();
+
+    open("requests?tab=live");
+    browser.type("[name=more]", "colour=red", Keys.ENTER);
+    browser.awaitText("#requests", "Unknown filter colour");
+    browser.type("[name=more]", "bucket=private", Keys.ENTER);
+    await()
+        .untilAsserted(() -> {
+          admin("GET", "/api/v1/buckets/private", null);
+          assertThat(textOf("#requests")).contains("getBucket").doesNotContain("photos");
+        });
   }
 
   @Test

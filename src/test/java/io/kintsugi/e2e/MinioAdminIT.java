@@ -141,6 +141,27 @@ class MinioAdminIT {
   }
 
   @Test
+  void traceShowsRequestsWithTheirReasonsAndWaits() throws Exception {
+    var script =
+        """
+        timeout 60 mc admin trace -v s >trace.txt & viewer=$!
+        until grep -q s3.GetObject trace.txt; do kill -0 $viewer; curl -s $MINIO_URL/uploads/seen >/dev/null; sleep 0.2; done
+        mc cp -q $INIT s/uploads/traced
+        until grep -q s3.PutObject trace.txt; do kill -0 $viewer; sleep 0.2; done
+        kill $viewer; cat trace.txt
+        """;
+    assertThat(mc(script))
+        .contains("GET /uploads/seen", "403 Forbidden", "requires the grant read", "200 OK", "catalog=");
+    // For this call, mc discards the body of a refusal.
+    assertThat(refusal("app", "timeout 20 mc admin trace s")).contains("Unable to listen");
+    assertThat(RunningMinio.cli(node, "trace --recent user=app operation=listRequests").out())
+        .contains("403 listRequests", "may administer");
+    assertThat(RunningMinio.cli(node, "trace --recent --errors object=seen").out())
+        .contains("403 GetObject", "uploads/seen", "requires the grant read");
+    assertThat(RunningMinio.cli(node, "trace colour=red").err()).contains("min_duration");
+  }
+
+  @Test
   void refusalsSayWhy() throws Exception {
     Files.writeString(
         work.resolve("admin.json"),

@@ -289,6 +289,10 @@ public final class BucketAccess {
 
   /// Returns the refusal of an action, for the reason that the decision gives.
   public KintsugiException denied(RequestedAction action, AccessDecision decision) {
+    return evaluation.explain(toRefusal(action, decision));
+  }
+
+  private KintsugiException toRefusal(RequestedAction action, AccessDecision decision) {
     var subject = action.action().policyName() + " in " + bucket + ".";
     if (decision == AccessDecision.DENIED_BY_ACCESS_POLICY) {
       return KintsugiException.forbidden("An access policy denies " + subject);

@@ -146,6 +146,7 @@ public final class BucketAccessRules {
   /// @param attributes those of the object version, or null if it has not been looked up
   public AccessDecision decide(AccessRequest request, @Nullable Map<String, String> attributes) {
     var principal = request.principal();
+    request.evaluation().setDenial(null);
     boolean granted = AccessPolicy.allows(principal, request.action().level(), request.bucket());
     boolean ignoresPolicy = !hasPolicy() || (granted && managesPolicy(request.action()));
     if (granted && ignoresPolicy && !principal.hasPolicies()) {

@@ -106,6 +106,9 @@ public final class BucketPolicy {
     for (var statement : statements) {
       var match = statement.match(request, tags, aliases);
       if (match == PolicyStatement.Match.YES) {
+        if (!statement.allow()) {
+          request.evaluation().setDenial("Statement " + statement.label());
+        }
         return match;
       }
       if (match == PolicyStatement.Match.UNKNOWN) {

@@ -1,5 +1,6 @@
 package io.kintsugi.common.authorization;
 
+import static io.kintsugi.core.UntrustedText.truncate;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
@@ -152,7 +153,7 @@ public final class BucketPolicyParser {
     var nodes = elements(root.path("Statement"), "Statement");
     for (var statement : nodes) {
       try {
-        statements.add(parser.parseStatement(statement));
+        statements.add(parser.parseStatement(statement, statements.size() + 1));
       } catch (IllegalArgumentException e) {
         var place = nodes.size() == 1 ? "" : " (statement " + (statements.size() + 1) + ")";
         throw new IllegalArgumentException(e.getMessage() + place, e);
@@ -161,7 +162,7 @@ public final class BucketPolicyParser {
     return new BucketPolicy(statements);
   }
 
-  private PolicyStatement parseStatement(JsonNode node) {
+  private PolicyStatement parseStatement(JsonNode node, int number) {
     requireObject(
         node,
         "A statement",
@@ -206,6 +207,7 @@ public final class BucketPolicyParser {
             || actions.stream().anyMatch(S3Action::seesExistingTags),
         "s3:ExistingObjectTag does not apply to any action in the statement");
     return new PolicyStatement(
+        number + (node.has("Sid") ? " (" + truncate(node.get("Sid").asText(), 100) + ")" : ""),
         allow,
         bucket == null
             ? Set.of(PolicyStatement.EVERYONE)

@@ -54,7 +54,15 @@ public record CallerRules(List<BucketPolicy> attached, List<BucketPolicy> narrow
   }
 
   Match denies(AccessRequest request, @Nullable Map<String, String> tags, boolean inTree) {
-    Function<BucketPolicy, Match> test = policy -> policy.denies(request, tags, inTree);
+    Function<BucketPolicy, Match> test =
+        policy -> {
+          var match = policy.denies(request, tags, inTree);
+          if (match == Match.YES) {
+            var policies = request.principal().policiesOrNone();
+            request.evaluation().setDenyingPolicy(policies.describe(attached.indexOf(policy)));
+          }
+          return match;
+        };
     return any(attached, test).or(any(narrowing, test));
   }
 

@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /// The work that policies cause for one request, over all of its decisions.
 ///
@@ -28,6 +29,24 @@ public final class PolicyEvaluation {
   private final Map<Comparison, Boolean> results = new HashMap<>();
   private long remainingSteps = STEPS_PER_REQUEST;
   private int maxResults = RESULTS_PER_REQUEST;
+  private @Nullable String denial;
+  private String denyingPolicy = "";
+
+  /// Notes the Deny statement that has decided, by default one of the bucket policy.
+  void setDenial(@Nullable String statement) {
+    denial = statement;
+    denyingPolicy = "the bucket policy";
+  }
+
+  void setDenyingPolicy(String name) {
+    denyingPolicy = name;
+  }
+
+  /// Adds the statement behind the latest decision as the cause, which only administrators see.
+  public KintsugiException explain(KintsugiException refusal) {
+    var text = denial + " of " + denyingPolicy + " decided.";
+    return denial == null ? refusal : refusal.withCause(KintsugiException.forbidden(text));
+  }
 
   /// Adds the steps for the entries of a request body that each need a decision.
   public void allowEntries(int count) {

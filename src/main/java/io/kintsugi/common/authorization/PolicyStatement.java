@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /// One statement of a [BucketPolicy].
 ///
+/// @param label its position in the policy and its Sid
 /// @param principals user names or [#EVERYONE]
 /// @param notPrincipal whether the statement applies to all callers except `principals`
 /// @param actions with wildcards and `NotAction` already resolved
@@ -18,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 /// @param notResource whether the statement applies to everything except `resources`
 @Pure
 record PolicyStatement(
+    String label,
     boolean allow,
     Set<String> principals,
     boolean notPrincipal,

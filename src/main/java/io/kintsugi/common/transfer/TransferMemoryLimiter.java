@@ -4,6 +4,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.diagnostics.TraceContext;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -154,6 +155,7 @@ public final class TransferMemoryLimiter {
         };
     queue.add(caller, waiter);
     waits.increment();
+    RequestWaits.at(RequestWaits.QUEUE).during(waiter.granted().future());
     var timer = env.after(maxWait, () -> withdraw.accept(slowDown()));
     admitWaiting();
     return new Acquisition(

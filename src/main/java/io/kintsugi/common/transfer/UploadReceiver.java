@@ -6,6 +6,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.diagnostics.ProcessMeters;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.core.stream.StreamTransport;
@@ -64,6 +65,7 @@ public final class UploadReceiver {
   private final StreamOffer offer;
   private final UploadTarget writer;
   private final WriteMemory memory;
+  private final RequestWaits.Stopwatch clientWait = RequestWaits.at(RequestWaits.CLIENT);
 
   /// Null until the sender gets its first credit, which tells the client to send its body.
   private @Nullable ByteStreamSource body;
@@ -182,13 +184,15 @@ public final class UploadReceiver {
     source.endHandler(_ -> ended.tryComplete());
     source.handler(bytes -> write(bytes, source, ended));
     write(takeExcess(), source, ended);
-    return ended.future();
+    return ended.future().onComplete(_ -> clientWait.end());
   }
 
   /// Pauses the body while the writer is busy, which also defers the end of the stream.
   private void write(Buffer bytes, ByteStreamSource source, Promise<Void> ended) {
     source.pause();
+    clientWait.end();
     var ready = bytes.length() == 0 ? Future.succeededFuture() : writer.write(bytes);
+    ready.onSuccess(_ -> clientWait.begin());
     ready.onSuccess(_ -> source.resume()).onFailure(ended::tryFail);
   }
 
@@ -212,11 +216,12 @@ public final class UploadReceiver {
       source.handler(this::onFrame);
       source.senderEnded().onSuccess(_ -> finishIfEnded());
       onFrame(takeExcess());
-      return done.future();
+      return done.future().onComplete(_ -> clientWait.end());
     }
 
     private void onFrame(Buffer bytes) {
       awaitingFrame = false;
+      clientWait.end();
       int acceptedBytes = (int) Math.min(bytes.length(), limitBytes - spool.sizeBytes());
       if (last && acceptedBytes < bytes.length()) {
         done.tryFail(bodyTooLong());
@@ -240,6 +245,7 @@ public final class UploadReceiver {
 
     private void requestFrame() {
       awaitingFrame = true;
+      clientWait.begin();
       source.grant(STAGING_WINDOW_BYTES);
       source.fetch(1);
       finishIfEnded();

@@ -92,8 +92,9 @@ public record Principal(
   }
 
   /// Replaces the policies of the user and the user's groups.
-  public Principal withAttachedPolicies(List<String> documents) {
-    return withPolicies(new CallerPolicies(documents, policiesOrNone().narrowing()));
+  public Principal withAttachedPolicies(List<String> documents, String... names) {
+    var narrowing = policiesOrNone().narrowing();
+    return withPolicies(new CallerPolicies(documents, narrowing, List.of(names)));
   }
 
   /// Keeps only those rights that the policy also allows, and none of the permissions.
@@ -103,9 +104,10 @@ public record Principal(
     if (document == null) {
       return this;
     }
-    var narrowing = new ArrayList<>(policiesOrNone().narrowing());
+    var present = policiesOrNone();
+    var narrowing = new ArrayList<>(present.narrowing());
     narrowing.add(document);
-    return withPolicies(new CallerPolicies(policiesOrNone().attached(), narrowing));
+    return withPolicies(new CallerPolicies(present.attached(), narrowing, present.names()));
   }
 
   private Principal withPolicies(CallerPolicies value) {

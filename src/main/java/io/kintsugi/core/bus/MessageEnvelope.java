@@ -1,6 +1,8 @@
 package io.kintsugi.core.bus;
 
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.diagnostics.RequestWaits;
+import io.kintsugi.core.diagnostics.TraceContext;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.eventbus.DeliveryOptions;
 import io.vertx.core.eventbus.MessageCodec;
@@ -18,6 +20,9 @@ public final class MessageEnvelope {
   private final @Nullable Record record;
   private final byte[] json;
   private final List<byte[]> attachments;
+
+  /// Those of the request that sends the message. They are not sent to other nodes.
+  final @Nullable RequestWaits waits = TraceContext.waits();
 
   private MessageEnvelope(@Nullable Record record, byte[] json, List<byte[]> attachments) {
     this.record = record;

@@ -3,6 +3,7 @@ package io.kintsugi.core.bus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.diagnostics.TraceContext;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.StreamFrame;
@@ -116,9 +117,23 @@ public final class VertxMessageBus implements MessageBus {
 
   private <Q extends Record, A extends Record> Future<A> requestOne(
       RpcMethod<Q, A> method, Q request, long timeoutMillis) {
-    return send(method, MessageEnvelope.of(request), options().setSendTimeout(timeoutMillis), 0)
+    var envelope = MessageEnvelope.of(request);
+    var sent = send(method, envelope, options().setSendTimeout(timeoutMillis), 0);
+    // A call with a body lasts as long as its client sends.
+    boolean timed = envelope.waits != null && timeoutMillis != STREAMING_TIMEOUT_MILLIS;
+    return (timed ? countAsWait(method, sent) : sent)
         .map(message -> message.body().unwrap(method.responseType()))
         .recover(cause -> Future.failedFuture(translateFailure(method, cause)));
+  }
+
+  private static <T> Future<T> countAsWait(RpcMethod<?, ?> method, Future<T> call) {
+    var address = method.address();
+    if (address.startsWith("catalog.") || address.startsWith("access.")) {
+      return RequestWaits.at(RequestWaits.CATALOG).during(call);
+    }
+    return address.startsWith("origin.")
+        ? RequestWaits.atOrigin(method.target()).during(call)
+        : call;
   }
 
   private <Q extends Record, A extends Record> Future<A> requestAll(
@@ -290,6 +305,7 @@ public final class VertxMessageBus implements MessageBus {
   private <Q extends Record, A extends Record> void dispatch(
       RpcMethod<Q, A> method, Function<Q, Future<A>> handler, Message<MessageEnvelope> message) {
     TraceContext.set(message.headers().get(TraceContext.HEADER));
+    TraceContext.setWaits(message.body().waits);
     Promise<A> outcome = Promise.promise();
     unanswered.add(outcome);
     Future.succeededFuture(message.body())

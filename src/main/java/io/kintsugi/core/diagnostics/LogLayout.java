@@ -22,6 +22,9 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
   private static final String BASE_PACKAGE = "io.kintsugi.";
   private static final List<String> FIELDS = List.of("task", "bucket", "object", "code");
 
+  /// The field of the access log, which holds a JSON object.
+  private static final String ACCESS = "access";
+
   /// Fields that describe the event itself. A pair with such a key gets the prefix `message_`.
   private static final Set<String> RESERVED =
       Set.of("time", "level", "node", "feature", "trace", "message", "stack");
@@ -53,6 +56,10 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
     FIELDS.forEach(name -> line.put(name, fieldValue(event, name)));
     line.put("message", event.getFormattedMessage());
     addMessageFields(line, event);
+    var request = fieldValue(event, ACCESS);
+    if (request != null) {
+      line.put(ACCESS, new JsonObject(request));
+    }
     var thrown = event.getThrowableProxy();
     if (thrown != null) {
       putIfAbsent(line, "error", thrown.getClassName() + ": " + thrown.getMessage());
@@ -88,6 +95,7 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
             .append(' ')
             .append(sanitize(event.getFormattedMessage()));
     FIELDS.forEach(name -> append(line, name, fieldValue(event, name)));
+    append(line, ACCESS, fieldValue(event, ACCESS));
     append(line, "trace", TraceContext.current());
     line.append('\n');
     if (event.getThrowableProxy() != null) {

@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
 /// the service provider interface takes an internal type.
 public final class TraceContext {
   private static final ContextLocal<String> LOCAL = ContextLocal.registerLocal(String.class);
+  private static final ContextLocal<RequestWaits> WAITS =
+      ContextLocal.registerLocal(RequestWaits.class);
   public static final String HEADER = "trace";
 
   private TraceContext() {}
@@ -29,12 +31,25 @@ public final class TraceContext {
     return context == null ? null : context.getLocal(LOCAL, AccessMode.CONCURRENT);
   }
 
+  public static @Nullable RequestWaits waits() {
+    var context = Vertx.currentContext();
+    return context == null ? null : context.getLocal(WAITS, AccessMode.CONCURRENT);
+  }
+
   /// Sets the trace id of the current request's context.
   public static void set(@Nullable String traceId) {
-    if (traceId != null
+    put(LOCAL, traceId);
+  }
+
+  public static void setWaits(@Nullable RequestWaits waits) {
+    put(WAITS, waits);
+  }
+
+  private static <T> void put(ContextLocal<T> slot, @Nullable T value) {
+    if (value != null
         && Vertx.currentContext() instanceof ContextInternal context
         && context.isDuplicate()) {
-      context.putLocal(LOCAL, AccessMode.CONCURRENT, traceId);
+      context.putLocal(slot, AccessMode.CONCURRENT, value);
     }
   }
 

@@ -90,6 +90,7 @@ public final class RestAccessControl {
             .authenticate(context.request())
             .map(principal -> {
               context.put(RestRequest.PRINCIPAL_KEY, principal);
+              RestRequest.traceOf(context).identify(principal);
               return principal;
             });
     return switch (rule(operation)) {

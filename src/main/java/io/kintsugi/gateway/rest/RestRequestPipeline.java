@@ -11,8 +11,9 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.diagnostics.LogThrottle;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.diagnostics.TraceContext;
+import io.kintsugi.gateway.requests.RequestRecorder;
 import io.kintsugi.gateway.rest.json.ErrorResponse;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.json.RestErrorCode;
@@ -71,6 +72,7 @@ final class RestRequestPipeline {
   private static final int METHOD_NOT_ALLOWED = 405;
   private static final int TOO_LARGE = 413;
   private static final int UNSUPPORTED_TYPE = 415;
+  private static final int CLIENT_CLOSED = 499;
   private static final int SERVER_ERROR = 500;
   private static final int HTTP2_INTERNAL_ERROR = 2;
 
@@ -96,11 +98,15 @@ final class RestRequestPipeline {
           "GET .*/(objects|versions|files|shards|uploads(/.id.)?|blocks(/count)?|bucket-exposure"
               + "|session/buckets)|POST .*/(delete|buckets/.*/complete)");
 
+  /// The dashboard's files, probes, and what viewers of requests and events call, without `..`.
+  private static final Pattern ROUTINE_PATHS =
+      Pattern.compile(
+          "/((ui|docs|eventbus)/(?!.*\\.\\.)[^%]*|livez|readyz|api/v1/(requests|monitoring/events))");
+
   private static final String CHECKED_AT_KEY = "access.nanos";
 
   private static final ErrorResponse BADLY_ENCODED =
-      ErrorResponse.of(
-          BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The path or query is badly encoded");
+      invalid(BAD_REQUEST, "The path or query is badly encoded");
 
   private final RuntimeEnvironment env;
   private final RestAccessControl accessControl;
@@ -109,12 +115,7 @@ final class RestRequestPipeline {
           MAX_FILE_TRANSFERS, request -> request.response().ended() || request.response().closed());
   private final ConnectionLimiter connections;
   private final TenantScheduler scheduler;
-
-  /// Separate, so that an anonymous client cannot hide the failures of other requests.
-  private final LogThrottle anonymousLog;
-
-  private final LogThrottle authenticatedLog;
-
+  private final RequestRecorder recorder;
   private final CounterBatcher<BucketTraffic> traffic;
   private final BundledFiles bundledFiles = new BundledFiles();
 
@@ -127,17 +128,12 @@ final class RestRequestPipeline {
     this.scheduler = scheduler;
     this.accessControl = accessControl;
     this.connections = connections;
+    recorder = new RequestRecorder(env, "rest");
     traffic = CounterBatcher.forBuckets(env);
-    anonymousLog = new LogThrottle(LOG, env::nanos);
-    authenticatedLog = new LogThrottle(LOG, env::nanos);
   }
 
   void onRequestStart(RoutingContext context) {
-    var trace = TraceContext.newId();
-    TraceContext.set(trace);
-    BrowserIsolationHeaders.addTo(context.response().putHeader(REQUEST_ID, trace));
-    long startNanos = env.nanos();
-    context.addEndHandler(_ -> onRequestEnd(context, startNanos));
+    traceOf(context);
     if (!isDecodable(context)) {
       fail(context, BADLY_ENCODED);
       return;
@@ -154,22 +150,28 @@ final class RestRequestPipeline {
     }
   }
 
-  private void onRequestEnd(RoutingContext context, long startNanos) {
+  /// Returns the trace, and starts it if needed: the router refuses some requests before any stage.
+  private RequestRecorder.Trace traceOf(RoutingContext context) {
+    if (context.get(RestRequest.TRACE_KEY) == null) {
+      var id = TraceContext.newId();
+      BrowserIsolationHeaders.addTo(context.response().putHeader(REQUEST_ID, id));
+      var trace = recorder.start(id, context.request(), accessControl.clientOf(context));
+      context.put(RestRequest.TRACE_KEY, trace).addEndHandler(_ -> onRequestEnd(context));
+    }
+    return RestRequest.traceOf(context);
+  }
+
+  private void onRequestEnd(RoutingContext context) {
     var request = context.request();
-    long nanos = env.nanos() - startNanos;
-    int status = context.response().getStatusCode();
+    var response = context.response();
+    boolean routine = ROUTINE_PATHS.matcher(String.valueOf(request.path())).matches();
+    int status = response.headWritten() || routine ? response.getStatusCode() : CLIENT_CLOSED;
+    traceOf(context).end(status, routine);
     if (context.get(RestRequest.ACCESS_KEY) instanceof LoadedBucket(var access, _)
         && AccessSyntax.isBucketName(access.bucket())) {
-      long sentBytes = context.response().bytesWritten();
+      long sentBytes = response.bytesWritten();
       traffic.add(access.bucket(), BucketTraffic.ofRequest(status, request.bytesRead(), sentBytes));
     }
-    LOG.debug(
-        "Request completed: method={} path={} status={} micros={} client={}",
-        request.method(),
-        TokenRedactor.redact(request.path()),
-        status,
-        nanos / 1_000,
-        accessControl.clientOf(context).addressText());
   }
 
   /// Limits concurrent downloads of static files, which need no credential. Over HTTP/2 each reads
@@ -186,6 +188,11 @@ final class RestRequestPipeline {
   void checkAccess(RoutingContext context, ApiOperation operation) {
     var monitored = MonitoredRequest.current(context.request().connection());
     context.put(MONITORED_KEY, monitored).put(CHECKED_AT_KEY, env.nanos());
+    boolean inBucket =
+        operation.path().contains("/buckets/") || operation.path().contains("/trees/");
+    var bucket = inBucket ? context.pathParam("name") : null;
+    var key = inBucket ? context.request().getParam("key") : null;
+    traceOf(context).describe(operation.id(), bucket, key);
     var checked = accessControl.check(context, operation);
     if (!checked.isComplete()) {
       holdBody(context);
@@ -217,6 +224,7 @@ final class RestRequestPipeline {
   /// Repeats the access check if the body was slow, so that a client cannot keep a request open and
   /// complete it after losing the right to make it.
   void recheckAccess(RoutingContext context, ApiOperation operation) {
+    RequestWaits.at(RequestWaits.CLIENT).end();
     if (isAccessCheckRecent(context)) {
       context.next();
     } else {
@@ -323,6 +331,7 @@ final class RestRequestPipeline {
     if (type != null && type.toLowerCase(Locale.ROOT).contains("form")) {
       headers.set(HttpHeaders.CONTENT_TYPE, "application/octet-stream");
     }
+    RequestWaits.at(RequestWaits.CLIENT).begin();
     BodyHandler.create(false).setBodyLimit(limitBytes).handle(context);
   }
 
@@ -330,12 +339,8 @@ final class RestRequestPipeline {
   /// handler.
   void dispatch(RoutingContext context, ApiOperation operation, RestRoute route, Lane lane) {
     if (route.bodyType() == RestRoute.BodyType.JSON && !isJson(context)) {
-      fail(
-          context,
-          ErrorResponse.of(
-              UNSUPPORTED_TYPE,
-              RestErrorCode.INVALID_REQUEST,
-              "The body must be JSON. Add the header Content-Type: application/json"));
+      var text = "The body must be JSON. Add the header Content-Type: application/json";
+      fail(context, invalid(UNSUPPORTED_TYPE, text));
       return;
     }
     var turns = new RequestTurns(scheduler, env);
@@ -374,8 +379,9 @@ final class RestRequestPipeline {
                       if (route.bodyType() == RestRoute.BodyType.OBJECT) {
                         turns.release();
                       }
+                      var ready = Future.succeededFuture(request);
                       return accessControl.runAudited(
-                          context, operation, () -> invokeHandler(route, request));
+                          context, operation, () -> ready.compose(route.handler()));
                     })
                     .recover(cause ->
                         Future.failedFuture(accessControl.conceal(operation, request, cause))))
@@ -414,14 +420,6 @@ final class RestRequestPipeline {
     }
   }
 
-  private static Future<RestResponse> invokeHandler(RestRoute route, RestRequest request) {
-    try {
-      return route.handler().apply(request);
-    } catch (RuntimeException e) {
-      return Future.failedFuture(e);
-    }
-  }
-
   private static boolean isJson(RoutingContext context) {
     if (context.body().length() <= 0) {
       return true;
@@ -443,26 +441,10 @@ final class RestRequestPipeline {
       return BADLY_ENCODED;
     }
     var response = ErrorResponse.of(cause);
-    boolean abandoned =
-        context.response().closed() && KintsugiException.from(cause).is(FailureCode.CANCELLED);
-    var throttle = context.get(RestRequest.PRINCIPAL_KEY) == null ? anonymousLog : authenticatedLog;
-    if (response.status() >= SERVER_ERROR && !abandoned && throttle.tryAcquire()) {
-      var event = response.isUnexpected() ? LOG.atError().setCause(cause) : LOG.atWarn();
-      for (var entry : logContext.entrySet()) {
-        event =
-            event.addKeyValue(
-                entry.getKey(), LogThrottle.truncate(TokenRedactor.redact(entry.getValue())));
-      }
-      var failure = KintsugiException.from(cause);
-      event
-          .addKeyValue("client", accessControl.clientOf(context).addressText())
-          .addKeyValue("code", failure.code())
-          .log(
-              "request failed method={} path={} status={} error={}",
-              context.request().method(),
-              LogThrottle.truncate(TokenRedactor.redact(context.request().path())),
-              response.status(),
-              LogThrottle.truncate(TokenRedactor.redact(failure.text())));
+    var failure = KintsugiException.from(cause);
+    traceOf(context).explain(response.code().name(), failure);
+    if (!context.response().closed() || !failure.is(FailureCode.CANCELLED)) {
+      traceOf(context).logError(response.status(), failure.code().name(), cause, logContext);
     }
     return response;
   }
@@ -478,14 +460,9 @@ final class RestRequestPipeline {
               .sorted()
               .collect(Collectors.joining(", "));
       var method = context.request().method().name();
-      fail(
-          context,
-          ErrorResponse.of(
-                  METHOD_NOT_ALLOWED,
-                  RestErrorCode.INVALID_REQUEST,
-                  "Method " + method + " is not allowed for this path. Allowed: " + allowed)
-              .withDetail("allow", allowed)
-              .withHeader("Allow", allowed));
+      var text = "Method " + method + " is not allowed for this path. Allowed: " + allowed;
+      var error = invalid(METHOD_NOT_ALLOWED, text).withDetail("allow", allowed);
+      fail(context, error.withHeader("Allow", allowed));
       return;
     }
     var served = contract.routing().getPaths().stream().map(Path::getName).toList();
@@ -500,14 +477,11 @@ final class RestRequestPipeline {
 
   void onRouterFailure(RoutingContext context) {
     switch (context.statusCode()) {
-      case TOO_LARGE ->
-          failAndClose(
-              context,
-              ErrorResponse.of(
-                      TOO_LARGE,
-                      RestErrorCode.INVALID_REQUEST,
-                      "The body exceeds the limit of " + context.get(BODY_LIMIT_KEY) + " bytes")
-                  .withDetail("limit_bytes", String.valueOf(context.<Long>get(BODY_LIMIT_KEY))));
+      case TOO_LARGE -> {
+        var limit = String.valueOf(context.<Long>get(BODY_LIMIT_KEY));
+        var error = invalid(TOO_LARGE, "The body exceeds the limit of " + limit + " bytes");
+        failAndClose(context, error.withDetail("limit_bytes", limit));
+      }
       case BAD_REQUEST -> fail(context, BADLY_ENCODED);
       default -> {
         var cause = context.failure();
@@ -522,10 +496,7 @@ final class RestRequestPipeline {
         }
         var thrown = cause == null ? new IllegalStateException("router") : cause;
         if (!context.request().isEnded() && isClientDisconnect(thrown)) {
-          failAndClose(
-              context,
-              ErrorResponse.of(
-                  BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The body is incomplete"));
+          failAndClose(context, invalid(BAD_REQUEST, "The body is incomplete"));
         } else {
           fail(context, mapAndLogFailure(context, Map.of(), thrown));
         }
@@ -565,10 +536,7 @@ final class RestRequestPipeline {
         ResponseBodyWriter.transfer(window, response)
             .onFailure(cause -> {
               if (!isClientDisconnect(cause)) {
-                LOG.warn(
-                    "Response aborted: path={} error={}",
-                    TokenRedactor.redact(context.request().path()),
-                    KintsugiException.from(cause).text());
+                mapAndLogFailure(context, Map.of(), cause);
               }
               window.source().cancel(KintsugiException.cancelled("The client disconnected"));
               abort(context.request());
@@ -629,13 +597,12 @@ final class RestRequestPipeline {
     if (response.ended() || response.closed()) {
       return;
     }
+    traceOf(context).explain(error.code().name(), KintsugiException.invalid(error.message()));
     end(context.request(), error, error.toJson(env.clock().instant()));
   }
 
   void onInvalidRequest(HttpServerRequest request) {
-    var error =
-        ErrorResponse.of(BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "Malformed HTTP request")
-            .withHeader("Connection", "close");
+    var error = invalid(BAD_REQUEST, "Malformed HTTP request").withHeader("Connection", "close");
     end(request, error, error.toJson(env.clock().instant()));
     request.connection().close();
   }
@@ -645,6 +612,10 @@ final class RestRequestPipeline {
     response.setStatusCode(error.status());
     error.headers().forEach(response::putHeader);
     end(request, JSON, Buffer.buffer(TokenRedactor.redact(body.encode())));
+  }
+
+  private static ErrorResponse invalid(int status, String message) {
+    return ErrorResponse.of(status, RestErrorCode.INVALID_REQUEST, message);
   }
 
   private static boolean isHead(HttpServerRequest request) {

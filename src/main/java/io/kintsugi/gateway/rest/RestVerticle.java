@@ -38,6 +38,7 @@ import io.kintsugi.gateway.rest.resource.monitoring.HealthResource;
 import io.kintsugi.gateway.rest.resource.monitoring.MetricHistoryResource;
 import io.kintsugi.gateway.rest.resource.monitoring.MetricsResource;
 import io.kintsugi.gateway.rest.resource.monitoring.NotificationResource;
+import io.kintsugi.gateway.rest.resource.monitoring.RequestResource;
 import io.kintsugi.gateway.rest.resource.monitoring.SeriesResource;
 import io.kintsugi.gateway.rest.resource.object.BlockResource;
 import io.kintsugi.gateway.rest.resource.object.CallerRightsResource;
@@ -158,6 +159,7 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
     routes.addAll(new NotificationResource(env.bus()).routes());
     routes.addAll(new SeriesResource(env.bus()).routes());
     routes.addAll(new MetricHistoryResource(env).routes());
+    routes.addAll(new RequestResource(env).routes());
     routes.addAll(analyticsRoutes(env, false));
     routes.addAll(new NodeResource(env.bus()).routes());
     routes.addAll(new ClusterResource(env.bus()).routes());

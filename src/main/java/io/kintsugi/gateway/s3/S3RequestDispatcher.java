@@ -4,6 +4,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.ProcessMeters;
+import io.kintsugi.gateway.requests.RequestRecorder;
 import io.kintsugi.gateway.s3.admin.MinioAdminHandler;
 import io.kintsugi.gateway.s3.auth.AuthenticatedRequest;
 import io.kintsugi.gateway.s3.auth.S3Authenticator;
@@ -34,7 +35,6 @@ import io.kintsugi.gateway.s3.handler.VersionStateHeaders;
 import io.kintsugi.gateway.s3.handler.VersioningHandlers;
 import io.kintsugi.gateway.s3.http.BufferedRequestBody;
 import io.kintsugi.gateway.s3.http.KeepAliveResponse;
-import io.kintsugi.gateway.s3.http.S3ErrorLog;
 import io.kintsugi.gateway.s3.http.S3Exchange;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.http.S3RequestMetrics;
@@ -84,7 +84,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final S3Authenticator authenticator;
   private final BucketDocumentCache documents;
   private final S3RequestMetrics metrics;
-  private final S3ErrorLog errorLog;
+  private final RequestRecorder recorder;
   private final S3AccessControl accessControl;
   private final BucketAccessHandlers bucketAccessHandlers;
   private final ObjectAclHandlers objectAclHandlers;
@@ -135,8 +135,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
             region,
             settings.protocol().signatureV2());
     this.documents = documents;
+    recorder = new RequestRecorder(env, "s3");
     metrics = new S3RequestMetrics(env, ProcessMeters.registry(vertx));
-    errorLog = new S3ErrorLog(env);
     treeBuckets = new TreeBucketCache(env);
     accessControl = new S3AccessControl(env, documents, treeBuckets::contains);
     bucketAccessHandlers = new BucketAccessHandlers(env, documents);
@@ -214,7 +214,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
             idleTracker,
             new RequestTurns(scheduler, env),
             metrics,
-            errorLog,
+            recorder,
             Duration.ofMillis(settings.listener().idleMillis()));
     try {
       dispatch(exchange)
@@ -277,6 +277,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
 
   private Future<Void> authenticateAndRoute(
       S3Exchange exchange, S3RequestHead head, @Nullable String hostBucket) {
+    exchange.setClaimedOperation(() -> S3OperationParser.parse(head, hostBucket));
     var path = String.valueOf(exchange.request().path());
     var login = authenticator.authenticate(exchange.loginAttempt(), head, path, hostBucket);
     return UnauthorizedBody.holdDuring(exchange, login)

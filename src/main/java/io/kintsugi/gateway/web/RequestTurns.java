@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.gateway.web.TenantScheduler.Lane;
 import io.kintsugi.gateway.web.TenantScheduler.Turn;
 import io.vertx.core.Future;
@@ -84,8 +85,8 @@ public final class RequestTurns {
     }
     awaited = started;
     var timer = env.after(MAX_WAIT, () -> started.tryFail(waitedTooLong(in)));
-    return started
-        .future()
+    return RequestWaits.at(RequestWaits.QUEUE)
+        .during(started.future())
         .andThen(result -> {
           timer.cancel();
           if (result.failed()) {

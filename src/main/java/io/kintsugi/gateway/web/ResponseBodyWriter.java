@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.web;
 
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.stream.BufferLease;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -35,8 +36,8 @@ public final class ResponseBodyWriter {
     window.source().pause();
     var bytes = BufferLease.join(buffers);
     int lengthBytes = bytes.length();
-    return response
-        .write(bytes)
+    return RequestWaits.at(RequestWaits.CLIENT)
+        .during(response.write(bytes))
         .onSuccess(_ -> {
           BufferLease.release(bytes);
           window.onWritten(lengthBytes);

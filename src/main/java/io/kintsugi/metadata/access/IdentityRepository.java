@@ -113,6 +113,7 @@ final class IdentityRepository {
         row.getBoolean("disabled"),
         UserRepository.readPermissions(row).stream().sorted().toList(),
         documents,
+        List.of(row.getArrayOfStrings("names")),
         readDocuments(row, "suspended_names", "suspended_documents").stream()
             .flatMap(document -> BucketPolicyParser.keepDenyStatements(document).stream())
             .toList(),

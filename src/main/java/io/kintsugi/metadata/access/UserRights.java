@@ -18,10 +18,11 @@ record UserRights(
     boolean disabled,
     List<Permission> permissions,
     List<String> policies,
+    List<String> policyNames,
     List<String> denials,
     @Nullable String spelling) {
   static final UserRights ADMINISTRATOR =
-      new UserRights(true, false, List.of(Permission.ADMIN), List.of(), List.of(), null);
+      new UserRights(true, false, List.of(Permission.ADMIN), List.of(), List.of(), List.of(), null);
 
   boolean maySignIn() {
     return exists && !disabled;
@@ -39,6 +40,8 @@ record UserRights(
     return principal
         .withPermissions(kept)
         .withSpelling(spelling)
-        .withAttachedPolicies(Stream.concat(policies.stream(), denials.stream()).toList());
+        .withAttachedPolicies(
+            Stream.concat(policies.stream(), denials.stream()).toList(),
+            policyNames.toArray(String[]::new));
   }
 }

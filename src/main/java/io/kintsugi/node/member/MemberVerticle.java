@@ -1,5 +1,7 @@
 package io.kintsugi.node.member;
 
+import static io.kintsugi.contract.node.RequestTraceContract.READ_REQUESTS;
+
 import io.kintsugi.common.job.IdlePacer;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.verticle.FeatureVerticle;
@@ -8,13 +10,15 @@ import io.kintsugi.contract.catalog.CatalogClockContract.CorrectTimes;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.node.ClusterContract;
 import io.kintsugi.contract.node.MemberContract;
+import io.kintsugi.contract.node.RequestTraceContract;
 import io.kintsugi.core.BuildVersion;
+import io.kintsugi.gateway.requests.RequestHistory;
 import io.vertx.core.Future;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// Serves the local node's deployment state and log levels, and administers the cluster's nodes.
+/// Serves the local node's state, log levels and requests, and administers the cluster's nodes.
 public final class MemberVerticle extends FeatureVerticle<MemberVerticle.Settings> {
   /// The settings of the node's own state.
   ///
@@ -45,6 +49,9 @@ public final class MemberVerticle extends FeatureVerticle<MemberVerticle.Setting
     env.bus().handle(MemberContract.GET_NODE, nodeInfo::getNode);
     env.bus().handle(MemberContract.GET_LOG_LEVELS, nodeInfo::getLogLevels);
     env.bus().handle(MemberContract.SET_LOG_LEVEL, nodeInfo::setLogLevel);
+    var requests = new RequestHistory(env);
+    env.bus().subscribe(RequestTraceContract.REQUEST_ENDED, requests::add);
+    env.bus().handle(READ_REQUESTS, query -> Future.succeededFuture(requests.read(query)));
     var nodes = new NodeAdministration(env);
     env.bus().handle(ClusterContract.LIST_NODES, nodes::list);
     env.bus().handle(ClusterContract.DRAIN_NODE, nodes::drain);

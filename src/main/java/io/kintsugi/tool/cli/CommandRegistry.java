@@ -17,6 +17,7 @@ import io.kintsugi.tool.cli.command.maintenance.ScanCommand;
 import io.kintsugi.tool.cli.command.maintenance.SystemCommand;
 import io.kintsugi.tool.cli.command.monitoring.AlertsCommand;
 import io.kintsugi.tool.cli.command.monitoring.MetricsCommand;
+import io.kintsugi.tool.cli.command.monitoring.TraceCommand;
 import io.kintsugi.tool.cli.command.pool.ClusterCommand;
 import io.kintsugi.tool.cli.command.pool.NodesCommand;
 import io.kintsugi.tool.cli.command.pool.OriginsCommand;
@@ -58,7 +59,7 @@ final class CommandRegistry {
 
       More commands, by task:
         Data:       import, trees, mount, unmount, expiry
-        Health:     durability, heal, policy, metrics, system
+        Health:     durability, heal, policy, metrics, trace, system
         Growth:     pool, gc, cluster, nodes
         Access:     users, tokens
         Recovery:   cluster-key, backup, recover, rebuild-catalog, extract
@@ -79,6 +80,7 @@ final class CommandRegistry {
           StatusCommand.class,
           DurabilityCommand.class,
           MetricsCommand.class,
+          TraceCommand.class,
           AlertsCommand.class,
           BucketsCommand.class,
           TreesCommand.class,

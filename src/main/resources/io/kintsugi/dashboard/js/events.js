@@ -4,6 +4,7 @@ import { createStore } from './lib.js';
 import { withLinkKey } from './session-keys.js';
 
 const TYPES = ['alert', 'task', 'system', 'storage', 'metrics'];
+const REQUESTS = 'ui.requests';
 const PING_MILLIS = 15_000;
 const SILENCE_MILLIS = 70_000;
 const RECONNECT_MILLIS = 2_000;
@@ -16,6 +17,21 @@ export const connection = createStore('connecting');
 export const recentEvents = createStore([]);
 
 const listeners = new Set();
+let sendIfOpen;
+let onRequests;
+
+/**
+ * Calls the listener with batches of the requests that match the filter, until the returned function
+ * is called or the connection is lost. There is one watch at a time.
+ */
+export function watchRequests(filter, listener) {
+  onRequests = listener;
+  sendIfOpen({ type: 'register', address: REQUESTS, headers: filter });
+  return () => {
+    onRequests = undefined;
+    sendIfOpen({ type: 'unregister', address: REQUESTS });
+  };
+}
 
 /**
  * Calls the listener with the type of each event, with `object:<bucket>/<key>` if it concerns an
@@ -50,6 +66,7 @@ export function connect(onDisconnect) {
   let retryTimer;
   let lastHeard;
   const send = (message) => socket.send(JSON.stringify(message));
+  sendIfOpen = (message) => socket.readyState === SockJS.OPEN && send(message);
 
   function open() {
     lastHeard = Date.now();
@@ -63,7 +80,7 @@ export function connect(onDisconnect) {
     socket.onmessage = ({ data }) => {
       lastHeard = Date.now();
       const message = JSON.parse(data);
-      if (message.type === 'rec') onEvent(message.body);
+      if (message.type === 'rec') (message.address === REQUESTS ? onRequests : onEvent)?.(message.body);
     };
     socket.onclose = () => {
       connection.set('disconnected');

@@ -9,6 +9,7 @@ import { AuditPage } from './pages/audit.js';
 import { BucketsPage } from './pages/buckets.js';
 import { ChartsPage } from './pages/charts.js';
 import { QueryPage } from './pages/query.js';
+import { RequestsPage } from './pages/requests.js';
 import { ImportPage } from './pages/imports.js';
 import { IntegrationsPage } from './pages/integrations.js';
 import { KeysPage, OwnKeysPage } from './pages/keys.js';
@@ -36,6 +37,7 @@ const PAGES = [
   { section: 'Storage', name: 'expiry', title: 'Expiry', icon: 'hourglass-split', component: ExpiryPage },
   { section: 'Storage', name: 'policies', title: 'Scan and heal', icon: 'sliders', component: PoliciesPage },
   { section: 'Monitoring', name: 'alerts', title: 'Alerts', icon: 'bell', component: AlertsPage },
+  { section: 'Monitoring', name: 'requests', title: 'Requests', icon: 'arrow-left-right', component: RequestsPage, permission: 'admin' },
   { section: 'Monitoring', name: 'charts', title: 'Charts', icon: 'graph-up', component: ChartsPage },
   { section: 'Monitoring', name: 'query', title: 'Query', icon: 'search', component: QueryPage },
   { section: 'Administration', name: 'keys', title: 'Access keys', icon: 'key', component: KeysPage, permission: 'admin' },

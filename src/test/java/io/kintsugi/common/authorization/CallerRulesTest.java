@@ -16,6 +16,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.KintsugiException;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -69,6 +70,21 @@ class CallerRulesTest {
     var caller = with(ANN, ALLOW_ALL);
     assertThat(read(DEFAULT, caller, ".blocks/k")).isEqualTo(DENIED_BY_DEFAULT);
     assertThat(read(DEFAULT, caller.withUnconfirmed(true), "b-1/k")).isEqualTo(DENIED_BY_DEFAULT);
+  }
+
+  @Test
+  void refusalHasTheDecidingStatementAsItsCause() {
+    var refusal = KintsugiException.forbidden("no");
+    var policies = List.of(ALLOW_ALL, policy("Deny", "s3:*", "b-1/k", ",'Sid':'Keep'"));
+    var request = request(ANN.withAttachedPolicies(policies, "all", "fence"), GET_OBJECT, "b-1/k");
+    DEFAULT.decide(request, null);
+    assertThat(request.evaluation().explain(refusal))
+        .hasRootCauseMessage("Statement 1 (Keep) of the access policy fence decided.");
+    bucketPolicy("Deny").decide(request.withKey("other"), null);
+    assertThat(request.evaluation().explain(refusal))
+        .hasRootCauseMessage("Statement 1 of the bucket policy decided.");
+    DEFAULT.decide(request.withKey("other"), null);
+    assertThat(request.evaluation().explain(refusal)).hasNoCause();
   }
 
   @Test

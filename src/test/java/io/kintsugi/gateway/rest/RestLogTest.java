@@ -9,6 +9,7 @@ import io.kintsugi.contract.maintenance.ScanContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.LogCapture;
+import io.kintsugi.gateway.requests.RequestRecorder;
 import io.kintsugi.testing.ExpectedErrors;
 import io.vertx.ext.web.RoutingContext;
 import java.net.InetAddress;
@@ -27,10 +28,10 @@ class RestLogTest extends RestFixture {
   @DisplayName("F10: a failed PUT logs bucket, code and trace")
   void failedPutLogsBucketCodeAndTrace(FailureCode code, int status) {
     stubs.fail(CatalogContract.UPDATE_BUCKET, KintsugiException.of(code, "injected failure"));
-    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+    try (var log = LogCapture.of(RequestRecorder.class)) {
       var response = client.call("PUT", "/api/v1/buckets/photos", "{}");
       assertThat(response.status()).isEqualTo(status);
-      var line = log.only("request failed method=PUT path=/api/v1/buckets/photos");
+      var line = log.only("Request failed method=PUT path=/api/v1/buckets/photos");
       assertThat(line.getString("bucket")).isEqualTo("photos");
       assertThat(line.getString("code")).isEqualTo(code.name());
       assertThat(line.getString("trace")).isEqualTo(response.header("X-Request-Id"));
@@ -40,9 +41,9 @@ class RestLogTest extends RestFixture {
   @Test
   void failedHealRequestLogsObject() {
     stubs.fail(HealContract.REQUEST_HEAL, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
-    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+    try (var log = LogCapture.of(RequestRecorder.class)) {
       client.call("POST", "/admin/heal/request", "{\"bucket\":\"photos\",\"object\":\"a/b\"}");
-      var line = log.only("request failed method=POST");
+      var line = log.only("Request failed method=POST");
       assertThat(line.getString("bucket")).isEqualTo("photos");
       assertThat(line.getString("object")).isEqualTo("a/b");
       assertThat(line.getString("code")).isEqualTo("UNAVAILABLE");
@@ -52,15 +53,15 @@ class RestLogTest extends RestFixture {
   @Test
   void failedStatusRequestLogsTask() {
     stubs.fail(ScanContract.GET_SCAN, KintsugiException.of(FailureCode.TIMEOUT, "late"));
-    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+    try (var log = LogCapture.of(RequestRecorder.class)) {
       client.get("/admin/scan/scan-7/status");
-      assertThat(log.only("request failed").getString("task")).isEqualTo("scan-7");
+      assertThat(log.only("Request failed").getString("task")).isEqualTo("scan-7");
     }
   }
 
   @Test
   void clientErrorsAreNotLogged() {
-    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+    try (var log = LogCapture.of(RequestRecorder.class)) {
       client.call("PUT", "/api/v1/buckets/photos", "{\"colour\":1}");
       assertThat(log.all()).isEmpty();
     }
@@ -73,7 +74,7 @@ class RestLogTest extends RestFixture {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void disconnectDuringTheBodyIsNotLogged(boolean reset) throws Exception {
-    try (var log = LogCapture.of(RestRequestPipeline.class)) {
+    try (var log = LogCapture.of(RequestRecorder.class)) {
       try (var socket = new Socket(InetAddress.ofLiteral("127.0.0.1"), port)) {
         var head =
             "PUT /api/v1/buckets/photos HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n"

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.core.LogCapture;
-import io.kintsugi.gateway.s3.http.S3ErrorLog;
+import io.kintsugi.gateway.requests.RequestRecorder;
 import io.kintsugi.gateway.web.HttpListeners;
 import io.kintsugi.testing.ExpectedErrors;
 import java.util.List;
@@ -61,13 +61,13 @@ class S3LogTest {
   @CsvSource({"UNAVAILABLE,503", "STORAGE_ERROR,507", "INTERNAL_ERROR,500"})
   @DisplayName("F10: a failed PUT logs bucket, object, code and trace")
   void logsContextOfFailedPut(String code, int status) {
-    try (var log = LogCapture.of(S3ErrorLog.class)) {
+    try (var log = LogCapture.of(RequestRecorder.class)) {
       assertThatThrownBy(() -> put("fault/" + code))
           .isInstanceOfSatisfying(
               S3Exception.class,
               e -> {
                 assertThat(e.statusCode()).isEqualTo(status);
-                var line = log.only("S3 request failed method=PUT status=" + status);
+                var line = log.only("Request failed method=PUT path=/logged/fault/" + code);
                 assertThat(line.getString("bucket")).isEqualTo(BUCKET);
                 assertThat(line.getString("object")).isEqualTo("fault/" + code);
                 assertThat(line.getString("code")).isEqualTo(code);
@@ -95,7 +95,7 @@ class S3LogTest {
 
   @Test
   void doesNotLogClientErrors() {
-    try (var log = LogCapture.of(S3ErrorLog.class)) {
+    try (var log = LogCapture.of(RequestRecorder.class)) {
       assertThatThrownBy(() -> s3.headObject(b -> b.bucket(BUCKET).key("nothing")))
           .isInstanceOf(S3Exception.class);
       assertThat(log.all()).isEmpty();

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.core.LogCapture;
-import io.kintsugi.gateway.s3.http.S3ErrorLog;
+import io.kintsugi.gateway.requests.RequestRecorder;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
@@ -106,7 +106,7 @@ class S3RequestCostTest {
   @Test
   void errorsThatAClientCausesAreLoggedBrieflyAndNotAll() throws IOException {
     int requests = 400;
-    try (var log = LogCapture.of(S3ErrorLog.class);
+    try (var log = LogCapture.of(RequestRecorder.class);
         var client = new RawS3Client(gateway.port)) {
       for (int i = 0; i < requests; i++) {
         client.send("DELETE /b-1?" + "a".repeat(4_000) + HOST + "\r\n");

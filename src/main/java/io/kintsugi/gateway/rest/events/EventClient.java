@@ -1,11 +1,14 @@
 package io.kintsugi.gateway.rest.events;
 
+import io.kintsugi.contract.access.Permission;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.gateway.requests.RequestFeed;
 import io.netty.channel.Channel;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.net.impl.ConnectionBase;
+import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -29,9 +32,12 @@ final class EventClient {
   ///
   /// @param channel the socket of a WebSocket, or null if the client uses HTTP requests
   /// @param roomCheck throws UNAVAILABLE if there are too many clients
-  /// @param accessCheck fails once the client's credential no longer permits events
+  /// @param accessCheck fails once the client's credential no longer has the permission
   record Ticket(
-      String user, @Nullable Channel channel, Runnable roomCheck, Supplier<Future<?>> accessCheck) {
+      String user,
+      @Nullable Channel channel,
+      Runnable roomCheck,
+      Function<Permission, Future<?>> accessCheck) {
     /// A client can delay its handshake, so others may have taken the room since its admission.
     boolean stillHasRoom() {
       try {
@@ -45,12 +51,13 @@ final class EventClient {
 
   private final String user;
   private final @Nullable Channel channel;
-  private final Supplier<Future<?>> accessCheck;
+  private final Function<Permission, Future<?>> accessCheck;
   private final Function<String, Future<Void>> writer;
   private final BiConsumer<Integer, String> closer;
   private long pendingChars;
   private int unwritableChecks;
   private boolean closed;
+  private int watchNumber;
 
   /// Creates a client.
   ///
@@ -87,6 +94,26 @@ final class EventClient {
     writer.apply(message).onComplete(_ -> pendingChars -= message.length());
   }
 
+  /// Sends requests to an administrator, until [#stopWatching] or a failure. Unlike events, they
+  /// wait for the client, so it loses some instead of its connection.
+  ///
+  /// @param wrap builds the message for a body
+  void watchRequests(Supplier<RequestFeed> feed, Function<Object, Future<String>> wrap) {
+    int number = ++watchNumber;
+    Function<Object, Future<Void>> send =
+        body ->
+            wrap.apply(body)
+                .compose(text ->
+                    number == watchNumber ? writer.apply(text) : Future.failedFuture("stopped"));
+    Future.succeededFuture()
+        .compose(_ -> feed.get().follow(() -> accessCheck.apply(Permission.ADMIN), send::apply))
+        .recover(cause -> send.apply(Map.of("error", KintsugiException.from(cause).text())));
+  }
+
+  void stopWatching() {
+    watchNumber++;
+  }
+
   /// Closes the connection if its credential is no longer valid or it has stopped reading. The
   /// latter also bounds the pongs and error replies that Vert.x writes by itself.
   void check() {
@@ -95,7 +122,7 @@ final class EventClient {
       closeAsSlow();
     }
     accessCheck
-        .get()
+        .apply(Permission.MONITORING_READ)
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);
           if (failure.is(FailureCode.AUTH_ERROR) || failure.is(FailureCode.FORBIDDEN)) {

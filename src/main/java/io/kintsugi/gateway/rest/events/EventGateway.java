@@ -50,7 +50,7 @@ public final class EventGateway {
     var pingInterval = Duration.ofMillis(settings.pingMillis());
     maxClients = settings.maxClients();
     webSockets = new WebSocketEventEndpoint(env, pingInterval, this::admit);
-    bridge = new SockJsEventBridge(vertx, authenticator, pingInterval, this::admit);
+    bridge = new SockJsEventBridge(vertx, env, authenticator, pingInterval, this::admit);
   }
 
   /// Limits incoming messages. Compression is off because it needs a large buffer per client.
@@ -77,9 +77,9 @@ public final class EventGateway {
     env.every(
         CHECK_INTERVAL,
         () -> {
-          if (clientCount() > 0) {
+          if (clients().findAny().isPresent()) {
             webSockets.checkClients();
-            bridge.checkClients();
+            bridge.clients().toList().forEach(EventClient::check);
             progress.poll();
           }
         });
@@ -89,7 +89,9 @@ public final class EventGateway {
   /// WebSockets when the server shuts down.
   private void onNodeStopping() {
     stopping = true;
-    bridge.closeClients();
+    for (var client : bridge.clients().toList()) {
+      client.close(EventClient.GOING_AWAY, "The node is stopping");
+    }
   }
 
   private void deliver(UiEventType type, JsonObject event) {
@@ -97,8 +99,8 @@ public final class EventGateway {
     bridge.deliver(type, event);
   }
 
-  private int clientCount() {
-    return webSockets.clientCount() + bridge.clientCount();
+  private Stream<EventClient> clients() {
+    return Stream.concat(webSockets.clients(), bridge.clients());
   }
 
   /// Decides whether a request may open an event connection.
@@ -112,14 +114,12 @@ public final class EventGateway {
     if (stopping) {
       throw KintsugiException.unavailable("The node is stopping");
     }
-    if (clientCount() >= maxClients) {
+    if (clients().count() >= maxClients) {
       throw KintsugiException.unavailable(
           "This node already serves " + maxClients + " event clients");
     }
     if (!AccessPolicy.allows(caller, Permission.ADMIN)
-        && Stream.concat(webSockets.clients(), bridge.clients())
-                .filter(client -> client.user().equals(caller.user()))
-                .count()
+        && clients().filter(client -> client.user().equals(caller.user())).count()
             >= MAX_CLIENTS_PER_USER) {
       throw KintsugiException.unavailable(
           "A user can have at most " + MAX_CLIENTS_PER_USER + " event clients");
@@ -134,11 +134,11 @@ public final class EventGateway {
         caller.user(),
         EventClient.channelOf(request),
         () -> requireRoom(caller),
-        () ->
+        permission ->
             credential
                 .get()
                 .map(principal -> {
-                  AccessPolicy.require(principal, Permission.MONITORING_READ);
+                  AccessPolicy.require(principal, permission);
                   return principal;
                 }));
   }

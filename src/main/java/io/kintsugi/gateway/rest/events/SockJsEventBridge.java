@@ -3,6 +3,8 @@ package io.kintsugi.gateway.rest.events;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.access.Permission;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.gateway.requests.RequestFeed;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.web.auth.RateLimitClass;
 import io.kintsugi.gateway.web.auth.TokenAuthenticator;
@@ -11,6 +13,7 @@ import io.vertx.core.Vertx;
 import io.vertx.core.eventbus.DeliveryOptions;
 import io.vertx.core.json.JsonObject;
 import io.vertx.core.tracing.TracingPolicy;
+import io.vertx.ext.bridge.BridgeEventType;
 import io.vertx.ext.bridge.PermittedOptions;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
@@ -22,21 +25,23 @@ import io.vertx.ext.web.handler.sockjs.SockJSHandlerOptions;
 import io.vertx.ext.web.handler.sockjs.SockJSSocket;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
 
 /// Serves the Vert.x event bus bridge at `/eventbus`. Clients can register at the addresses of
-/// [UiEventType] and nowhere else, and can neither send nor publish.
+/// [UiEventType] and at [#REQUESTS], and can neither send nor publish.
 final class SockJsEventBridge {
   private static final String PATH = "/eventbus/*";
+  private static final String REQUESTS = "ui.requests";
   private static final String HANDSHAKE_KEY = "events.handshake";
 
   /// Marks the events of this verticle instance, because all instances share the addresses.
   private static final String SENDER_HEADER = "sender";
 
   private final Vertx vertx;
+  private final RuntimeEnvironment env;
   private final TokenAuthenticator authenticator;
   private final Duration pingInterval;
   private final EventGateway.Admission admission;
@@ -45,10 +50,12 @@ final class SockJsEventBridge {
 
   SockJsEventBridge(
       Vertx vertx,
+      RuntimeEnvironment env,
       TokenAuthenticator authenticator,
       Duration pingInterval,
       EventGateway.Admission admission) {
     this.vertx = vertx;
+    this.env = env;
     this.authenticator = authenticator;
     this.pingInterval = pingInterval;
     this.admission = admission;
@@ -67,6 +74,7 @@ final class SockJsEventBridge {
     for (var type : UiEventType.values()) {
       permitted.addOutboundPermitted(new PermittedOptions().setAddress(type.address()));
     }
+    permitted.addOutboundPermitted(new PermittedOptions().setAddress(REQUESTS));
     router.route(PATH).handler(this::authorize);
     router
         .post(PATH)
@@ -105,11 +113,21 @@ final class SockJsEventBridge {
         }
         clients.put(socket, new EventClient(ticket, socket::write, socket::close));
       }
-      case SOCKET_CLOSED -> clients.remove(socket);
+      case SOCKET_CLOSED ->
+          Optional.ofNullable(clients.remove(socket)).ifPresent(EventClient::stopWatching);
       case SOCKET_ERROR -> {
         var client = clients.remove(socket);
         if (client != null) {
           client.close(EventClient.MESSAGE_TOO_BIG, "Invalid or oversized message");
+        }
+      }
+      case REGISTER, UNREGISTER -> {
+        var client = clients.get(socket);
+        if (client != null && REQUESTS.equals(event.getRawMessage().getValue("address"))) {
+          client.stopWatching();
+          if (event.type() == BridgeEventType.REGISTER) {
+            watchRequests(client, event.getRawMessage());
+          }
         }
       }
       case SEND, PUBLISH -> {
@@ -122,6 +140,18 @@ final class SockJsEventBridge {
       default -> {}
     }
     return true;
+  }
+
+  /// The headers of the registration are the filter.
+  private void watchRequests(EventClient client, JsonObject registration) {
+    var filter = new HashMap<String, String>();
+    if (registration.getValue("headers") instanceof JsonObject headers) {
+      headers.forEach(header -> filter.put(header.getKey(), String.valueOf(header.getValue())));
+    }
+    var message = JsonObject.of("type", "rec", "address", REQUESTS);
+    client.watchRequests(
+        () -> new RequestFeed(env, filter),
+        body -> env.compute(() -> message.put("body", body).encode()));
   }
 
   /// Writes in place of the bridge, which would queue without limit for a slow client.
@@ -143,19 +173,6 @@ final class SockJsEventBridge {
               .addHeader(SENDER_HEADER, senderId);
       vertx.eventBus().publish(type.address(), event, options);
     }
-  }
-
-  void checkClients() {
-    List.copyOf(clients.values()).forEach(EventClient::check);
-  }
-
-  void closeClients() {
-    List.copyOf(clients.values())
-        .forEach(client -> client.close(EventClient.GOING_AWAY, "The node is stopping"));
-  }
-
-  int clientCount() {
-    return clients.size();
   }
 
   Stream<EventClient> clients() {

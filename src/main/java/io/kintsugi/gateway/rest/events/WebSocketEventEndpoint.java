@@ -82,10 +82,6 @@ final class WebSocketEventEndpoint {
     return subscribers.stream().map(subscriber -> subscriber.client);
   }
 
-  int clientCount() {
-    return subscribers.size();
-  }
-
   private final class Subscriber {
     private final ServerWebSocket socket;
     private final EventClient client;

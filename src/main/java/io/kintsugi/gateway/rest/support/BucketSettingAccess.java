@@ -127,7 +127,9 @@ public final class BucketSettingAccess {
     if (BucketAccessRules.DEFAULT.decide(request, null) == AccessDecision.DENIED_BY_DEFAULT) {
       throw AccessPolicy.denied(action.level(), bucket);
     }
-    throw KintsugiException.forbidden("You are denied " + action.policyName() + " in " + bucket);
+    rules.decide(request, null);
+    var text = "You are denied " + action.policyName() + " in " + bucket;
+    throw request.evaluation().explain(KintsugiException.forbidden(text));
   }
 
   /// Throws FORBIDDEN for a writer, whom S3 only tells whether the bucket exists.

@@ -10,6 +10,7 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.object.EncryptionRequest;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.ValidationErrors;
+import io.kintsugi.gateway.requests.RequestRecorder;
 import io.kintsugi.gateway.rest.json.JsonBodyParser;
 import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.openapi.ApiOperation;
@@ -51,6 +52,9 @@ public final class RestRequest {
 
   /// The key under which the routing context holds the result of the handler.
   public static final String HANDLER_KEY = "handler";
+
+  /// The key under which the routing context holds the request's trace.
+  public static final String TRACE_KEY = "trace";
 
   /// The key of the stream that replaces the request's body, if memory is short.
   public static final String THROTTLED_BODY_KEY = "body.throttled";
@@ -252,6 +256,15 @@ public final class RestRequest {
   /// Returns the user, by whom requests share the node. It is empty for an anonymous request.
   public String caller() {
     return principal == null ? "" : principal.user();
+  }
+
+  /// Gives the trace a refusal that the handler answers by itself.
+  public void explain(KintsugiException refusal) {
+    traceOf(requireNonNull(context)).explain(refusal.code().name(), refusal);
+  }
+
+  public static RequestRecorder.Trace traceOf(RoutingContext context) {
+    return requireNonNull(context.get(TRACE_KEY));
   }
 
   public static String callerOf(RoutingContext context) {

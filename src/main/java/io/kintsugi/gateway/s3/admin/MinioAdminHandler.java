@@ -69,6 +69,7 @@ public final class MinioAdminHandler {
   private final RuntimeEnvironment env;
   private final S3Authenticator authenticator;
   private final AuditRecorder audit;
+  private final MinioTraceStream traces;
   private final SharedCheck<Boolean> bucketExists;
   private final List<MinioAdminRoute> routes = new ArrayList<>();
   private final KeyedSerialExecutor decryptions = new KeyedSerialExecutor();
@@ -85,6 +86,8 @@ public final class MinioAdminHandler {
     routes.addAll(new MinioIdentityCalls(env.bus()).routes());
     routes.addAll(new MinioKeyCalls(env.bus()).routes());
     routes.addAll(new MinioStoreCalls(env).routes());
+    routes.add(MinioAdminRoute.plain("GET trace", "listRequests", _ -> Future.succeededFuture()));
+    traces = new MinioTraceStream(env);
   }
 
   /// Returns whether a request with the path of a call is for an object in a bucket or tree named
@@ -128,7 +131,8 @@ public final class MinioAdminHandler {
             .findFirst()
             .orElseThrow(() ->
                 S3GatewayException.notImplemented(
-                    "Kintsugi has not implemented this call of MinIO's admin API. It has those for info, users, groups, policies, access keys and quotas; for all else, see kintsugi --help."));
+                    "Kintsugi has not implemented this call of MinIO's admin API. It has those for info, trace, users, groups, policies, access keys and quotas; for all else, see kintsugi --help."));
+    context.exchange().trace().describe(route.action(), head.param("bucket"), null);
     // A presigned URL does not cover the body, and a temporary key must not outlive its expiry.
     if (AccessPolicy.allows(caller, Permission.ADMIN)
         && head.header("authorization") != null
@@ -163,6 +167,10 @@ public final class MinioAdminHandler {
   private Future<Void> run(S3RequestContext context, MinioAdminRoute route, byte[] body) {
     var exchange = context.exchange();
     var caller = context.authenticated().principal();
+    if (route.name().equals("trace")) {
+      traces.start(exchange, context.head());
+      return Future.succeededFuture();
+    }
     var cipher = requireNonNull(context.authenticated().key()).adminCipher();
     return (route.encrypted() && body.length > 0
             ? decrypt(cipher, body)
@@ -225,6 +233,7 @@ public final class MinioAdminHandler {
     if (status >= 500 && error.code() != S3ErrorCode.NOT_IMPLEMENTED) {
       return Future.failedFuture(cause);
     }
+    exchange.explain(error, cause);
     var json = JsonObject.of("Code", error.code().wireName(), "Message", error.text());
     if (cause instanceof KintsugiException failure && !failure.is(FailureReason.BUCKET)) {
       json.put(

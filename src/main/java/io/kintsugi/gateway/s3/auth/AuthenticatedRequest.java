@@ -7,6 +7,7 @@ import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import java.time.Instant;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// A request with a valid signature, or with none if its principal is anonymous.
@@ -59,9 +60,6 @@ public record AuthenticatedRequest(
 
   static S3GatewayException invalidAccessKey(String accessKey) {
     return S3GatewayException.of(
-        S3ErrorCode.INVALID_ACCESS_KEY_ID,
-        S3ErrorCode.INVALID_ACCESS_KEY_ID.defaultMessage(),
-        "AWSAccessKeyId",
-        accessKey);
+        S3ErrorCode.INVALID_ACCESS_KEY_ID, Map.of("AWSAccessKeyId", accessKey));
   }
 }

@@ -136,7 +136,7 @@ public final class S3Authenticator {
   }
 
   private <T> Future<T> verify(Attempt attempt, S3KeyRef key, Function<S3Credentials, T> check) {
-    var resolved = keys.resolve(key);
+    var resolved = keys.resolve(key).onSuccess(found -> attempt.onClaimed().accept(found.owner()));
     return resolved
         .map(check)
         .recover(cause -> {

@@ -163,10 +163,8 @@ record SigV2Signature(
     var candidates = stringsToSign();
     if (candidates.stream()
         .noneMatch(text -> Digests.constantTimeEquals(credentials.signV2(text), signature))) {
-      throw new S3GatewayException(
-          S3ErrorCode.SIGNATURE_DOES_NOT_MATCH,
-          S3ErrorCode.SIGNATURE_DOES_NOT_MATCH.defaultMessage(),
-          Map.of("AWSAccessKeyId", accessKey));
+      throw S3GatewayException.of(
+          S3ErrorCode.SIGNATURE_DOES_NOT_MATCH, Map.of("AWSAccessKeyId", accessKey));
     }
     return new AuthenticatedRequest(
         credentials.principalAt(now),

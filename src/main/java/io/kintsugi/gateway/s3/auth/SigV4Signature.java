@@ -245,20 +245,9 @@ public record SigV4Signature(
   /// can retry.
   void checkRegion(@Nullable String expectedRegion) {
     if (expectedRegion != null && !region.equals(expectedRegion)) {
-      var code =
-          presigned
-              ? S3ErrorCode.AUTHORIZATION_QUERY_PARAMETERS
-              : S3ErrorCode.AUTHORIZATION_HEADER_MALFORMED;
-      throw S3GatewayException.of(
-          code,
-          code.defaultMessage()
-              + " The region '"
-              + region
-              + "' is wrong; expecting '"
-              + expectedRegion
-              + "'.",
-          "Region",
-          expectedRegion);
+      var code = malformed(presigned, "wrong region").code();
+      var text = " The region '%s' is wrong; expecting '%s'.".formatted(region, expectedRegion);
+      throw S3GatewayException.of(code, code.defaultMessage() + text, "Region", expectedRegion);
     }
   }
 
@@ -284,9 +273,8 @@ public record SigV4Signature(
 
   static void checkClockSkew(Instant signedAt, String timestamp, Instant now) {
     if (Duration.between(signedAt, now).abs().compareTo(MAX_CLOCK_SKEW) > 0) {
-      throw new S3GatewayException(
+      throw S3GatewayException.of(
           S3ErrorCode.REQUEST_TIME_TOO_SKEWED,
-          S3ErrorCode.REQUEST_TIME_TOO_SKEWED.defaultMessage(),
           Map.of(
               "RequestTime", timestamp,
               "ServerTime", now.toString(),
@@ -299,9 +287,8 @@ public record SigV4Signature(
     if (!signs(canonicalRequest(head, payload), signingKey)
         && !signs(canonicalRequest(head, payload, /* sortValues= */ false), signingKey)) {
       // Like S3, return the canonical request to help clients debug their signing.
-      throw new S3GatewayException(
+      throw S3GatewayException.of(
           S3ErrorCode.SIGNATURE_DOES_NOT_MATCH,
-          S3ErrorCode.SIGNATURE_DOES_NOT_MATCH.defaultMessage(),
           Map.of(
               "AWSAccessKeyId",
               accessKey,

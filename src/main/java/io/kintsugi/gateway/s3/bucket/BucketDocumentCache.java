@@ -10,6 +10,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.web.document.BucketDocumentLoader;
@@ -106,7 +107,9 @@ public final class BucketDocumentCache {
     }
     var documents = entry.documents();
     // A new future keeps the caller out of the trace of the request that loaded the entry.
-    return documents.succeeded() ? Future.succeededFuture(documents.result()) : documents;
+    return documents.succeeded()
+        ? Future.succeededFuture(documents.result())
+        : RequestWaits.at(RequestWaits.CATALOG).join(documents);
   }
 
   /// @param previous reused if nothing has changed, which preserves its access rules

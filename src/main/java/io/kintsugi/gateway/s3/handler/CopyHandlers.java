@@ -70,12 +70,7 @@ public final class CopyHandlers {
               PutHandlers.addVersionHeader(exchange, stored.publicId());
               exchange.addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
               RequestEncryption.addResponseHeaders(context, stored.info());
-              var xml =
-                  XmlWriter.document("CopyObjectResult")
-                      .put("LastModified", stored.info().created())
-                      .put("ETag", ObjectHeaders.quote(stored.info().etag()));
-              return ChecksumHeaders.writeObject(
-                  xml, ObjectChecksum.fromHeaders(stored.info().headers()));
+              return toResult(stored.info());
             })
             .recover(CopyHandlers::translateDeleteMarker);
     return keepAlive.respond(context.exchange(), response);
@@ -198,12 +193,7 @@ public final class CopyHandlers {
                         context.caller())))
             .map(stored -> {
               context.exchange().addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
-              RequestEncryption.addResponseHeaders(context, stored.encryption());
-              var xml =
-                  XmlWriter.document("CopyPartResult")
-                      .put("LastModified", env.clock().instant())
-                      .put("ETag", ObjectHeaders.quote(stored.etag()));
-              return ChecksumHeaders.writePart(xml, stored.checksum());
+              return toResult(context, stored);
             })
             .recover(CopyHandlers::translateDeleteMarker);
     return keepAlive.respond(context.exchange(), response);
@@ -248,15 +238,33 @@ public final class CopyHandlers {
 
   /// Finds the version that was authorized, so that the conditions tell nothing about another.
   private Future<ObjectInfo> findSource(S3RequestContext context, CopySource source) {
-    var conditions = ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX);
     var versionId = context.exchange().access().object().pinVersion(source.versionId());
     return env.bus()
         .request(
             CatalogContract.HEAD_OBJECT,
             new CatalogContract.HeadObject(source.bucket(), source.key(), versionId))
-        .compose(found ->
-            conditions.evaluate(found.info()) == ReadPreconditions.Result.PROCEED
-                ? Future.succeededFuture(found.info())
-                : Future.failedFuture(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED)));
+        .map(found -> requireSourceConditions(context.head(), found.info()));
+  }
+
+  /// Returns the source of a copy, or throws PreconditionFailed.
+  public static ObjectInfo requireSourceConditions(S3RequestHead head, ObjectInfo source) {
+    var conditions = ReadPreconditions.parse(head, SOURCE_CONDITION_PREFIX);
+    if (conditions.evaluate(source) != ReadPreconditions.Result.PROCEED) {
+      throw S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED);
+    }
+    return source;
+  }
+
+  public static XmlWriter toResult(ObjectInfo copy) {
+    var xml = XmlWriter.document("CopyObjectResult").put("LastModified", copy.created());
+    xml.put("ETag", ObjectHeaders.quote(copy.etag()));
+    return ChecksumHeaders.writeObject(xml, ObjectChecksum.fromHeaders(copy.headers()));
+  }
+
+  public static XmlWriter toResult(S3RequestContext context, ObjectContract.PartStored part) {
+    RequestEncryption.addResponseHeaders(context, part.encryption());
+    var xml = XmlWriter.document("CopyPartResult").put("LastModified", context.exchange().now());
+    xml.put("ETag", ObjectHeaders.quote(part.etag()));
+    return ChecksumHeaders.writePart(xml, part.checksum());
   }
 }

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.s3.handler;
 
+import io.kintsugi.common.authorization.AccessDecision;
 import io.kintsugi.common.authorization.RequestedAction;
 import io.kintsugi.common.authorization.S3Action;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -18,6 +19,8 @@ import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.kintsugi.gateway.s3.protocol.XmlRequestParser;
+import io.kintsugi.gateway.s3.protocol.XmlRequestParser.DeleteRequest;
+import io.kintsugi.gateway.s3.protocol.XmlRequestParser.RejectedEntry;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -74,10 +77,7 @@ public final class DeleteHandlers {
     return readDeleteRequest(env, context)
         .compose(document ->
             delete(bucket, distinct(document.keys()))
-                .onSuccess(deleted ->
-                    context
-                        .exchange()
-                        .respond(200, addRejected(toXml(deleted, document.quiet()), document))))
+                .onSuccess(deleted -> respond(context.exchange(), document, deleted)))
         .mapEmpty();
   }
 
@@ -110,19 +110,15 @@ public final class DeleteHandlers {
     return List.copyOf(byName.values());
   }
 
-  private static XmlWriter toXml(CatalogContract.DeleteResult deleted, boolean quiet) {
+  private static void respond(
+      S3Exchange exchange, DeleteRequest document, CatalogContract.DeleteResult deleted) {
     var xml = XmlWriter.document("DeleteResult");
     for (var outcome : deleted.keys()) {
       var code = outcome.failedCode();
       if (code != null) {
         var error = toError(code);
-        xml.open("Error")
-            .put("Key", outcome.key())
-            .put("VersionId", outcome.versionId())
-            .put("Code", error.code().wireName())
-            .put("Message", error.text())
-            .close();
-      } else if (!quiet) {
+        addError(exchange, xml, new RejectedEntry(outcome.key(), outcome.versionId(), error));
+      } else if (!document.quiet()) {
         var marker = outcome.markerId();
         xml.open("Deleted")
             .put("Key", outcome.key())
@@ -132,7 +128,8 @@ public final class DeleteHandlers {
             .close();
       }
     }
-    return xml;
+    document.rejected().forEach(entry -> addError(exchange, xml, entry));
+    exchange.respond(200, xml);
   }
 
   private static S3GatewayException toError(String failureCode) {
@@ -150,7 +147,7 @@ public final class DeleteHandlers {
 
   /// Reads a DeleteObjects body, which S3 requires to be covered by a checksum, and authorizes each
   /// of its keys.
-  public static Future<XmlRequestParser.DeleteRequest> readDeleteRequest(
+  public static Future<DeleteRequest> readDeleteRequest(
       RuntimeEnvironment env, S3RequestContext context) {
     if (!context.hasIntegrityCheck()) {
       throw S3GatewayException.invalidRequest(
@@ -167,8 +164,7 @@ public final class DeleteHandlers {
         .compose(document -> authorizePreconditions(context, document));
   }
 
-  private static XmlRequestParser.DeleteRequest authorizeKeys(
-      S3RequestContext context, XmlRequestParser.DeleteRequest document) {
+  private static DeleteRequest authorizeKeys(S3RequestContext context, DeleteRequest document) {
     var access = context.exchange().access().bucket();
     access.expectDecisions(document.keys().size());
     var allowed = new ArrayList<CatalogContract.DeleteKey>();
@@ -178,15 +174,19 @@ public final class DeleteHandlers {
       if (access.allows(toAction(context, key))) {
         allowed.add(withBypass(context, key));
       } else {
+        if (rejected.isEmpty()) {
+          var refusal = access.denied(toAction(context, key), AccessDecision.DENIED_BY_DEFAULT);
+          context.exchange().explain(S3GatewayException.from(refusal), refusal);
+        }
         rejected.add(toDenied(key));
       }
     }
-    return new XmlRequestParser.DeleteRequest(allowed, document.quiet(), rejected);
+    return new DeleteRequest(allowed, document.quiet(), rejected);
   }
 
   /// Takes one key at a time, because each may need a lookup, and yields the event loop in between.
-  private static Future<XmlRequestParser.DeleteRequest> authorizePreconditions(
-      S3RequestContext context, XmlRequestParser.DeleteRequest document) {
+  private static Future<DeleteRequest> authorizePreconditions(
+      S3RequestContext context, DeleteRequest document) {
     var access = context.exchange().access().bucket();
     var allowed = new ArrayList<>(document.keys());
     var rejected = new ArrayList<>(document.rejected());
@@ -205,24 +205,22 @@ public final class DeleteHandlers {
                       rejected.add(toDenied(key));
                       return Future.succeededFuture();
                     }))
-        .map(_ -> new XmlRequestParser.DeleteRequest(allowed, document.quiet(), rejected));
+        .map(_ -> new DeleteRequest(allowed, document.quiet(), rejected));
   }
 
-  private static XmlRequestParser.RejectedEntry toDenied(CatalogContract.DeleteKey key) {
-    return new XmlRequestParser.RejectedEntry(
+  private static RejectedEntry toDenied(CatalogContract.DeleteKey key) {
+    return new RejectedEntry(
         key.key(), key.versionId(), S3GatewayException.of(S3ErrorCode.ACCESS_DENIED));
   }
 
-  /// Adds an error to a `DeleteResult` for each entry that was not attempted.
-  public static XmlWriter addRejected(XmlWriter xml, XmlRequestParser.DeleteRequest document) {
-    for (var entry : document.rejected()) {
-      xml.open("Error")
-          .put("Key", entry.key())
-          .put("VersionId", entry.versionId())
-          .put("Code", entry.error().code().wireName())
-          .put("Message", entry.error().text())
-          .close();
-    }
-    return xml;
+  /// Adds an error to a `DeleteResult`.
+  public static void addError(S3Exchange exchange, XmlWriter xml, RejectedEntry entry) {
+    exchange.explain(entry.error(), entry.error());
+    xml.open("Error")
+        .put("Key", entry.key())
+        .put("VersionId", entry.versionId())
+        .put("Code", entry.error().code().wireName())
+        .put("Message", entry.error().text())
+        .close();
   }
 }

@@ -75,19 +75,14 @@ public final class GetHandlers {
   /// size.
   private Future<Void> onReadFailed(
       S3RequestContext context, S3Operation.GetObject get, Throwable cause) {
-    var conditions = ReadPreconditions.parse(context.head(), "");
     if (!KintsugiException.from(cause).is(FailureCode.INVALID_RANGE)) {
       return Future.failedFuture(cause);
     }
     return find(context, get)
-        .compose(object -> {
-          var result = conditions.evaluate(object.info());
-          if (result == ReadPreconditions.Result.PROCEED) {
-            return Future.failedFuture(cause);
-          }
-          respondToUnmetCondition(context, result, object.info());
-          return Future.succeededFuture();
-        });
+        .compose(object ->
+            endsAtCondition(context, object.info())
+                ? Future.succeededFuture()
+                : Future.failedFuture(cause));
   }
 
   public Future<Void> getAttributes(S3RequestContext context, S3Operation.GetObjectAttributes get) {
@@ -99,9 +94,7 @@ public final class GetHandlers {
         .compose(object -> {
           var info = object.info();
           exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, object.publicId());
-          var result = ReadPreconditions.parse(context.head(), "").evaluate(info);
-          if (result != ReadPreconditions.Result.PROCEED) {
-            respondToUnmetCondition(context, result, info);
+          if (endsAtCondition(context, info)) {
             return Future.succeededFuture();
           }
           return findPartChecksums(object, query.partNumberMarker(), query.partsToList())
@@ -277,10 +270,8 @@ public final class GetHandlers {
       DownloadWindow window) {
     var exchange = context.exchange();
     exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, opened.publicId());
-    var result = ReadPreconditions.parse(context.head(), "").evaluate(opened.info());
-    if (result != ReadPreconditions.Result.PROCEED) {
+    if (endsAtCondition(context, opened.info())) {
       window.source().cancel(KintsugiException.cancelled("A precondition is not met"));
-      respondToUnmetCondition(context, result, opened.info());
       return;
     }
     VersionStateHeaders.addForRead(context, plan.get(), opened.info());
@@ -304,9 +295,7 @@ public final class GetHandlers {
     var exchange = context.exchange();
     var info = object.info();
     exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, object.publicId());
-    var result = ReadPreconditions.parse(context.head(), "").evaluate(info);
-    if (result != ReadPreconditions.Result.PROCEED) {
-      respondToUnmetCondition(context, result, info);
+    if (endsAtCondition(context, info)) {
       return null;
     }
     var plan =
@@ -338,20 +327,18 @@ public final class GetHandlers {
     return headers;
   }
 
-  private static void respondToUnmetCondition(
-      S3RequestContext context, ReadPreconditions.Result result, ObjectInfo info) {
+  /// Responds and returns true if a precondition is not met.
+  private static boolean endsAtCondition(S3RequestContext context, ObjectInfo info) {
+    var result = ReadPreconditions.parse(context.head(), "").evaluate(info);
     var exchange = context.exchange();
     if (result == ReadPreconditions.Result.NOT_MODIFIED) {
       exchange.respond(304, ObjectHeaders.forNotModified(info, context.head()));
-    } else {
+    } else if (result != ReadPreconditions.Result.PROCEED) {
       var condition =
           context.head().header("if-match") == null ? "If-Unmodified-Since" : "If-Match";
       exchange.fail(
-          S3GatewayException.of(
-              S3ErrorCode.PRECONDITION_FAILED,
-              S3ErrorCode.PRECONDITION_FAILED.defaultMessage(),
-              "Condition",
-              condition));
+          S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED, Map.of("Condition", condition)));
     }
+    return result != ReadPreconditions.Result.PROCEED;
   }
 }

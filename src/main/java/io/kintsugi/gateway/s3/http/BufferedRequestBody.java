@@ -1,6 +1,7 @@
 package io.kintsugi.gateway.s3.http;
 
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.XmlElement;
@@ -89,7 +90,8 @@ public final class BufferedRequestBody implements RequestBodyPump.Target {
               env.after(
                   exchange.idleTimeout().plusSeconds(length / MIN_BYTES_PER_SECOND),
                   () -> pump.stop(S3GatewayException.of(S3ErrorCode.REQUEST_TIMEOUT)));
-          return pump.run()
+          return RequestWaits.at(RequestWaits.CLIENT)
+              .during(pump.run())
               .andThen(_ -> deadline.cancel())
               .compose(_ -> exchange.awaitTurn())
               .compose(_ ->

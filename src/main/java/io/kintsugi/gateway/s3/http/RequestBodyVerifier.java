@@ -126,9 +126,8 @@ public final class RequestBodyVerifier {
     if (sha256 != null && payload instanceof PayloadSigningMode.Hashed(var expected)) {
       var actual = HexFormat.of().formatHex(sha256.digest());
       if (!Digests.constantTimeEquals(expected, actual)) {
-        throw new S3GatewayException(
+        throw S3GatewayException.of(
             S3ErrorCode.SHA256_MISMATCH,
-            S3ErrorCode.SHA256_MISMATCH.defaultMessage(),
             Map.of("ClientComputedContentSHA256", expected, "S3ComputedContentSHA256", actual));
       }
     }

@@ -3,7 +3,7 @@ package io.kintsugi.gateway.s3.http;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.diagnostics.TraceContext;
+import io.kintsugi.gateway.requests.RequestRecorder;
 import io.kintsugi.gateway.s3.authorization.RequestAccess;
 import io.kintsugi.gateway.s3.protocol.ErrorElements;
 import io.kintsugi.gateway.s3.protocol.HttpHeaderFormat;
@@ -57,12 +57,13 @@ public final class S3Exchange {
   private final ConnectionIdleTracker idleTracker;
   private final RequestTurns turns;
   private final S3RequestMetrics metrics;
-  private final S3ErrorLog errorLog;
+  private final RequestRecorder.Trace trace;
   private final Duration idleTimeout;
   private final String id;
   private final long startNanos;
   private final boolean expectsContinue;
   private @Nullable S3Operation operation;
+  private @Nullable Supplier<S3Operation> claimedOperation;
   private @Nullable String bucket;
   private @Nullable RequestAccess access;
   private Function<S3GatewayException, XmlWriter> errorFormat = this::errorDocument;
@@ -73,6 +74,7 @@ public final class S3Exchange {
   private boolean continueSent;
   private boolean responseStarted;
   private boolean keepAliveStarted;
+  private boolean endless;
   private boolean measured = true;
   private Supplier<Future<?>> reauthorization = Future::succeededFuture;
 
@@ -89,7 +91,7 @@ public final class S3Exchange {
       ConnectionIdleTracker idleTracker,
       RequestTurns turns,
       S3RequestMetrics metrics,
-      S3ErrorLog errorLog,
+      RequestRecorder recorder,
       Duration idleTimeout) {
     this.env = env;
     this.request = request;
@@ -97,12 +99,10 @@ public final class S3Exchange {
     this.idleTracker = idleTracker;
     this.turns = turns;
     this.metrics = metrics;
-    this.errorLog = errorLog;
     this.idleTimeout = idleTimeout;
     body = request;
     id = HexFormat.of().withUpperCase().toHexDigits(env.random().nextLong());
-    // The request id doubles as the trace id, so it finds all log lines of the request.
-    TraceContext.set(id);
+    trace = recorder.start(id, request, client);
     startNanos = env.nanos();
     expectsContinue = "100-continue".equalsIgnoreCase(request.getHeader("Expect"));
     request.exceptionHandler(_ -> handleDisconnect());
@@ -128,7 +128,11 @@ public final class S3Exchange {
 
   public FailedLoginThrottle.Attempt loginAttempt() {
     return new FailedLoginThrottle.Attempt(
-        "s3", client, GatewayMemoryLimiter.bufferedBytes(request));
+        "s3", client, GatewayMemoryLimiter.bufferedBytes(request), trace::identify);
+  }
+
+  public RequestRecorder.Trace trace() {
+    return trace;
   }
 
   public HttpServerResponse response() {
@@ -180,6 +184,16 @@ public final class S3Exchange {
 
   public void setOperation(S3Operation parsed) {
     operation = parsed;
+    describe(parsed);
+  }
+
+  /// Sets how to find the operation for the trace, if the request fails before it is authorized.
+  public void setClaimedOperation(Supplier<S3Operation> parser) {
+    claimedOperation = parser;
+  }
+
+  private void describe(S3Operation parsed) {
+    trace.describe(S3RequestMetrics.nameOf(parsed), parsed.bucket(), parsed.key());
   }
 
   /// Names the bucket of a request that has failed, perhaps before its operation was known.
@@ -203,7 +217,7 @@ public final class S3Exchange {
 
   /// Authorizes a slow request again. A client could otherwise hold back the end of its body, and
   /// use it long after its rights were revoked.
-  Future<?> requireStillAuthorized() {
+  public Future<?> requireStillAuthorized() {
     return env.nanos() - startNanos < AUTHORIZATION_LIFETIME.toNanos()
         ? Future.succeededFuture()
         : reauthorization.get();
@@ -292,6 +306,7 @@ public final class S3Exchange {
     }
     int sentStatus = responseStarted ? response().getStatusCode() : CLIENT_CLOSED_STATUS;
     int status = lateErrorStatus == 0 ? sentStatus : lateErrorStatus;
+    trace.end(status, endless);
     metrics.recordRequest(operation, request.method().name(), status, env.nanos() - startNanos);
     var target = operation == null ? bucket : operation.bucket();
     metrics.recordTraffic(target, status, request.bytesRead(), response().bytesWritten());
@@ -343,6 +358,7 @@ public final class S3Exchange {
       return false;
     }
     putHeader("Content-Type", contentType);
+    endless = true;
     putHeader("Cache-Control", "no-cache");
     // Keeps nginx from buffering the response.
     putHeader("X-Accel-Buffering", "no");
@@ -364,9 +380,8 @@ public final class S3Exchange {
   public void respond(int status, XmlWriter document) {
     if (keepAliveStarted) {
       finishKeepAlive(document);
-    } else if (tryStartResponse(status)) {
-      putHeader("Content-Type", "application/xml");
-      end(document.toString().getBytes(StandardCharsets.UTF_8));
+    } else {
+      respond(status, "application/xml", document.toString().getBytes(StandardCharsets.UTF_8));
     }
   }
 
@@ -390,7 +405,10 @@ public final class S3Exchange {
   public void fail(Throwable cause) {
     var translated = S3GatewayException.from(cause);
     var error = access == null ? translated : access.concealMissingKey(translated);
-    errorLog.record(client, request.method().name(), operation, error, cause);
+    explain(error, cause);
+    boolean own = cause instanceof S3GatewayException;
+    var code = own ? error.code().wireName() : KintsugiException.from(cause).code().name();
+    trace.logError(error.code().status(), code, cause, Map.of());
     if (responseStarted && !disconnected && !response().ended()) {
       lateErrorStatus = error.code().status();
     }
@@ -403,6 +421,14 @@ public final class S3Exchange {
     } else if (!response().ended()) {
       abort();
     }
+  }
+
+  /// Gives the trace the reason for an error, which may concern only a part of the request.
+  public void explain(S3GatewayException error, Throwable cause) {
+    if (operation == null && claimedOperation != null) {
+      Future.succeededFuture(claimedOperation).map(Supplier::get).onSuccess(this::describe);
+    }
+    trace.explain(error.code().wireName(), error.explain(cause));
   }
 
   private void finishKeepAlive(XmlWriter document) {

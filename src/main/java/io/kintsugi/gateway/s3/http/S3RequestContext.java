@@ -50,9 +50,8 @@ public record S3RequestContext(
       throw S3GatewayException.of(S3ErrorCode.MISSING_CONTENT_LENGTH);
     }
     if (length > MAX_PUT_BYTES) {
-      throw new S3GatewayException(
+      throw S3GatewayException.of(
           S3ErrorCode.ENTITY_TOO_LARGE,
-          S3ErrorCode.ENTITY_TOO_LARGE.defaultMessage(),
           Map.of(
               "ProposedSize", Long.toString(length),
               "MaxSizeAllowed", Long.toString(MAX_PUT_BYTES)));

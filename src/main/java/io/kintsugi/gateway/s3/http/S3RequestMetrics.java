@@ -81,7 +81,7 @@ public final class S3RequestMetrics {
   }
 
   /// Returns the operation's name in Amazon's API.
-  private static String nameOf(@Nullable S3Operation operation) {
+  static String nameOf(@Nullable S3Operation operation) {
     return switch (operation) {
       case null -> "unknown";
       case S3Operation.GetObject get -> get.headOnly() ? "HeadObject" : "GetObject";

@@ -25,29 +25,17 @@ public final class ErrorElements {
       case NO_SUCH_KEY -> put(elements, "Key", key);
       case NO_SUCH_VERSION -> {
         put(elements, "Key", key);
-        put(
-            elements,
-            "VersionId",
-            operation instanceof S3Operation.GetObject get ? get.versionId() : null);
+        if (operation instanceof S3Operation.GetObject get) {
+          put(elements, "VersionId", get.versionId());
+        }
       }
       case NO_SUCH_UPLOAD, INVALID_PART, INVALID_PART_ORDER ->
-          put(elements, "UploadId", uploadId(operation));
+          put(elements, "UploadId", operation == null ? null : operation.uploadId());
       case METHOD_NOT_ALLOWED -> put(elements, "Method", method);
       default -> {}
     }
     elements.putAll(error.elements());
     return elements;
-  }
-
-  private static @Nullable String uploadId(@Nullable S3Operation operation) {
-    return switch (operation) {
-      case S3Operation.UploadPart part -> part.uploadId();
-      case S3Operation.UploadPartCopy copy -> copy.uploadId();
-      case S3Operation.CompleteUpload complete -> complete.uploadId();
-      case S3Operation.AbortUpload abort -> abort.uploadId();
-      case S3Operation.ListParts list -> list.uploadId();
-      case null, default -> null;
-    };
   }
 
   private static void put(Map<String, String> elements, String name, @Nullable String value) {

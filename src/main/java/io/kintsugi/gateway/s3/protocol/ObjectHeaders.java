@@ -134,10 +134,7 @@ public final class ObjectHeaders {
   private static void requireAtMost(int maxBytes, long bytes) {
     if (bytes > maxBytes) {
       throw S3GatewayException.of(
-          S3ErrorCode.METADATA_TOO_LARGE,
-          S3ErrorCode.METADATA_TOO_LARGE.defaultMessage(),
-          "MaxSizeAllowed",
-          Integer.toString(maxBytes));
+          S3ErrorCode.METADATA_TOO_LARGE, Map.of("MaxSizeAllowed", Integer.toString(maxBytes)));
     }
   }
 

@@ -1,9 +1,13 @@
 package io.kintsugi.gateway.s3.protocol;
 
+import static io.kintsugi.core.UntrustedText.truncate;
+
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import java.time.Instant;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// An S3 error response: code, message and additional XML elements. Its content is sent to the
@@ -37,6 +41,11 @@ public final class S3GatewayException extends RuntimeException {
     return new S3GatewayException(code, message, Map.of(element, value));
   }
 
+  /// Returns the error with its default message and these elements.
+  public static S3GatewayException of(S3ErrorCode code, Map<String, String> elements) {
+    return new S3GatewayException(code, code.defaultMessage(), elements);
+  }
+
   public S3ErrorCode code() {
     return code;
   }
@@ -48,6 +57,29 @@ public final class S3GatewayException extends RuntimeException {
 
   public Map<String, String> elements() {
     return elements;
+  }
+
+  /// Says for administrators why `cause` led to this error. Names only elements that hold no
+  /// secret; an unknown access key may be one that was entered in the wrong field.
+  public KintsugiException explain(Throwable cause) {
+    if (code == S3ErrorCode.ACCESS_DENIED && from(cause).code != code) {
+      return KintsugiException.forbidden("The object is missing, and the caller may not list it.");
+    }
+    var key = elements.getOrDefault("AWSAccessKeyId", "");
+    var shown = new TreeMap<>(elements);
+    shown.keySet().retainAll(Set.of("RequestTime", "ServerTime", "Expires", "HeadersNotSigned"));
+    var text =
+        switch (code) {
+          case SIGNATURE_DOES_NOT_MATCH -> "The secret is wrong, or a proxy changed the request.";
+          case REQUEST_TIME_TOO_SKEWED -> "The clock of the client or of this node is wrong.";
+          case INVALID_ACCESS_KEY_ID ->
+              "The key %s is unknown, revoked or disabled."
+                  .formatted(key.matches("[A-Z0-9]{20}") ? key : truncate(key, 4) + "...");
+          default -> text();
+        };
+    return cause instanceof S3GatewayException
+        ? KintsugiException.invalid(shown.isEmpty() ? text : text + " " + shown)
+        : KintsugiException.from(cause);
   }
 
   /// Translates any failure to an S3 error.
@@ -90,13 +122,8 @@ public final class S3GatewayException extends RuntimeException {
                   : S3ErrorCode.PRECONDITION_FAILED);
       case INVALID_RANGE -> {
         var size = failure.detail("size");
-        yield size == null
-            ? of(S3ErrorCode.INVALID_RANGE)
-            : of(
-                S3ErrorCode.INVALID_RANGE,
-                S3ErrorCode.INVALID_RANGE.defaultMessage(),
-                "ActualObjectSize",
-                size);
+        Map<String, String> elements = size == null ? Map.of() : Map.of("ActualObjectSize", size);
+        yield of(S3ErrorCode.INVALID_RANGE, elements);
       }
       case INVALID_REQUEST, VALIDATION_ERROR -> invalid(reason, failure.text());
       case AUTH_ERROR -> of(S3ErrorCode.ACCESS_DENIED);
@@ -137,18 +164,12 @@ public final class S3GatewayException extends RuntimeException {
             ? S3ErrorCode.METHOD_NOT_ALLOWED
             : S3ErrorCode.NO_SUCH_KEY;
     var created = failure.detail("created");
-    return code == S3ErrorCode.METHOD_NOT_ALLOWED && created != null
-        ? new S3GatewayException(
-            code,
-            code.defaultMessage(),
-            Map.of(
-                DELETE_MARKER,
-                marker,
-                "ResourceType",
-                "DeleteMarker",
-                LAST_MODIFIED,
-                HttpHeaderFormat.formatDate(Instant.parse(created))))
-        : of(code, code.defaultMessage(), DELETE_MARKER, marker);
+    var elements = new TreeMap<>(Map.of(DELETE_MARKER, marker));
+    if (code == S3ErrorCode.METHOD_NOT_ALLOWED && created != null) {
+      elements.put("ResourceType", "DeleteMarker");
+      elements.put(LAST_MODIFIED, HttpHeaderFormat.formatDate(Instant.parse(created)));
+    }
+    return of(code, elements);
   }
 
   private static S3ErrorCode notFoundCode(@Nullable FailureReason reason) {

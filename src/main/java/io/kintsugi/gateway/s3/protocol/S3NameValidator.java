@@ -2,6 +2,7 @@ package io.kintsugi.gateway.s3.protocol;
 
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
+import java.util.Map;
 import java.util.regex.Pattern;
 
 /// Validates bucket names and object keys according to the S3 naming rules.
@@ -37,11 +38,7 @@ public final class S3NameValidator {
 
   static String validateBucket(String name) {
     if (!isValidBucket(name)) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_BUCKET_NAME,
-          S3ErrorCode.INVALID_BUCKET_NAME.defaultMessage(),
-          "BucketName",
-          name);
+      throw S3GatewayException.of(S3ErrorCode.INVALID_BUCKET_NAME, Map.of("BucketName", name));
     }
     return name;
   }
@@ -49,10 +46,7 @@ public final class S3NameValidator {
   public static String validateKey(String key) {
     if (key.getBytes(StandardCharsets.UTF_8).length > MAX_KEY_BYTES) {
       throw S3GatewayException.of(
-          S3ErrorCode.KEY_TOO_LONG,
-          S3ErrorCode.KEY_TOO_LONG.defaultMessage(),
-          "MaxSizeAllowed",
-          Integer.toString(MAX_KEY_BYTES));
+          S3ErrorCode.KEY_TOO_LONG, Map.of("MaxSizeAllowed", Integer.toString(MAX_KEY_BYTES)));
     }
     return rejectNul(key);
   }

@@ -17,6 +17,14 @@ public sealed interface S3Operation {
     return null;
   }
 
+  default @Nullable String versionId() {
+    return null;
+  }
+
+  default @Nullable String uploadId() {
+    return null;
+  }
+
   /// An operation on the access configuration of a bucket or tree.
   sealed interface BucketAccess extends S3Operation {
     @Override

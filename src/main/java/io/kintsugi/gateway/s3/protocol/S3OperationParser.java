@@ -119,98 +119,58 @@ public final class S3OperationParser {
 
   private static S3Operation parseBucketOperation(S3RequestHead head, String bucket) {
     var subResource = findSubResource(head, BUCKET_EXTENSIONS);
-    var accessOperation = AccessOperationParser.parse(head.method(), subResource, bucket);
-    if (accessOperation != null) {
-      return accessOperation;
-    }
-    if ("encryption".equals(subResource)) {
-      return switch (head.method()) {
-        case "GET" -> new S3Operation.GetBucketEncryption(bucket);
-        case "PUT" -> new S3Operation.PutBucketEncryption(bucket);
-        case "DELETE" -> new S3Operation.DeleteBucketEncryption(bucket);
-        default -> throw notImplemented(subResource);
-      };
-    }
-    if ("tagging".equals(subResource) || "object-lock".equals(subResource)) {
-      return switch (head.method() + " " + subResource) {
-        case "GET tagging" -> new S3Operation.GetBucketTagging(bucket);
-        case "PUT tagging" -> new S3Operation.PutBucketTagging(bucket);
-        case "DELETE tagging" -> new S3Operation.DeleteBucketTagging(bucket);
-        case "GET object-lock" -> new S3Operation.GetObjectLockConfiguration(bucket);
-        case "PUT object-lock" -> new S3Operation.PutObjectLockConfiguration(bucket);
-        default -> throw notImplemented(subResource);
-      };
-    }
-    if ("lifecycle".equals(subResource)) {
-      return switch (head.method()) {
-        case "GET" -> new S3Operation.GetBucketLifecycle(bucket);
-        case "PUT" -> new S3Operation.PutBucketLifecycle(bucket);
-        case "DELETE" -> new S3Operation.DeleteBucketLifecycle(bucket);
-        default -> throw notImplemented(subResource);
-      };
-    }
-    if ("notification".equals(subResource) || "events".equals(subResource)) {
-      return switch (head.method() + " " + subResource) {
-        case "GET notification" -> new S3Operation.GetBucketNotification(bucket);
-        case "PUT notification" -> new S3Operation.PutBucketNotification(bucket);
-        case "GET events" ->
-            new S3Operation.ListenBucketNotification(bucket, parseListenOptions(head));
-        default -> throw notImplemented(subResource);
-      };
-    }
-    if ("cors".equals(subResource)) {
-      return switch (head.method()) {
-        case "GET" -> new S3Operation.GetBucketCors(bucket);
-        case "PUT" -> new S3Operation.PutBucketCors(bucket);
-        case "DELETE" -> new S3Operation.DeleteBucketCors(bucket);
-        default -> throw S3GatewayException.of(S3ErrorCode.METHOD_NOT_ALLOWED);
-      };
-    }
-    return switch (head.method()) {
-      case "GET" -> parseBucketGet(head, bucket, subResource);
-      case "HEAD" -> requireNoSubResource(subResource, new S3Operation.HeadBucket(bucket));
-      case "PUT" ->
-          "versioning".equals(subResource)
-              ? new S3Operation.PutBucketVersioning(bucket)
-              : requireNoSubResource(subResource, new S3Operation.CreateBucket(bucket));
-      case "DELETE" -> requireNoSubResource(subResource, new S3Operation.DeleteBucket(bucket));
-      case "POST" -> {
-        if ("delete".equals(subResource)) {
-          yield new S3Operation.DeleteObjects(bucket);
-        }
-        throw notImplemented(subResource);
-      }
-      default -> throw S3GatewayException.of(S3ErrorCode.METHOD_NOT_ALLOWED);
-    };
-  }
-
-  private static S3Operation requireNoSubResource(
-      @Nullable String subResource, S3Operation operation) {
-    if (subResource != null) {
-      throw notImplemented(subResource);
-    }
-    return operation;
-  }
-
-  private static S3Operation parseBucketGet(
-      S3RequestHead head, String bucket, @Nullable String subResource) {
-    return switch (subResource) {
-      case null -> parseListObjects(head, bucket);
-      case "location" -> new S3Operation.GetBucketLocation(bucket);
-      case "versions" ->
+    return switch (subResource == null ? head.method() : head.method() + " " + subResource) {
+      case "GET" -> parseListObjects(head, bucket);
+      case "HEAD" -> new S3Operation.HeadBucket(bucket);
+      case "PUT" -> new S3Operation.CreateBucket(bucket);
+      case "DELETE" -> new S3Operation.DeleteBucket(bucket);
+      case "GET policy" -> new S3Operation.GetBucketPolicy(bucket);
+      case "PUT policy" -> new S3Operation.PutBucketPolicy(bucket);
+      case "DELETE policy" -> new S3Operation.DeleteBucketPolicy(bucket);
+      case "GET policyStatus" -> new S3Operation.GetBucketPolicyStatus(bucket);
+      case "GET acl" -> new S3Operation.GetBucketAcl(bucket);
+      case "PUT acl" -> new S3Operation.PutBucketAcl(bucket);
+      case "GET publicAccessBlock" -> new S3Operation.GetPublicAccessBlock(bucket);
+      case "PUT publicAccessBlock" -> new S3Operation.PutPublicAccessBlock(bucket);
+      case "DELETE publicAccessBlock" -> new S3Operation.DeletePublicAccessBlock(bucket);
+      case "GET ownershipControls" -> new S3Operation.GetOwnershipControls(bucket);
+      case "PUT ownershipControls" -> new S3Operation.PutOwnershipControls(bucket);
+      case "DELETE ownershipControls" -> new S3Operation.DeleteOwnershipControls(bucket);
+      case "GET encryption" -> new S3Operation.GetBucketEncryption(bucket);
+      case "PUT encryption" -> new S3Operation.PutBucketEncryption(bucket);
+      case "DELETE encryption" -> new S3Operation.DeleteBucketEncryption(bucket);
+      case "GET tagging" -> new S3Operation.GetBucketTagging(bucket);
+      case "PUT tagging" -> new S3Operation.PutBucketTagging(bucket);
+      case "DELETE tagging" -> new S3Operation.DeleteBucketTagging(bucket);
+      case "GET object-lock" -> new S3Operation.GetObjectLockConfiguration(bucket);
+      case "PUT object-lock" -> new S3Operation.PutObjectLockConfiguration(bucket);
+      case "GET lifecycle" -> new S3Operation.GetBucketLifecycle(bucket);
+      case "PUT lifecycle" -> new S3Operation.PutBucketLifecycle(bucket);
+      case "DELETE lifecycle" -> new S3Operation.DeleteBucketLifecycle(bucket);
+      case "GET notification" -> new S3Operation.GetBucketNotification(bucket);
+      case "PUT notification" -> new S3Operation.PutBucketNotification(bucket);
+      case "GET cors" -> new S3Operation.GetBucketCors(bucket);
+      case "PUT cors" -> new S3Operation.PutBucketCors(bucket);
+      case "DELETE cors" -> new S3Operation.DeleteBucketCors(bucket);
+      case "GET versioning" -> new S3Operation.GetBucketVersioning(bucket);
+      case "PUT versioning" -> new S3Operation.PutBucketVersioning(bucket);
+      case "GET location" -> new S3Operation.GetBucketLocation(bucket);
+      case "POST delete" -> new S3Operation.DeleteObjects(bucket);
+      case "GET events" ->
+          new S3Operation.ListenBucketNotification(bucket, parseListenOptions(head));
+      case "GET versions" ->
           new S3Operation.ListObjectVersions(
               bucket,
               parseListOptions(head, "max-keys"),
               emptyToNull(head.param("key-marker")),
               parseVersionMarker(head));
-      case "versioning" -> new S3Operation.GetBucketVersioning(bucket);
-      case "uploads" ->
+      case "GET uploads" ->
           new S3Operation.ListUploads(
               bucket,
               parseListOptions(head, "max-uploads"),
               emptyToNull(head.param("key-marker")),
               emptyToNull(head.param("upload-id-marker")));
-      default -> new S3Operation.GetBucketSetting(bucket, parseSetting(subResource));
+      default -> new S3Operation.GetBucketSetting(bucket, parseSetting(head, subResource));
     };
   }
 
@@ -358,9 +318,13 @@ public final class S3OperationParser {
             "The sub-resource " + subResource + " is not implemented.");
   }
 
-  private static S3Operation.Setting parseSetting(String param) {
+  /// Refuses all that is left except the query of an unsupported setting.
+  private static S3Operation.Setting parseSetting(S3RequestHead head, @Nullable String param) {
+    if ("cors".equals(param) || !head.method().matches("GET|HEAD|PUT|POST|DELETE")) {
+      throw S3GatewayException.of(S3ErrorCode.METHOD_NOT_ALLOWED);
+    }
     for (var setting : S3Operation.Setting.values()) {
-      if (setting.param().equals(param)) {
+      if (head.method().equals("GET") && setting.param().equals(param)) {
         return setting;
       }
     }

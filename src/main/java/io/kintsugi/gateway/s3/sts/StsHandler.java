@@ -1,7 +1,6 @@
 package io.kintsugi.gateway.s3.sts;
 
 import static java.util.Objects.requireNonNullElse;
-// port.
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.LoginContract;
@@ -36,6 +35,9 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
+// port.
+
+
 /// Handles AssumeRole and AssumeRoleWithWebIdentity, which are form posts to the root of the S3
 public final class StsHandler {
   private static final String NAMESPACE = "https://sts.amazonaws.com/doc/2011-06-15/";
@@ -61,6 +63,7 @@ public final class StsHandler {
   }
 
   public Future<Void> handle(S3Exchange exchange, S3RequestHead head) {
+    exchange.trace().describe("AssumeRole", null, null);
     exchange.setErrorFormat(error -> errorDocument(error, exchange.id()));
     return readBody(exchange)
         .compose(body -> {

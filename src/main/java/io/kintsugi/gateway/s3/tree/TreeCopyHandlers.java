@@ -25,36 +25,23 @@ import io.kintsugi.gateway.s3.handler.ShardedObjectSource;
 import io.kintsugi.gateway.s3.handler.TreeBucketCache;
 import io.kintsugi.gateway.s3.http.KeepAliveResponse;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
-import io.kintsugi.gateway.s3.protocol.ChecksumHeaders;
 import io.kintsugi.gateway.s3.protocol.CopySource;
 import io.kintsugi.gateway.s3.protocol.EncryptionHeaders;
 import io.kintsugi.gateway.s3.protocol.ObjectHeaders;
 import io.kintsugi.gateway.s3.protocol.RangeHeader;
 import io.kintsugi.gateway.s3.protocol.ReadPreconditions;
-import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
 import io.kintsugi.gateway.s3.protocol.S3Operation;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.kintsugi.gateway.s3.protocol.XmlWriter;
 import io.kintsugi.gateway.web.DownloadWindow;
 import io.vertx.core.Future;
-import java.time.Instant;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Handles copies from or to a tree by streaming the data through the gateway.
 public final class TreeCopyHandlers {
-  private static final String SOURCE_CONDITION_PREFIX = "x-amz-copy-source-";
-
-  private record CopyResult(String etag, Instant modified, @Nullable ObjectChecksum checksum) {
-    XmlWriter toXml(String root) {
-      return XmlWriter.document(root)
-          .put("LastModified", modified)
-          .put("ETag", ObjectHeaders.quote(etag));
-    }
-  }
-
   private final RuntimeEnvironment env;
   private final TreeBucketCache treeBuckets;
   private final TreeWriteHandlers writeHandlers;
@@ -95,14 +82,11 @@ public final class TreeCopyHandlers {
                 ByteRange.ALL,
                 options::algorithmToCompute,
                 (opened, sink) -> writeTarget(context, copy, info, opened, sink));
-    return keepAlive.respond(
-        context.exchange(),
-        copied.map(result ->
-            ChecksumHeaders.writeObject(result.toXml("CopyObjectResult"), result.checksum())));
+    return keepAlive.respond(context.exchange(), copied);
   }
 
   /// Copies a file onto itself without rewriting it.
-  private Future<CopyResult> replaceMetadata(
+  private Future<XmlWriter> replaceMetadata(
       S3RequestContext context, S3Operation.CopyObject copy, @Nullable ObjectInfo replacement) {
     var head = context.head();
     return new TreeObjectSource(env)
@@ -111,11 +95,7 @@ public final class TreeCopyHandlers {
             new S3Operation.GetObject(
                 copy.bucket(), copy.key(), copy.source().versionId(), null, true))
         .compose(found -> {
-          var source = found.info();
-          if (ReadPreconditions.parse(head, SOURCE_CONDITION_PREFIX).evaluate(source)
-              != ReadPreconditions.Result.PROCEED) {
-            throw S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED);
-          }
+          var source = CopyHandlers.requireSourceConditions(head, found.info());
           var info = targetInfo(head, source, replacement);
           var headers =
               StoredHeaders.withChecksum(
@@ -144,12 +124,11 @@ public final class TreeCopyHandlers {
         source.sizeBytes(), "", info.contentType(), headers, info.metadata(), info.created());
   }
 
-  private static CopyResult toResult(Entry entry) {
-    var info = TreeObjectSource.toObjectInfo(entry);
-    return new CopyResult(info.etag(), info.created(), ObjectChecksum.fromHeaders(info.headers()));
+  private static XmlWriter toResult(Entry entry) {
+    return CopyHandlers.toResult(TreeObjectSource.toObjectInfo(entry));
   }
 
-  private Future<CopyResult> writeTarget(
+  private Future<XmlWriter> writeTarget(
       S3RequestContext context,
       S3Operation.CopyObject copy,
       @Nullable ObjectInfo info,
@@ -189,10 +168,7 @@ public final class TreeCopyHandlers {
         .map(stored -> {
           PutHandlers.addVersionHeader(context.exchange(), stored.publicId());
           RequestEncryption.addResponseHeaders(context, stored.info());
-          return new CopyResult(
-              stored.info().etag(),
-              stored.info().created(),
-              ObjectChecksum.fromHeaders(stored.info().headers()));
+          return CopyHandlers.toResult(stored.info());
         });
   }
 
@@ -216,13 +192,10 @@ public final class TreeCopyHandlers {
                   _ -> scheme == null ? null : scheme.algorithm(),
                   (opened, sink) -> writePart(context, upload, copy.number(), opened, sink));
             });
-    return keepAlive.respond(
-        context.exchange(),
-        copied.map(result ->
-            ChecksumHeaders.writePart(result.toXml("CopyPartResult"), result.checksum())));
+    return keepAlive.respond(context.exchange(), copied);
   }
 
-  private Future<CopyResult> writePart(
+  private Future<XmlWriter> writePart(
       S3RequestContext context,
       CatalogMultipartContract.Upload upload,
       int number,
@@ -241,16 +214,15 @@ public final class TreeCopyHandlers {
                 sink.offer(),
                 EncryptionHeaders.customerKey(context.head()),
                 context.caller()))
-        .onSuccess(stored -> RequestEncryption.addResponseHeaders(context, stored.encryption()))
-        .map(stored -> new CopyResult(stored.etag(), env.clock().instant(), stored.checksum()));
+        .map(stored -> CopyHandlers.toResult(context, stored));
   }
 
-  private Future<CopyResult> transfer(
+  private Future<XmlWriter> transfer(
       S3RequestContext context,
       CopySource source,
       ByteRange range,
       Function<ObjectInfo, @Nullable ChecksumAlgorithm> algorithmForSource,
-      BiFunction<ObjectContract.ObjectOpened, ByteStreamSink, Future<CopyResult>> store) {
+      BiFunction<ObjectContract.ObjectOpened, ByteStreamSink, Future<XmlWriter>> store) {
     var customerKey = EncryptionHeaders.sourceCustomerKey(context.head());
     ObjectSource objectSource =
         treeBuckets.contains(source.bucket())
@@ -272,44 +244,21 @@ public final class TreeCopyHandlers {
                         customerKey,
                         context.caller()))
                 .compose(opened -> {
-                  var result =
-                      ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX)
-                          .evaluate(opened.info());
-                  if (result != ReadPreconditions.Result.PROCEED) {
-                    return Future.failedFuture(
-                        S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED));
-                  }
+                  CopyHandlers.requireSourceConditions(context.head(), opened.info());
                   range.requireWithin(opened.info().sizeBytes());
-                  return pipe(
-                      window,
-                      algorithmForSource.apply(opened.info()),
-                      sink -> {
-                        var copied = store.apply(opened, sink);
-                        var abandoned = new ObjectContract.PutAbandoned(sink.offer());
-                        context
-                            .exchange()
-                            .onAbandoned(
-                                copied,
-                                () -> {
-                                  sink.abort(
-                                      KintsugiException.cancelled("The client disconnected"));
-                                  env.bus().publish(ObjectContract.PUT_ABANDONED, abandoned);
-                                });
-                        return copied;
-                      });
+                  var algorithm = algorithmForSource.apply(opened.info());
+                  var sink = env.streams().offer();
+                  var copied = store.apply(opened, sink);
+                  context.exchange().onAbandoned(copied, () -> abandon(sink));
+                  // A source failure aborts the write, so that nothing is stored.
+                  new ChecksumCalculator(env, algorithm)
+                      .pipe(window.source(), sink, window::onWritten);
+                  return copied;
                 }));
   }
 
-  /// Pipes a stream into a write. A source failure aborts the write, so that nothing is stored.
-  ///
-  /// @param algorithm the checksum to compute and store, or null
-  <T> Future<T> pipe(
-      DownloadWindow from,
-      @Nullable ChecksumAlgorithm algorithm,
-      Function<ByteStreamSink, Future<T>> store) {
-    var sink = env.streams().offer();
-    var stored = store.apply(sink);
-    new ChecksumCalculator(env, algorithm).pipe(from.source(), sink, from::onWritten);
-    return stored;
+  private void abandon(ByteStreamSink sink) {
+    sink.abort(KintsugiException.cancelled("The client disconnected"));
+    env.bus().publish(ObjectContract.PUT_ABANDONED, new ObjectContract.PutAbandoned(sink.offer()));
   }
 }

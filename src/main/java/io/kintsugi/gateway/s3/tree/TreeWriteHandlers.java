@@ -16,6 +16,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.gateway.s3.handler.DeleteHandlers;
 import io.kintsugi.gateway.s3.handler.PutHandlers;
+import io.kintsugi.gateway.s3.http.S3Exchange;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.ObjectHeaders;
 import io.kintsugi.gateway.s3.protocol.ReadPreconditions;
@@ -113,13 +114,7 @@ public final class TreeWriteHandlers {
             entries.putIfAbsent(key.key(), new DeleteEntry(key.key(), key.condition()));
           }
           return delete(bucket, List.copyOf(entries.values()))
-              .onSuccess(deleted ->
-                  context
-                      .exchange()
-                      .respond(
-                          200,
-                          DeleteHandlers.addRejected(
-                              toXml(deleted, versionIds, document.quiet()), document)));
+              .onSuccess(deleted -> respond(context.exchange(), document, deleted, versionIds));
         })
         .mapEmpty();
   }
@@ -142,27 +137,24 @@ public final class TreeWriteHandlers {
     return env.bus().request(TreeWriteContract.DELETE_ENTRIES, new DeleteEntries(bucket, entries));
   }
 
-  private static XmlWriter toXml(
-      DeletedEntries deleted, Map<String, @Nullable String> versionIds, boolean quiet) {
+  private static void respond(
+      S3Exchange exchange,
+      DeleteRequest document,
+      DeletedEntries deleted,
+      Map<String, @Nullable String> versionIds) {
     var xml = XmlWriter.document("DeleteResult");
     for (var outcome : deleted.entries()) {
       var code = outcome.errorCode();
+      var versionId = versionIds.get(outcome.key());
       if (code != null) {
-        var error = toError(outcome, code);
-        xml.open("Error")
-            .put("Key", outcome.key())
-            .put("VersionId", versionIds.get(outcome.key()))
-            .put("Code", error.code().wireName())
-            .put("Message", error.text())
-            .close();
-      } else if (!quiet) {
-        xml.open("Deleted")
-            .put("Key", outcome.key())
-            .put("VersionId", versionIds.get(outcome.key()))
-            .close();
+        var failed = new RejectedEntry(outcome.key(), versionId, toError(outcome, code));
+        DeleteHandlers.addError(exchange, xml, failed);
+      } else if (!document.quiet()) {
+        xml.open("Deleted").put("Key", outcome.key()).put("VersionId", versionId).close();
       }
     }
-    return xml;
+    document.rejected().forEach(entry -> DeleteHandlers.addError(exchange, xml, entry));
+    exchange.respond(200, xml);
   }
 
   private static S3GatewayException toError(DeletedEntry outcome, String code) {

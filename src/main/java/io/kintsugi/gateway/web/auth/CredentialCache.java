@@ -6,9 +6,9 @@ import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.vertx.core.AsyncResult;
 import io.vertx.core.Future;
-import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -65,12 +65,7 @@ public final class CredentialCache<V> {
     long now = nanos.getAsLong();
     var entry = entries.getIfPresent(key);
     if (entry == null || isOlder(entry, now, MAX_AGE)) {
-      var loading = load(key, now);
-      // The lookup may belong to another request, whose context carries another trace id.
-      var context = Vertx.currentContext();
-      return context == null
-          ? loading
-          : Future.fromCompletionStage(loading.toCompletionStage(), context);
+      return RequestWaits.at(RequestWaits.CATALOG).join(load(key, now));
     }
     if (isOlder(entry, now, REFRESH_AGE)) {
       load(key, now);

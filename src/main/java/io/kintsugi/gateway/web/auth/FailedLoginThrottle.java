@@ -11,6 +11,7 @@ import io.kintsugi.gateway.web.RequestClient;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
+import java.util.function.Consumer;
 
 /// Reports the failed logins of a gateway instance, and delays the responses of a client that has
 /// had too many.
@@ -27,7 +28,13 @@ public final class FailedLoginThrottle {
   ///
   /// @param protocol `s3`, `rest` or `grpc`
   /// @param bodyBytes the most memory that the body can take until the request is answered
-  public record Attempt(String protocol, RequestClient client, long bodyBytes) {}
+  /// @param onClaimed receives the owner of an S3 key before its signature is checked
+  public record Attempt(
+      String protocol, RequestClient client, long bodyBytes, Consumer<Principal> onClaimed) {
+    public Attempt(String protocol, RequestClient client, long bodyBytes) {
+      this(protocol, client, bodyBytes, _ -> {});
+    }
+  }
 
   private final RuntimeEnvironment env;
   private int delayedCount;

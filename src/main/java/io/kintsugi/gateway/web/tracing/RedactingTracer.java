@@ -1,8 +1,8 @@
 package io.kintsugi.gateway.web.tracing;
 
-import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.core.bus.ClusterRouter;
 import io.kintsugi.gateway.web.TrustedProxies;
+import io.kintsugi.gateway.web.auth.TokenRedactor;
 import io.opentelemetry.api.trace.StatusCode;
 import io.vertx.core.Context;
 import io.vertx.core.eventbus.Message;
@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps secrets out of spans, names bus spans after their address, and adds the request id that
@@ -39,9 +38,6 @@ final class RedactingTracer<I, O> implements VertxTracer<I, O> {
           "db.query.text");
   private static final List<String> REQUEST_ID_HEADERS =
       List.of("X-Request-Id", "x-amz-request-id");
-
-  /// A caller may put a token in a path in place of its id.
-  private static final Pattern TOKEN = Pattern.compile(AccessContract.TOKEN_PREFIX + "\\w{20,}");
 
   private final VertxTracer<I, O> delegate;
   private final TrustedProxies proxies;
@@ -168,7 +164,7 @@ final class RedactingTracer<I, O> implements VertxTracer<I, O> {
           subject,
           (name, value) -> {
             if (value != null && ALLOWED_ATTRIBUTES.contains(name)) {
-              allowed.add(Map.entry(name, TOKEN.matcher(value).replaceAll("***")));
+              allowed.add(Map.entry(name, TokenRedactor.redact(value)));
             }
           });
       if (isServer && subject instanceof HttpRequest request) {

@@ -10,6 +10,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.MemoryBudgets;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSource;
@@ -32,6 +33,7 @@ final class ShardBlockStream {
   private final long shardBytes;
   private final int lastBlock;
   private final ByteStreamSource source;
+  private final RequestWaits.Stopwatch originWait;
   private final TreeMap<Integer, Promise<Buffer>> pendingReads = new TreeMap<>();
   private final TreeMap<Integer, Buffer> bufferedBlocks = new TreeMap<>();
   private int nextBlock;
@@ -59,6 +61,7 @@ final class ShardBlockStream {
     lastBlock = blocks.lastBlock();
     shardBytes = segment.shardBytes();
     nextBlock = blocks.firstBlock();
+    originWait = RequestWaits.atOrigin(location.originId());
     source = env.streams().listen(WINDOW_BLOCKS * StripeLayout.BLOCK_BYTES);
     source.exceptionHandler(cause -> fail(KintsugiException.from(cause)));
     source.endHandler(_ -> onEnd());
@@ -127,12 +130,15 @@ final class ShardBlockStream {
     Promise<Buffer> promise = Promise.promise();
     pendingReads.put(block, promise);
     resumeIfNeeded();
-    return promise.future();
+    return originWait.during(promise.future());
   }
 
   /// Cancels a block read. If it was the last pending one, closes the stream and returns true.
   boolean cancelRead(int block) {
     boolean wasPending = pendingReads.remove(block) != null;
+    if (wasPending) {
+      originWait.end();
+    }
     if (!wasPending || !pendingReads.isEmpty()) {
       return false;
     }

@@ -6,6 +6,7 @@ import io.kintsugi.contract.origin.OriginContract.Placement;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.vertx.core.Future;
 import java.util.HashMap;
 import java.util.List;
@@ -81,7 +82,7 @@ public final class PackPlacementCache {
   private Future<Placement> requestPlacement(PlacementKey key, long window, int windowOffset) {
     var pending = pendingRequests.get(key);
     if (pending != null) {
-      return pending;
+      return RequestWaits.atOrigin(null).join(pending);
     }
     var response =
         requestPlacement(key, window + windowOffset)

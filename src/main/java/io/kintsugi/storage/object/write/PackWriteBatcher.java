@@ -70,6 +70,7 @@ public final class PackWriteBatcher {
     }
 
     void add(PackedShardSender shard) {
+      shard.onQueued();
       waiting.add(shard);
       scheduleFlush();
     }

@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginContract.ShardRecord;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.format.WriteId;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +18,7 @@ final class PackedShardSender implements WriteQuorumTracker.ShardWrite {
   private final ShardLocation target;
   private final Runnable onStateChanged;
   private final long startNanos;
+  private final RequestWaits.Stopwatch originWait;
   private @Nullable ShardRecord record;
   private @Nullable PackLocation packed;
   private long flushLatencyNanos;
@@ -31,6 +33,11 @@ final class PackedShardSender implements WriteQuorumTracker.ShardWrite {
     this.record = record;
     this.onStateChanged = onStateChanged;
     startNanos = env.nanos();
+    originWait = RequestWaits.atOrigin(target.originId());
+  }
+
+  void onQueued() {
+    originWait.begin();
   }
 
   /// Returns the record to send, or null once the write has completed or was dropped.
@@ -49,6 +56,7 @@ final class PackedShardSender implements WriteQuorumTracker.ShardWrite {
       record = null;
       packed = response.packLocation();
       durable = true;
+      originWait.end();
       flushLatencyNanos = env.nanos() - startNanos;
       onStateChanged.run();
     }
@@ -58,6 +66,7 @@ final class PackedShardSender implements WriteQuorumTracker.ShardWrite {
   public void drop(KintsugiException reason) {
     if (!durable && failure == null) {
       failure = reason;
+      originWait.end();
       record = null;
       onStateChanged.run();
     }

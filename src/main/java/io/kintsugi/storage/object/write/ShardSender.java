@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginContract.WriteShard;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -20,6 +21,7 @@ final class ShardSender implements WriteQuorumTracker.ShardWrite {
   private final long sizeBytes;
   private final ByteStreamSink sink;
   private final Runnable onStateChanged;
+  private final RequestWaits.Stopwatch originWait;
   private int waitingWrites;
   private long waitingSinceNanos;
   private long longestWaitNanos;
@@ -42,6 +44,7 @@ final class ShardSender implements WriteQuorumTracker.ShardWrite {
     this.target = target;
     this.sizeBytes = sizeBytes;
     this.onStateChanged = onStateChanged;
+    originWait = RequestWaits.atOrigin(target.originId());
     sink = env.streams().offer();
     var request =
         new WriteShard(name, target.incarnation(), sizeBytes, sink.offer(), ioClass, null);
@@ -63,6 +66,7 @@ final class ShardSender implements WriteQuorumTracker.ShardWrite {
       return;
     }
     durable = true;
+    originWait.end();
     flushLatencyNanos = env.nanos() - endedNanos;
     onStateChanged.run();
   }
@@ -79,7 +83,8 @@ final class ShardSender implements WriteQuorumTracker.ShardWrite {
     if (waitingWrites++ == 0) {
       waitingSinceNanos = env.nanos();
     }
-    return sent.otherwiseEmpty()
+    return originWait
+        .during(sent.otherwiseEmpty())
         .onSuccess(_ -> {
           waitingWrites--;
           long now = env.nanos();
@@ -91,6 +96,7 @@ final class ShardSender implements WriteQuorumTracker.ShardWrite {
   void end() {
     if (isOpen()) {
       endedNanos = env.nanos();
+      originWait.begin();
       // The response to the write request reports the outcome.
       sink.end();
     }
@@ -101,6 +107,7 @@ final class ShardSender implements WriteQuorumTracker.ShardWrite {
     if (isOpen()) {
       failure = reason;
       sink.abort(reason);
+      originWait.end();
       onStateChanged.run();
     }
   }

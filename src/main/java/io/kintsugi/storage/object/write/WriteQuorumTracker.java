@@ -5,6 +5,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.InvariantCheck.ThreadConfinement;
+import io.kintsugi.core.diagnostics.TraceContext;
 import io.kintsugi.core.format.PartialManifest;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.kintsugi.storage.object.support.OriginStateCache;
@@ -40,7 +41,7 @@ final class WriteQuorumTracker {
   private final GroupQuorum groupQuorum;
   private final List<ShardWrite> shards = new ArrayList<>();
   private final List<ShardLocation> deferred = new ArrayList<>();
-  private final Promise<List<ShardLocation>> outcome = Promise.promise();
+  private final Promise<List<ShardLocation>> outcome = TraceContext.newPromise();
   private final SlowShardMonitor slowShards;
   private final OriginStateCache originStates;
   private final WriteFallback fallback;

@@ -7,6 +7,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.storage.tree.lookup.FileReplica;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -44,7 +45,7 @@ public final class ReplicaReader implements ContentReader {
   @Override
   public Future<List<Buffer>> next() {
     if (stream != null) {
-      return stream.next().compose(this::advance);
+      return RequestWaits.atOrigin(replica.originId()).during(stream.next()).compose(this::advance);
     }
     return checksums == null || offset == endOffset
         ? request(null, endOffset)

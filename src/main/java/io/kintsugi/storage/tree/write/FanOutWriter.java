@@ -11,6 +11,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.RequestWaits;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
@@ -162,10 +163,14 @@ final class FanOutWriter implements UploadTarget {
     }
     for (var staged : active) {
       if (staged.sink().writeQueueFull()) {
-        stalledSince.putIfAbsent(staged, env.nanos());
+        var originWait = RequestWaits.atOrigin(staged.originId());
+        if (stalledSince.putIfAbsent(staged, env.nanos()) == null) {
+          originWait.begin();
+        }
         staged
             .sink()
             .drainHandler(_ -> {
+              originWait.end();
               stalledSince.remove(staged);
               checkWritable();
             });

@@ -6,16 +6,23 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.contract.maintenance.GcContract.SafeModeState;
+import io.kintsugi.contract.node.RequestTraceContract;
+import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.gateway.requests.RequestFeed;
+import io.kintsugi.gateway.requests.RequestHistory;
+import io.kintsugi.gateway.rest.RestTestClient;
 import io.kintsugi.gateway.web.HttpServerRegistry;
 import io.kintsugi.testing.InProcessCluster;
 import io.kintsugi.testing.TestVerticles;
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.WebSocketClient;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -54,6 +61,25 @@ class ClusterEventsTest {
       assertThat(inboxes)
           .allSatisfy(inbox -> assertThat(inbox).containsExactlyInAnyOrderElementsOf(expected));
       webSockets.close().await();
+    }
+  }
+
+  @Test
+  void viewerGetsTheRequestsOfOtherNodesAndIsWarnedOfSilentOnes() {
+    try (var cluster = new InProcessCluster()) {
+      var viewer = VertxEnvironment.of(cluster.addNode("n1"), new ProcessIdentity("n1", null));
+      var other = cluster.addNode("n2");
+      var env = VertxEnvironment.of(other, new ProcessIdentity("n2", null));
+      var history = new RequestHistory(env);
+      env.bus().subscribe(RequestTraceContract.REQUEST_ENDED, history::add);
+      env.bus().handle(RequestTraceContract.READ_REQUESTS, query -> Future.succeededFuture(history.read(query)));
+      try (var client = new RestTestClient(deploy(other))) {
+        client.get("/absent");
+      }
+      var feed = new RequestFeed(viewer, Map.of("status", "404"));
+      var batch = await().atMost(TIMEOUT).until(() -> feed.read(null).await(), read -> !read.requests().isEmpty());
+      assertThat(batch.requests().getFirst().path()).isEqualTo("/absent");
+      assertThat(batch.warnings()).singleElement().asString().startsWith("Requests of n1");
     }
   }
 

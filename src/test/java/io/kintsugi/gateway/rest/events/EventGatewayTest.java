@@ -245,6 +245,20 @@ class EventGatewayTest {
   }
 
   @Test
+  void onlyAdministratorsWatchRequests() throws Exception {
+    var reader = connect(options(BRIDGE, TOKEN));
+    reader.send("register", "ui.requests");
+    assertThat(reader.nextEvent().getString("error")).contains("permission admin");
+
+    addToken("watcher", Permission.ADMIN);
+    var watcher = connect(options(BRIDGE, "watcher"));
+    watcher.send("register", "ui.requests");
+    assertThat(watcher.nextEvent().getJsonArray("warnings").encode()).contains("are missing");
+    addToken("watcher", Permission.MONITORING_READ);
+    await().until(() -> watcher.messages.toString().contains("permission admin"));
+  }
+
+  @Test
   @DisplayName("D4: no internal address can be read or written through the bridge")
   void bridgeIsOutboundOnlyAndLimitedToUiAddresses() throws Exception {
     var internal = GcContract.SAFE_MODE_CHANGED.address();

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.rest.resource.object;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.authorization.AccessDecision;
 import io.kintsugi.common.authorization.BucketAccess;
 import io.kintsugi.common.authorization.RequestedAction;
 import io.kintsugi.common.authorization.S3Action;
@@ -140,9 +141,13 @@ public final class ObjectDeletionResource {
     var permitted = new ArrayList<Target>();
     var refused = new ArrayList<JsonObject>();
     for (var target : targets) {
-      if (access.allows(toAction(access, S3Action.DELETE_OBJECT, target))) {
+      var action = toAction(access, S3Action.DELETE_OBJECT, target);
+      if (access.allows(action)) {
         permitted.add(target);
       } else {
+        if (refused.isEmpty()) {
+          request.explain(access.denied(action, AccessDecision.DENIED_BY_DEFAULT));
+        }
         refused.add(target.toRefusal(FailureCode.FORBIDDEN, "Not deleted: you are not allowed to"));
       }
     }

@@ -172,6 +172,7 @@ public final class ShareLinkResource {
     var refusal =
         KintsugiException.forbidden(
             "This link has expired or is no longer valid. Ask its sender for a new one.");
+    request.explain(failure);
     return requireNonNullElse(request.header("Accept"), "").contains("text/html")
         ? Future.succeededFuture(
             new RestResponse.Text(

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.config.S3ProtocolConfig;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
 import io.kintsugi.gateway.rest.support.S3EndpointGuess;
@@ -69,6 +70,8 @@ public final class S3EndpointResource {
       return;
     }
     var url = guess.url().replaceAll("[^\\w.:/\\[\\]-]", "");
+    var refusal = KintsugiException.invalid("An S3 client used the REST port instead of " + url);
+    RestRequest.traceOf(context).explain("InvalidRequest", refusal);
     var document =
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error><Code>InvalidRequest</Code><Message>This is the port of Kintsugi's dashboard and REST API. Send S3 requests to the S3 port, at %s.</Message></Error>"
             .formatted(url);

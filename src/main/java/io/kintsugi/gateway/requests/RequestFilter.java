@@ -1,0 +1,81 @@
+package io.kintsugi.gateway.requests;
+
+import io.kintsugi.common.units.DurationFormat;
+import io.kintsugi.common.units.SizeFormat;
+import io.kintsugi.contract.node.RequestTraceContract.RequestRecord;
+import io.kintsugi.core.KintsugiException;
+import io.netty.util.NetUtil;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/// Compiles the filters of a viewer, all of which a request must match.
+public final class RequestFilter {
+  public static final List<String> NAMES =
+      List.of(
+          "id node protocol client user key operation bucket object status errors slow min_duration min_bytes period"
+              .split(" ", -1));
+
+  private RequestFilter() {}
+
+  /// Throws INVALID_REQUEST, with what is valid, for an unknown name or a bad value.
+  static Predicate<RequestRecord> compile(Map<String, String> filter, Instant now) {
+    return filter.entrySet().stream()
+        .map(entry -> compile(entry.getKey(), entry.getValue(), now))
+        .reduce(_ -> true, Predicate::and);
+  }
+
+  private static Predicate<RequestRecord> compile(String name, String value, Instant now) {
+    var lowerCase = value.toLowerCase(Locale.ROOT);
+    return switch (name) {
+      case "id" -> request -> request.id().equalsIgnoreCase(value);
+      case "node" -> request -> request.node().equals(value);
+      case "user" -> request -> request.user().equalsIgnoreCase(value);
+      case "key" -> request -> request.key().equals(value);
+      case "bucket" -> request -> request.bucket().equals(value);
+      case "object" -> request -> request.object().startsWith(value);
+      case "operation" ->
+          request -> request.operation().toLowerCase(Locale.ROOT).contains(lowerCase);
+      case "client" -> {
+        require(NetUtil.createByteArrayFromIpAddressString(value) != null, name, "an IP address");
+        var address = NetUtil.createInetAddressFromIpAddressString(value).getHostAddress();
+        yield request -> request.client().equals(address);
+      }
+      case "protocol" -> {
+        require(lowerCase.matches("s3|rest"), name, "s3 or rest");
+        yield request -> request.protocol().equals(lowerCase);
+      }
+      case "status" -> {
+        require(lowerCase.matches("[1-5](\\d\\d|xx)"), name, "a status such as 403 or 5xx");
+        yield request -> Integer.toString(request.status()).startsWith(lowerCase.replace("x", ""));
+      }
+      case "errors", "slow" -> {
+        require(lowerCase.matches("true|false"), name, "true or false");
+        Predicate<RequestRecord> test =
+            name.equals("slow") ? RequestRecord::slow : request -> !request.reason().isEmpty();
+        yield Boolean.parseBoolean(value) ? test : test.negate();
+      }
+      case "min_bytes" -> {
+        long bytes = SizeFormat.parseBytes(value).orElse(-1);
+        require(bytes >= 0, name, "a size such as 10MB");
+        yield request -> request.receivedBytes() + request.sentBytes() >= bytes;
+      }
+      case "min_duration", "period" -> {
+        long millis = DurationFormat.parseMillis(value).orElse(-1);
+        require(millis >= 0, name, "a duration such as 200ms or 15m");
+        yield name.equals("period")
+            ? request -> request.time().isAfter(now.minusMillis(millis))
+            : request -> request.durationMillis() >= (double) millis;
+      }
+      default -> throw KintsugiException.invalid("Unknown filter " + name + ". Use " + NAMES);
+    };
+  }
+
+  private static void require(boolean valid, String name, String expected) {
+    if (!valid) {
+      throw KintsugiException.invalid("The filter " + name + " must be " + expected);
+    }
+  }
+}

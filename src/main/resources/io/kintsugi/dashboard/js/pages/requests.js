@@ -1,0 +1,106 @@
+import { html, useEffect, useState } from '../lib.js';
+import { useResource } from '../api.js';
+import { Card, Detail, Dialog, DialogButton, Empty, Facts, Field, Loaded, PageHeader, Status, Table, Tabs } from '../components.js';
+import { connection, watchRequests } from '../events.js';
+import * as format from '../format.js';
+
+const MAX_ROWS = 200;
+const MAX_WARNINGS = 3;
+const RECENT = '#/requests';
+const LIVE = '#/requests?tab=live';
+const NOTHING = { requests: [], warnings: [] };
+
+const millis = (value) => format.millis(Math.round(value));
+const waitsOf = (request) => Object.entries(request.waits_ms).map(([place, time]) => `${place} (${millis(time)})`).join(', ');
+const targetOf = ({ bucket, object, path }) => (bucket ? `${bucket}/${object}` : path);
+const newestFirst = (requests) => requests.toReversed().slice(0, MAX_ROWS);
+
+const RequestDialog = ({ request }) => html`
+  <${Dialog} title=${request.operation}>
+    <${Facts} items=${[
+      ['Time', new Date(request.time).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'long' })],
+      ['Request id', html`<code>${request.id}</code>`],
+      ['Request', html`<code>${request.method} ${request.path}</code>`],
+      ['Client', `${request.client}, over ${request.protocol.toUpperCase()}`],
+      ['User', request.user || null],
+      ['Key or token', request.key || null],
+      ['Node', request.node],
+      ['Status', request.status],
+      ['Reason', request.reason || null],
+      ['Body', `${format.bytes(request.received_bytes)} received, ${format.bytes(request.sent_bytes)} sent`],
+      ['Duration', millis(request.duration_ms)],
+      ['Waited for', waitsOf(request) || null],
+    ]} />
+  <//>`;
+
+const Result = ({ request }) => html`
+  <${Status} tone=${request.reason ? 'danger' : request.slow ? 'warning' : 'success'}>${request.status}<//>
+  <${Detail}>${request.reason}<//>
+  <${Detail}>${request.slow && waitsOf(request) && `Waited for ${waitsOf(request)}`}<//>`;
+
+const COLUMNS = [
+  ['Request', (request) => html`<span class="name">${request.operation}</span><${Detail}>${targetOf(request)}<//>`, 'subject'],
+  ['Caller', (request) => html`${request.user || 'Anonymous'}<${Detail}>${request.key}<//><${Detail}>${request.client}<//>`],
+  ['Result', (request) => html`<${Result} request=${request} />`, 'text-break'],
+  ['Duration', (request) => millis(request.duration_ms), 'text-nowrap', 'duration_ms'],
+  ['Time', ({ time }) => html`${new Date(time).toLocaleTimeString()}<${Detail}>${new Date(time).toLocaleDateString()}<//>`, 'text-nowrap'],
+  ['', (request) => html`<${DialogButton} dialog=${html`<${RequestDialog} request=${request} />`}>Details<//>`, 'row-actions'],
+];
+
+const RequestTable = ({ requests, warnings, empty }) => html`
+  ${warnings.map((warning) => html`<div class="outdated" role="status">${warning}</div>`)}
+  <${Table} rows=${newestFirst(requests)} rowKey=${({ id }) => id} columns=${COLUMNS}
+    empty=${html`<${Empty} icon="arrow-left-right" title=${empty} />`} />
+  ${requests.length >= MAX_ROWS && html`<footer class="list-pages detail">Only the newest ${MAX_ROWS} are shown. Narrow the filter to see others.</footer>`}`;
+
+function RecentRequests({ filter }) {
+  const recent = useResource(`/api/v1/requests?${filter}`);
+  return html`<${Loaded} resource=${recent}>${(batch) => html`<${RequestTable} ...${batch} empty="No failed or slow requests" />`}<//>`;
+}
+
+function LiveRequests({ filter, paused }) {
+  const [seen, setSeen] = useState(NOTHING);
+  const connected = connection.use() === 'live';
+  const add = ({ requests = [], error, warnings = [error] }) => requests.length + warnings.length > 0 && setSeen((old) => ({
+    requests: [...old.requests, ...requests].slice(-MAX_ROWS),
+    warnings: [...new Set([...old.warnings, ...warnings])].slice(-MAX_WARNINGS),
+  }));
+  useEffect(() => {
+    if (connection.get() === 'disconnected') add({ error: 'Requests are missing: the connection was lost' });
+    return connected && !paused ? watchRequests(Object.fromEntries(new URLSearchParams(filter)), add) : undefined;
+  }, [connected, paused]);
+  return html`<${RequestTable} ...${seen} empty=${paused ? 'Paused' : 'Waiting for requests'} />`;
+}
+
+/** Returns the filter as a query. A word of `more` without a value is left for the node to judge. */
+function readFilter(form) {
+  const { show, more, ...fields } = Object.fromEntries(new FormData(form));
+  const words = `${show} ${more}`.split(' ').filter(Boolean).map((word) => word.match(/([^=]*)=?(.*)/)).map(([, name, value]) => [name, value || 'true']);
+  return `${new URLSearchParams([...Object.entries(fields).filter(([, value]) => value), ...words])}`;
+}
+
+export function RequestsPage({ query }) {
+  const live = query.get('tab') === 'live';
+  const [filter, setFilter] = useState('');
+  const [paused, setPaused] = useState(false);
+  function applyFilter(event) {
+    event.preventDefault();
+    setFilter(readFilter(event.currentTarget));
+  }
+  return html`
+    <${PageHeader} title="Requests" subtitle="S3 and REST requests of all nodes, newest first: why they were refused, and where they waited.">
+      ${live && html`<button class="btn btn-default" onClick=${() => setPaused(!paused)}>${paused ? 'Resume' : 'Pause'}</button>`}
+    <//>
+    <${Tabs} tabs=${[[RECENT, 'Failed and slow'], [LIVE, 'Live']]} current=${live ? LIVE : RECENT} />
+    <${Card} id="requests">
+      <form class="list-filters" role="search" onChange=${applyFilter} onSubmit=${applyFilter}>
+        <${Field} name="show" label="Show" options=${[['', 'Everything'], ['errors', 'Failed'], ['slow', 'Slow']]} />
+        <${Field} name="protocol" label="API" options=${[['', 'S3 and REST'], ['s3', 'S3'], ['rest', 'REST']]} />
+        <${Field} name="bucket" label="Bucket" placeholder="Any" autocapitalize="none" />
+        <${Field} name="user" label="User" placeholder="Anyone" autocapitalize="none" />
+        <${Field} name="more" label="More filters" placeholder="status=403" autocapitalize="none" />
+        <button class="btn btn-default">Filter</button>
+      </form>
+      ${live ? html`<${LiveRequests} key=${filter} filter=${filter} paused=${paused} />` : html`<${RecentRequests} filter=${filter} />`}
+    <//>`;
+}
