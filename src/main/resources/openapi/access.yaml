@@ -70,6 +70,7 @@ paths:
       x-permission: admin
       parameters:
         - {name: user, in: query, description: Only this user's tokens, schema: {type: string}}
+        - {name: limit, in: query, description: At most this many tokens, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Tokens"}}
     post:
@@ -117,6 +118,7 @@ paths:
       x-permission: admin
       parameters:
         - {name: user, in: query, description: Only this user's keys, schema: {type: string}}
+        - {name: limit, in: query, description: At most this many keys, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/S3Keys"}}
     post:

@@ -8,6 +8,8 @@ paths:
       summary: List buckets
       tags: [buckets]
       x-permission: monitoring:read
+      parameters:
+        - {name: limit, in: query, description: At most this many buckets, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Buckets"}}
 
@@ -76,6 +78,12 @@ paths:
       description: Fails with 503 while the catalog counts its objects after an upgrade, a rebuild or a mass change.
       tags: [buckets]
       x-permission: monitoring:read
+      parameters:
+        - {name: limit, in: query, description: At most this many buckets, schema: {type: integer, minimum: 1, maximum: 1000}}
+        - name: order
+          in: query
+          description: With risk, the buckets whose data survives the fewest losses come first
+          schema: {type: string, enum: [name, risk], default: name}
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/DurabilityReport"}}
 
@@ -233,6 +241,7 @@ components:
         objects: {type: integer}
         bytes: {type: integer}
         at: {type: string, format: date-time}
+        bucket_count: {type: integer, description: Includes those beyond the limit}
         buckets:
           type: array
           items:

@@ -160,7 +160,6 @@ class AgedStoreScenario {
                 bytes, segments, store.queryNumber("SELECT pg_database_size(current_database())")));
   }
 
-  /// A page that is too slow gets a second try, because the first also loads the node's classes.
   private void checkPages(RunningNode node) throws Exception {
     var pages = new LinkedHashMap<String, Callable<TimedRequest>>();
     DashboardRequests.ofAllPages()
@@ -171,12 +170,7 @@ class AgedStoreScenario {
     for (var page : pages.entrySet()) {
       var load = page.getValue().call();
       if (load.seconds() > MAX_PAGE_SECONDS) {
-        double first = load.seconds();
-        load = page.getValue().call();
-        check(
-            load.seconds() <= MAX_PAGE_SECONDS,
-            "%s: %.2f s, then %.2f s; slowest: %s"
-                .formatted(page.getKey(), first, load.seconds(), load.name()));
+        miss("%s: %.2f s; slowest: %s".formatted(page.getKey(), load.seconds(), load.name()));
       }
       times.add(String.format(Locale.ROOT, "%s %.2f", page.getKey(), load.seconds()));
       if (load.seconds() > slowest.seconds()) {

@@ -8,12 +8,15 @@ import java.util.stream.Stream;
 
 /// The requests that the dashboard's pages send when they are opened on an [AgedStore].
 final class DashboardRequests {
-  /// Each line has a page and some of its paths. Relative ones are under `/api/v1`.
+  /// Each line has a page and some of its paths. Relative ones are under `/api/v1`. A filter
+  /// loads the whole list, which the lines `all-` stand for.
   private static final String PAGES =
       """
-      overview session durability durability/trees health origins pool/capacity /admin/catalog
-      overview buckets keys monitoring/channels /admin/cluster-key monitoring/alerts?state=firing
-      buckets buckets trees durability bucket-exposure?names=generated,versioned
+      overview session durability?order=risk&limit=200 durability/trees health origins pool/capacity
+      overview /admin/catalog /admin/heal/queue outages /status/health /admin/policy/heal
+      overview buckets?limit=1 keys?limit=2 monitoring/channels /admin/cluster-key
+      overview monitoring/alerts?state=firing
+      buckets buckets?limit=500 trees durability?limit=500 bucket-exposure?names=generated,versioned
       bucket buckets/generated/settings buckets/generated/cors pool/layouts?bucket=generated users
       bucket notifications/buckets/generated /admin/policy/retention/buckets/generated
       objects buckets/generated/objects?limit=100&delimiter=/ buckets/generated/uploads?limit=100
@@ -27,8 +30,10 @@ final class DashboardRequests {
       expiry /admin/policy/retention /admin/policy/retention/sweep gc
       alerts /status/health monitoring/alerts?state=firing monitoring/alerts?state=resolved
       rules monitoring/rules monitoring/metric-names monitoring/silences monitoring/alerts
-      users users groups access-policies keys tokens login
-      keys keys tokens users
+      users users groups access-policies keys?limit=500 tokens?limit=500 login
+      keys keys?limit=500 tokens?limit=500
+      all-keys keys
+      all-buckets buckets
       audit audit?limit=50 users
       integrations imports notifications/targets
       system /status/health /admin/logging /admin/verticles /admin/catalog gc cache nodes
@@ -41,14 +46,21 @@ final class DashboardRequests {
       s3_request_duration_seconds_count&statistic=rate&group_by=status
       s3_request_duration_seconds_count&statistic=rate&group_by=operation
       s3_request_duration_seconds&statistic=percentiles
+      s3_request_duration_seconds_count&statistic=increase&group_by=operation,status
+      s3_request_duration_seconds&statistic=percentiles&group_by=operation
       s3_received_bytes_total,s3_sent_bytes_total&statistic=rate
       gateway_transfers&statistic=sum
       pool_usable_bytes&statistic=avg&group_by=layout
       stored_bytes&statistic=avg
+      shards_repaired_total&statistic=increase
+      """;
+
+  /// The charts that are loaded when the user scrolls to them.
+  private static final String DEFERRED_CHARTS =
+      """
       heal_queue_due,heal_queue_waiting,heal_queue_running,heal_queue_unrecoverable&statistic=max
       objects_degraded,objects_without_spare,objects_unreadable&statistic=max
       repaired_bytes_total&statistic=rate&group_by=instance
-      shards_repaired_total&statistic=increase
       scan_rate_bytes_per_second&statistic=avg
       origin_latency_p99_seconds&statistic=max&group_by=origin
       origin_used_ratio&statistic=avg&group_by=origin
@@ -76,10 +88,17 @@ final class DashboardRequests {
     pages.put("query", List.of("/api/v1/analytics/metrics", "/api/v1/analytics/workers"));
     for (var period : List.of("1h", "365d")) {
       var history = "/api/v1/monitoring/history?points=180&period=" + period + "&metrics=";
-      var marks = Stream.of("/api/v1/monitoring/alerts?limit=1000");
+      var forecast = "/api/v1/monitoring/history?points=180&period=10m&statistic=avg&metrics=";
+      var others =
+          Stream.of(
+              "/api/v1/nodes",
+              "/api/v1/monitoring/alerts?limit=1000",
+              forecast + "pool_full_in_seconds&group_by=layout",
+              forecast + "node_full_in_seconds&group_by=node");
       pages.put(
           "charts of " + period,
-          Stream.concat(marks, CHARTS.lines().map(history::concat)).toList());
+          Stream.concat(others, CHARTS.lines().map(history::concat)).toList());
+      pages.put("lower charts of " + period, DEFERRED_CHARTS.lines().map(history::concat).toList());
     }
     return pages;
   }

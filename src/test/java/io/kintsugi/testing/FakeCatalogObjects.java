@@ -280,7 +280,7 @@ public final class FakeCatalogObjects {
   }
 
   private synchronized BucketList buckets() {
-    return new BucketList(buckets.keySet().stream().map(this::bucket).toList());
+    return new BucketList(buckets.keySet().stream().map(this::bucket).toList(), Map.of());
   }
 
   private synchronized EmptyResponse deleteBucket(String name) {

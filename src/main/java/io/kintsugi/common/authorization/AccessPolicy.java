@@ -9,6 +9,8 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
+import java.util.HashSet;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Makes every authorization decision, for all protocols. Whatever is not allowed here is denied.
@@ -42,11 +44,14 @@ public final class AccessPolicy {
 
   /// Selects at least the buckets that the caller's grants and access policies can give access to.
   public static ListBuckets candidateBuckets(Principal principal) {
-    return principal.permissions().contains(Permission.ADMIN) || principal.hasPolicies()
-        ? new ListBuckets()
-        : new ListBuckets(
-            ListBuckets.Selection.ALL,
-            principal.grants().keySet().stream().map(name -> name.replace("*", "")).toList());
+    if (principal.permissions().contains(Permission.ADMIN)) {
+      return new ListBuckets();
+    }
+    var names = new HashSet<>(principal.grants().keySet());
+    CallerRules.of(principal).attached().stream()
+        .flatMap(policy -> policy.allowStatements().stream())
+        .forEach(statement -> names.addAll(statement.bucketNames(principal.nameInPolicies())));
+    return new ListBuckets(ListBuckets.Selection.ALL, List.copyOf(names), null);
   }
 
   /// A name that ends in `*` covers every bucket that starts with the text before it. Internal

@@ -103,6 +103,11 @@ record PolicyStatement(
         : Stream.empty();
   }
 
+  /// Returns the buckets to which the statement may apply. A final `*` matches any text.
+  List<String> bucketNames(String user) {
+    return notResource ? List.of("*") : resources.stream().map(r -> r.bucketName(user)).toList();
+  }
+
   boolean covers(@Nullable String user, S3Action action) {
     return names(user) && actions.contains(action);
   }

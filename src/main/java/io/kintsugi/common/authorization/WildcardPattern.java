@@ -125,6 +125,13 @@ final class WildcardPattern {
     return text.toString();
   }
 
+  /// Returns the bucket of a resource, or the known start of its name followed by `*`.
+  String bucketName(String user) {
+    var evaluation = new PolicyEvaluation();
+    var start = String.valueOf(literalStart(user, evaluation)).split("[^\\w.-]", 2)[0];
+    return mayMatchUnder(start + "-", user, evaluation) ? start + "*" : start;
+  }
+
   /// Returns the end of the first match at or after `from`.
   private static int search(
       int[] part, String value, int from, @Nullable String user, PolicyEvaluation evaluation) {

@@ -26,7 +26,7 @@ public final class PoolCapacity {
   /// @param storedBytes the data of the buckets that have the layout
   /// @param capacityBytes what would fit on empty origins
   public record LayoutCapacity(
-      BucketLayout layout, int buckets, long storedBytes, double capacityBytes, Estimate free) {
+      BucketLayout layout, long storedBytes, double capacityBytes, Estimate free) {
 
     /// Returns NaN if too few origins are in service for any write.
     public double usedRatio() {
@@ -139,7 +139,6 @@ public final class PoolCapacity {
         .map(entry ->
             new LayoutCapacity(
                 entry.getKey(),
-                entry.getValue().size(),
                 entry.getValue().stream().mapToLong(bucket -> bucket.usage().bytes()).sum(),
                 total.estimate(entry.getKey(), space.minReplicas()).usableBytes(),
                 free(entry.getKey())))

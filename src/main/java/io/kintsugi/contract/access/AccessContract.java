@@ -189,7 +189,8 @@ public final class AccessContract {
     }
   }
 
-  public record ListUsers() {}
+  /// Selects at least the users with these names, or all if that is null.
+  public record ListUsers(@Nullable List<String> names) {}
 
   public record UserList(List<User> users) {
     public UserList {
@@ -344,10 +345,16 @@ public final class AccessContract {
   }
 
   /// Selects credentials. A null filter matches everything.
+  ///
+  /// @param accessKey selects those of the users who have this key or are named after it
   public record ListCredentials(
-      CredentialKind kind, @Nullable String user, @Nullable Instant expiresBefore) {
+      CredentialKind kind,
+      @Nullable String user,
+      @Nullable Instant expiresBefore,
+      @Nullable String accessKey,
+      @Nullable Integer limit) {
     public ListCredentials(CredentialKind kind, @Nullable String user) {
-      this(kind, user, null);
+      this(kind, user, null, null, null);
     }
   }
 

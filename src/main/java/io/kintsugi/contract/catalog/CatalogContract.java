@@ -146,33 +146,41 @@ public final class CatalogContract {
 
   public record GetBucket(String name) {}
 
-  /// Selects the buckets whose names start with one of the prefixes.
-  public record ListBuckets(Selection selection, List<String> prefixes) {
+  /// Selects the first buckets that have one of the names, in which a final `*` matches any text.
+  public record ListBuckets(Selection selection, List<String> names, @Nullable Integer limit) {
     /// Narrows the list for callers whose cost must not follow the number of buckets.
     public enum Selection {
       ALL,
       /// One bucket for each combination of layout, strategy and settings.
       ONE_PER_LAYOUT,
+      /// One bucket for all whose data takes space in the same way, with the usage of them all.
+      TOTALS,
       /// Those with a policy, or with an ACL that names others than the owner.
       SHARED
     }
 
     public ListBuckets {
-      prefixes = List.copyOf(prefixes);
+      names = List.copyOf(names);
     }
 
     public ListBuckets() {
-      this(Selection.ALL, List.of(""));
+      this(Selection.ALL, List.of("*"), null);
     }
 
     public static ListBuckets of(Selection selection) {
-      return new ListBuckets(selection, List.of(""));
+      return new ListBuckets(selection, List.of("*"), null);
     }
   }
 
-  public record BucketList(List<Bucket> buckets) {
+  /// Buckets in the order of their names. `counts` has those that stand for several.
+  public record BucketList(List<Bucket> buckets, Map<String, Integer> counts) {
     public BucketList {
       buckets = List.copyOf(buckets);
+      counts = Map.copyOf(counts);
+    }
+
+    public int count(Bucket bucket) {
+      return counts.getOrDefault(bucket.name(), 1);
     }
   }
 
@@ -547,7 +555,8 @@ public final class CatalogContract {
     }
   }
 
-  public record SampleVerification() {}
+  /// Samples the given buckets, or all if that is null.
+  public record SampleVerification(@Nullable List<String> buckets) {}
 
   /// How many versions of a bucket were examined, and how many of those have been verified.
   public record VerificationSample(int examined, int verified) {}

@@ -140,7 +140,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           bus.handle(
               LoginContract.REVOKE_TEMPORARY_KEYS, journal.journaled(handler::revokeTemporaryKeys));
           bus.handle(AccessContract.CREATE_USER, journal.journaled(users::create));
-          bus.handle(AccessContract.LIST_USERS, _ -> users.list());
+          bus.handle(AccessContract.LIST_USERS, request -> users.list(request.names()));
           bus.handle(AccessContract.REMOVE_USER, journal.journaled(handler::removeUser));
           bus.handle(
               AccessContract.CREATE_CREDENTIAL,

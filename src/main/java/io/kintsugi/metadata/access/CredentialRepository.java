@@ -35,6 +35,12 @@ final class CredentialRepository {
           + " created, expires, policy, disabled, lineage)"
           + " SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, '{}'";
 
+  /// For reading many rows. The JSON parser copies its table of member names for each new one, so
+  /// grants come as an array.
+  static final String LIST_COLUMNS =
+      "c.id, kind, user_name, description, secret, permissions, created, expires, policy, c.disabled,"
+          + " lineage, ARRAY(SELECT value || ' ' || key FROM jsonb_each_text(grants)) AS grants";
+
   /// What a client presents: the hash of a token, or an access key.
   private static final String NAME = "CASE kind WHEN 'token' THEN secret ELSE id END";
 
@@ -162,11 +168,19 @@ final class CredentialRepository {
     }
     var before = request.expiresBefore();
     return db.query(
-            "SELECT * FROM credential WHERE kind = $1 AND ($2::text IS NULL OR user_name = $2)"
-                + " AND ($3::timestamptz IS NULL OR expires < $3) ORDER BY user_name, created, id",
+            """
+            SELECT %s FROM credential c WHERE kind = $1 AND ($2::text IS NULL OR user_name = $2)
+               AND ($3::timestamptz IS NULL OR expires < $3)
+               AND ($4::text IS NULL OR user_name IN ($5, (SELECT user_name FROM credential WHERE id = $4)))
+             ORDER BY user_name, created, id LIMIT $6::int
+            """
+                .formatted(LIST_COLUMNS),
             request.kind().label(),
             request.user(),
-            before == null ? null : before.atOffset(ZoneOffset.UTC))
+            before == null ? null : before.atOffset(ZoneOffset.UTC),
+            request.accessKey(),
+            request.accessKey() == null ? null : AccessSyntax.toUserName(request.accessKey()),
+            request.limit())
         .map(rows ->
             new CredentialList(rows.stream().map(CredentialRepository::toCredential).toList()));
   }
@@ -225,8 +239,15 @@ final class CredentialRepository {
 
   private static Credential toCredential(Row row) {
     var grants = new HashMap<String, GrantLevel>();
-    for (var grant : row.getJsonObject("grants")) {
-      grants.put(grant.getKey(), LabeledEnum.parse(GrantLevel.class, (String) grant.getValue()));
+    if (row.getValue("grants") instanceof JsonObject json) {
+      for (var name : json.fieldNames()) {
+        grants.put(name, LabeledEnum.parse(GrantLevel.class, json.getString(name)));
+      }
+    } else {
+      for (var grant : row.getArrayOfStrings("grants")) {
+        var parts = grant.split(" ", 2);
+        grants.put(parts[1], LabeledEnum.parse(GrantLevel.class, parts[0]));
+      }
     }
     var expires = row.getOffsetDateTime("expires");
     var lineage = CredentialLineage.read(row);

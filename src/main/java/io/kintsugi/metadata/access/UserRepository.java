@@ -14,6 +14,7 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Creates, lists and removes users. A name is never given to a second user.
 final class UserRepository {
@@ -84,8 +85,9 @@ final class UserRepository {
     return db.query(SELECT + " WHERE name = $1", name).map(rows -> requireUser(rows, name));
   }
 
-  Future<UserList> list() {
-    return db.query(SELECT + " ORDER BY name")
+  Future<UserList> list(@Nullable List<String> names) {
+    Object filter = names == null ? null : names.toArray(String[]::new);
+    return db.query(SELECT + " WHERE $1::text[] IS NULL OR name = ANY ($1) ORDER BY name", filter)
         .map(rows -> new UserList(rows.stream().map(UserRepository::toUser).toList()));
   }
 

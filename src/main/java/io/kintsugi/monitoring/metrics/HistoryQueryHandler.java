@@ -1,6 +1,7 @@
 package io.kintsugi.monitoring.metrics;
 
 import static io.kintsugi.monitoring.metrics.HistoryRecorder.INSTANCE_TAG;
+import static java.util.Objects.requireNonNullElseGet;
 
 import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.analytics.AnalyticsContract;
@@ -48,6 +49,9 @@ final class HistoryQueryHandler {
   /// A page of charts needs more queries at once than a worker admits from all nodes together.
   private static final int MAX_CONCURRENT_QUERIES = 8;
 
+  /// Every chart of counters reads when the nodes ran. Those of one page share that scan.
+  private static final Duration PRESENCE_REUSE = Duration.ofSeconds(3);
+
   /// The stored samples of one grouping.
   ///
   /// @param complete false if analytics did not answer, or may lack samples
@@ -57,6 +61,7 @@ final class HistoryQueryHandler {
   private final SeriesStore store;
   private final long intervalMillis;
   private final TaskLimiter queries = new TaskLimiter(MAX_CONCURRENT_QUERIES);
+  private final Map<AggregateQuery, Future<AggregateResult>> recentPresence = new HashMap<>();
 
   /// Creates a reader of `store`, and of the history that the nodes record every `interval`.
   HistoryQueryHandler(RuntimeEnvironment env, SeriesStore store, Duration interval) {
@@ -182,7 +187,13 @@ final class HistoryQueryHandler {
             ? AggregateQuery.EACH_SERIES
             : Stream.concat(grouping.groupBy().stream(), Stream.of(INSTANCE_TAG)).toList();
     long window = isFine(steps) ? FINE_WINDOW_MILLIS : steps.stepMillis();
-    return aggregate(new AggregateQuery(filter, groupBy, window, window, false))
+    var request = new AggregateQuery(filter, groupBy, window, window, false);
+    // Only in long steps does a sample that arrives meanwhile make no difference.
+    if (grouping.metric().equals(HistoryCombiner.PRESENCE_METRIC) && window > 60 * intervalMillis) {
+      recentPresence.computeIfAbsent(request, this::aggregate);
+      env.after(PRESENCE_REUSE, () -> recentPresence.remove(request));
+    }
+    return requireNonNullElseGet(recentPresence.get(request), () -> aggregate(request))
         .map(result -> new Stored(grouping, result.aggregates().groups(), !result.partial()))
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.VALIDATION_ERROR)

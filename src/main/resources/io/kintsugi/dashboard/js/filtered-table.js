@@ -1,16 +1,40 @@
-import { html, useState } from './lib.js';
+import { html, useEffect, useState } from './lib.js';
+import { useResource } from './api.js';
 import { Empty, Table, useSorting } from './components.js';
 import * as format from './format.js';
 
 const PAGE_SIZE = 25;
+const FIRST_ROWS = 500;
 
 /**
- * A `Table` of a list that was loaded whole, with a filter and pages. Sorting covers all pages.
+ * Like `useResource`, for the start of a list. While rows are missing, the result has a function `loadRest`.
+ *
+ * @param member the name of the list in the response
+ */
+export function useLongList(path, member, eventTypes) {
+  const [wantsAll, setWantsAll] = useState(false);
+  const first = useResource(`${path}?limit=${FIRST_ROWS}`, eventTypes);
+  const all = useResource(wantsAll ? path : null, eventTypes);
+  if (all.data || all.error) return all;
+  return first.data?.[member].length === FIRST_ROWS ? { ...first, loadRest: () => setWantsAll(true) } : first;
+}
+
+/** Stands for what needs the rest of a long list, and loads that. */
+export function LoadingRest({ loadRest }) {
+  useEffect(() => {
+    loadRest();
+  }, []);
+  return 'Loading';
+}
+
+/**
+ * A `Table` of a list, with a filter and pages. Sorting covers all pages.
  *
  * @param noun what the rows are, in the plural
  * @param textOf returns the texts of a row in which the filter searches
+ * @param loadRest see `useLongList`
  */
-export function FilteredTable({ rows, noun, textOf, empty, initialFilter = '', ...table }) {
+export function FilteredTable({ rows, noun, textOf, empty, loadRest, initialFilter = '', ...table }) {
   const [filter, setFilter] = useState(initialFilter);
   const [wantedPage, setPage] = useState(0);
   const sorting = useSorting(() => setPage(0));
@@ -28,10 +52,12 @@ export function FilteredTable({ rows, noun, textOf, empty, initialFilter = '', .
     <div class="list-filters">
       <input class="form-control" type="search" aria-label="Filter ${noun}" placeholder="Filter ${noun}" value=${filter} onInput=${changeFilter} />
     </div>
-    <${Table} rows=${shown} sorting=${sorting} ...${table} empty=${html`<${Empty} icon="search" title="No ${noun} match the filter" />`} />
+    ${loadRest && (needle || sorting.active || page === lastPage) && html`
+      <div class="outdated" role="status"><${LoadingRest} loadRest=${loadRest} /> the other ${noun}</div>`}
+    <${Table} rows=${shown} sorting=${sorting} ...${table} empty=${!loadRest && html`<${Empty} icon="search" title="No ${noun} match the filter" />`} />
     ${lastPage > 0 && html`
       <${PageButtons} onPrevious=${page > 0 && (() => setPage(page - 1))} onNext=${page < lastPage && (() => setPage(page + 1))}>
-        ${format.count(page * PAGE_SIZE + 1)} to ${format.count(page * PAGE_SIZE + shown.length)} of ${format.count(matches.length)}
+        ${format.count(page * PAGE_SIZE + 1)} to ${format.count(page * PAGE_SIZE + shown.length)} of ${format.count(matches.length)}${loadRest && ' or more'}
       <//>`}`;
 }
 

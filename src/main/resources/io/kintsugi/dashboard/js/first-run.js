@@ -57,8 +57,8 @@ function KeyReminder({ clusterKey }) {
 function useSteps(clusterKey) {
   const user = session.get();
   const password = useResource(canHavePassword(user) ? url`/api/v1/users/${user.user}/password` : null).data;
-  const buckets = useResource('/api/v1/buckets').data?.buckets;
-  const keys = useResource('/api/v1/keys').data?.keys;
+  const buckets = useResource('/api/v1/buckets?limit=1').data?.buckets;
+  const keys = useResource('/api/v1/keys?limit=2').data?.keys;
   const channels = useResource('/api/v1/monitoring/channels').data?.channels;
   if (!buckets || !keys || !channels || (canHavePassword(user) && !password)) return undefined;
   const step = (title, detail, action, done, dialog) => ({ title, detail, action, done, dialog });

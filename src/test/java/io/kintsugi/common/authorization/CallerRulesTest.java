@@ -57,6 +57,17 @@ class CallerRulesTest {
   }
 
   @Test
+  void listsReadOnlyTheBucketsThatAnAllowCanCover() {
+    Map.of("home-${aws:username}/*", "home-ann", "b-1", "b-1", "b-?/k", "b-*", "*/k", "*")
+        .forEach((resource, name) -> {
+          var caller = with(ANN, policy("Allow", "s3:*", resource), policy("Deny", "s3:*", "b-2"));
+          assertThat(AccessPolicy.candidateBuckets(caller).names()).containsExactly(name);
+        });
+    var others = policy("Allow", "s3:*", "b-1").replace("Resource", "NotResource");
+    assertThat(AccessPolicy.candidateBuckets(with(ANN, others)).names()).containsExactly("*");
+  }
+
+  @Test
   void allowCoversWhatItNamesWithTheCallersName() {
     var caller = with(ANN, policy("Allow", "s3:GetObject", "home-${aws:username}/*"));
     assertThat(read(DEFAULT, caller, "home-ann/k")).isEqualTo(ALLOWED_BY_POLICY);

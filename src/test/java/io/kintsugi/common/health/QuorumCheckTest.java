@@ -72,7 +72,7 @@ class QuorumCheckTest {
     env.bus()
         .handle(
             CatalogContract.LIST_BUCKETS,
-            _ -> Future.succeededFuture(new BucketList(List.of(bucket))));
+            _ -> Future.succeededFuture(new BucketList(List.of(bucket), Map.of())));
     env.bus().handle(OriginContract.PLACE_SHARDS, _ -> Future.succeededFuture(placement));
     env.bus().registered().await();
 

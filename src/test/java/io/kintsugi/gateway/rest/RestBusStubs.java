@@ -602,7 +602,7 @@ public final class RestBusStubs {
                     new MetricValue("heal_success_rate", 0.98, "ratio", Map.of()),
                     new MetricValue(
                         "health_issues_total", 3, "count", Map.of("severity", "high")))));
-    stub(CatalogContract.LIST_BUCKETS, _ -> new BucketList(List.of(bucket())));
+    stub(CatalogContract.LIST_BUCKETS, _ -> new BucketList(List.of(bucket()), Map.of()));
     stub(CatalogContract.GET_BUCKET, _ -> bucket());
     stub(CatalogContract.UPDATE_BUCKET, _ -> bucket());
     stub(CatalogContract.CREATE_BUCKET, _ -> bucket());

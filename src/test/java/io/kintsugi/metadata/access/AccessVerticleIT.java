@@ -155,6 +155,14 @@ class AccessVerticleIT {
                 .request(AccessContract.LIST_CREDENTIALS, new ListCredentials(TOKEN, "app"))
                 .credentials())
         .containsExactlyInAnyOrder(token.credential(), narrowToken.credential());
+    Map.of("APP", 1, key.credential().id(), 1, "other", 0)
+        .forEach((accessKey, count) -> {
+          var filter = new ListCredentials(TOKEN, null, null, accessKey, 1);
+          assertThat(client.request(AccessContract.LIST_CREDENTIALS, filter).credentials())
+              .hasSize(count);
+        });
+    assertThat(client.request(AccessContract.LIST_USERS, new ListUsers(List.of("app"))).users())
+        .hasSize(1);
 
     var changed = Map.of("*", GrantLevel.READ);
     client.request(
@@ -333,7 +341,7 @@ class AccessVerticleIT {
   void importThatFailsHalfwayLeavesNothing() throws SQLException {
     query(database, "ALTER TABLE access.credential ADD CHECK (id <> 'bob-off')");
     assertThatThrownBy(() -> importIam(MinioIamFixture.files(), null, false)).isNotNull();
-    assertThat(client.request(AccessContract.LIST_USERS, new ListUsers()).users()).hasSize(1);
+    assertThat(client.request(AccessContract.LIST_USERS, new ListUsers(null)).users()).hasSize(1);
     assertThat(client.request(IdentityContract.LIST_GROUPS, new ListGroups()).groups()).isEmpty();
   }
 
@@ -618,7 +626,7 @@ class AccessVerticleIT {
     assertFails(FailureCode.CONFLICT, () -> declare("gone", "readonly", "some-secret"));
     assertFails(FailureCode.CONFLICT, () -> declare("taken", "readonly", "some-secret"));
     assertFails(FailureCode.NOT_FOUND, () -> declare("app", "unknown", "some-secret"));
-    assertThat(client.request(AccessContract.LIST_USERS, new ListUsers()).users()).hasSize(1);
+    assertThat(client.request(AccessContract.LIST_USERS, new ListUsers(null)).users()).hasSize(1);
   }
 
   @Test

@@ -404,7 +404,7 @@ class CatalogScanIT {
 
   private @Nullable VerificationSample sample(String bucket) {
     return catalog
-        .call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification())
+        .call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification(null))
         .byBucket()
         .get(bucket);
   }

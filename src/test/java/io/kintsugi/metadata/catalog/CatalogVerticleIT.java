@@ -38,13 +38,16 @@ import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.testing.TestPools;
 import io.vertx.core.Future;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -121,9 +124,49 @@ class CatalogVerticleIT {
             Selection.ONE_PER_LAYOUT, List.of("pick-a"),
             Selection.SHARED, List.of("pick-b"))
         .forEach((selection, names) -> {
-          var list = catalog.call(LIST_BUCKETS, new ListBuckets(selection, List.of("pick-")));
+          var list = catalog.call(LIST_BUCKETS, new ListBuckets(selection, List.of("pick-*"), 9));
           assertThat(list.buckets()).extracting(bucket -> bucket.name()).isEqualTo(names);
         });
+    for (var request :
+        List.of(
+            new ListBuckets(Selection.ALL, List.of("pick-", "pick-a", "pick-a*"), null),
+            new ListBuckets(Selection.ALL, List.of("pick-*"), 1))) {
+      assertThat(catalog.call(LIST_BUCKETS, request).buckets())
+          .extracting(bucket -> bucket.name())
+          .containsExactly("pick-a");
+    }
+  }
+
+  @Test
+  void totalsGiveTheSameCapacityAsAllBuckets() {
+    var writer = catalog.openSession();
+    for (var name : List.of("total-a", "total-b")) {
+      catalog.createBucket(name);
+      catalog.put(writer, name, "key");
+    }
+    var all = catalog.call(LIST_BUCKETS, new ListBuckets());
+    var totals = catalog.call(LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
+    var pool = TestPools.ofSizes(100, 100, 100);
+    assertThat(totals.buckets()).hasSizeLessThan(all.buckets().size());
+    assertThat(all.buckets()).hasSize(totals.buckets().stream().mapToInt(totals::count).sum());
+    assertThat(pool.layouts(totals.buckets())).isEqualTo(pool.layouts(all.buckets()));
+  }
+
+  @Test
+  void verificationTimeIsRefreshedInTheLastOfManyBuckets() {
+    try (var many = new CatalogFixture()) {
+      many.sql(
+          "INSERT INTO bucket (name, k, m, class, strategy)"
+              + " SELECT 'b-' || n, 2, 1, 'standard', 'RoundRobin' FROM generate_series(1, 1200) n");
+      many.createBucket("last");
+      many.put(many.openSession(), "last", "key");
+      many.freshDurability();
+      many.sql("UPDATE counted_owner SET verified = 'epoch'");
+      Awaitility.await()
+          .untilAsserted(() ->
+              assertThat(many.freshDurability().buckets().getLast().oldestVerified())
+                  .isAfter(Instant.EPOCH));
+    }
   }
 
   @Test

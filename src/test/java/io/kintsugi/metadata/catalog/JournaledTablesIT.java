@@ -127,6 +127,21 @@ class JournaledTablesIT {
   }
 
   @Test
+  void rowsWithDifferentColumnsAreRestoredAndThoseWithoutParentAreSkipped() throws SQLException {
+    execute(
+        fenced,
+        CREATE_TABLES
+            + """
+            INSERT INTO journaled_row SELECT 'zoo.' || t, body::jsonb - 'seen', body::jsonb FROM (VALUES
+              ('keeper', '{"name": "ann"}'), ('keeper', '{"name": "bob", "seen": 1}'),
+              ('animal', '{"keeper": "ann", "name": "ant"}'),
+              ('animal', '{"keeper": "lost", "name": "bee"}')) v(t, body);
+            """
+            + DECLARE_TABLES);
+    assertThat(dump(fenced)).contains("(ann,,,)", "(bob,,,1)", "ant").doesNotContain("bee");
+  }
+
+  @Test
   void rowsThatTheJournalPredatesSurviveTheRebuildAndAreJournaledAfterIt() throws SQLException {
     addOrigin(original);
     addOrigin(original, "second");

@@ -97,7 +97,7 @@ class LargeObjectCostIT {
     Runnable report =
         () -> {
           durability();
-          var samples = catalog.call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification());
+          var samples = catalog.call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification(null));
           assertThat(samples.byBucket())
               .containsEntry("backups", new VerificationSample(OBJECTS, OBJECTS));
         };

@@ -115,7 +115,7 @@ class DegradedStatusAlertTest {
     stub(CatalogDirectoryContract.LIST_UNCONFIGURED_ORIGINS, UnconfiguredOrigins.NONE);
     stub(OriginRegistryContract.EXPLAIN_PLACEMENT, placement(null));
     stub(CatalogContract.GET_DURABILITY, new DurabilityReport(List.of(), 0, 0, AT));
-    stub(CatalogContract.LIST_BUCKETS, new BucketList(List.of()));
+    stub(CatalogContract.LIST_BUCKETS, new BucketList(List.of(), Map.of()));
     stub(CatalogHealContract.GET_HEAL_QUEUE, new HealQueueStats(0, 0, 0, 0, 0, 0));
     stub(HealContract.GET_HEAL_STATS, new HealStats(0, 0, 0, 0, 0, 0, 0, 0));
     stub(GcContract.GET_GC_REPORT, new GcReport(false, AT, 1, 0, List.of()));

@@ -142,7 +142,7 @@ class MetricsVerticleTest {
     var usage = new BucketUsage(2_500_000, 9_500, 500, 0, 0, 1);
     bus.handle(
         CatalogContract.LIST_BUCKETS,
-        _ -> catalog(() -> new BucketList(List.of(RestBusStubs.bucket(quota, usage)))));
+        _ -> catalog(() -> new BucketList(List.of(RestBusStubs.bucket(quota, usage)), Map.of())));
     bus.handle(CatalogHealContract.GET_HEAL_QUEUE, _ -> catalog(() -> queue));
     bus.handle(
         HealContract.GET_HEAL_STATS,

@@ -94,7 +94,7 @@ class MachineLossPolicyTest {
             new NodeList("n1", true, NODES.stream().map(this::view).toList(), false, database),
             responding,
             origins,
-            new BucketList(List.of(bucket)),
+            new BucketList(List.of(bucket), Map.of()),
             catalogResponds ? new DurabilityReport(List.of(shards), 1, 1, NOW) : null);
     return new MachineLossPolicy(reachable, NOW).judge(seen, monitorFindings, true);
   }

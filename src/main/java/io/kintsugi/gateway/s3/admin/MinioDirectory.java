@@ -6,6 +6,7 @@ import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
 import io.kintsugi.contract.access.AccessContract.ListUsers;
 import io.kintsugi.contract.access.AccessContract.User;
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.Group;
@@ -26,6 +27,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /// The users, groups, policies and keys under the names that MinIO's clients use.
 ///
@@ -39,25 +41,26 @@ record MinioDirectory(
     Map<String, String> names,
     List<Group> groups,
     List<NamedPolicy> policies,
-    List<Credential> accounts) {
+    Map<String, List<Credential>> accountsByUser) {
 
-  /// Returns a handler that first loads the directory.
+  /// Returns a handler that first loads the part of the directory that its call needs.
   static Function<Call, Future<?>> using(
       MessageBus bus, BiFunction<Call, MinioDirectory, Future<?>> handler) {
     return call -> {
-      var users = bus.request(AccessContract.LIST_USERS, new ListUsers());
-      var keys =
-          bus.request(
-              AccessContract.LIST_CREDENTIALS, new ListCredentials(CredentialKind.S3_KEY, null));
+      var subject = subjectOf(call);
+      var wanted = subject == null ? null : List.of(AccessSyntax.toUserName(subject));
+      var users = bus.request(AccessContract.LIST_USERS, new ListUsers(wanted));
+      var filter = new ListCredentials(CredentialKind.S3_KEY, null, null, subject, null);
+      var keys = bus.request(AccessContract.LIST_CREDENTIALS, filter);
       var groups = bus.request(IdentityContract.LIST_GROUPS, new ListGroups());
       var policies = bus.request(IdentityContract.LIST_ACCESS_POLICIES, new ListAccessPolicies());
       return Future.all(users, keys, groups, policies)
           .compose(_ -> {
             var names = new HashMap<>(Map.of(Principal.ADMIN_USER, call.rootKey()));
-            var accounts = new ArrayList<Credential>();
+            var accounts = new HashMap<String, List<Credential>>();
             for (var key : keys.result().credentials()) {
               if (!key.namesItsUser() || names.putIfAbsent(key.user(), key.id()) != null) {
-                accounts.add(key);
+                accounts.computeIfAbsent(key.user(), _ -> new ArrayList<>()).add(key);
               }
             }
             var byKey = new TreeMap<String, User>();
@@ -74,6 +77,18 @@ record MinioDirectory(
                     accounts));
           });
     };
+  }
+
+  /// Returns the access key that the call is about, or null if it may need any user.
+  private static @Nullable String subjectOf(Call call) {
+    var subject =
+        switch (call.head().path().replaceFirst(".*/", "")) {
+          case "attach", "detach" -> call.json().path("user").asText("");
+          case "add-service-account" -> call.json().path("targetUser").asText("");
+          case "list-service-accounts" -> call.param("user");
+          default -> call.param("accessKey");
+        };
+    return subject.isEmpty() || subject.equals(call.rootKey()) ? null : subject;
   }
 
   /// Returns a handler that answers from the directory alone.
@@ -126,7 +141,8 @@ record MinioDirectory(
   }
 
   Credential account(String accessKey) {
-    return accounts.stream()
+    return accountsByUser.values().stream()
+        .flatMap(List::stream)
         .filter(key -> key.id().equals(accessKey))
         .findFirst()
         .orElseThrow(() ->

@@ -169,13 +169,9 @@ final class MinioIdentityCalls {
 
   private static JsonObject describe(User user) {
     var identity = user.identity();
-    return JsonObject.of(
-        "status",
-        statusOf(identity.disabled()),
-        "policyName",
-        String.join(",", identity.policies()),
-        "memberOf",
-        identity.groups());
+    return JsonObject.of("status", statusOf(identity.disabled()))
+        .put("policyName", String.join(",", identity.policies()))
+        .put("memberOf", identity.groups());
   }
 
   private Future<?> change(User user, @Nullable Boolean disabled, NameChanges policies) {
@@ -208,22 +204,12 @@ final class MinioIdentityCalls {
     var name = body.path("group").asText();
     var members =
         texts(body.path("members")).stream().map(member -> all.user(member).name()).toList();
-    if (!body.path("isRemove").asBoolean()) {
-      var method =
-          all.findGroup(name).isPresent()
-              ? IdentityContract.CHANGE_GROUP
-              : IdentityContract.CREATE_GROUP;
-      return bus.request(
-              method,
-              new ChangeGroup(name, null, null, NameChanges.NONE, NameChanges.adding(members)))
-          .mapEmpty();
-    }
-    var group = all.group(name);
-    if (!members.isEmpty()) {
-      return bus.request(
-              IdentityContract.CHANGE_GROUP,
-              new ChangeGroup(
-                  name, null, null, NameChanges.NONE, new NameChanges(List.of(), members)))
+    boolean removes = body.path("isRemove").asBoolean();
+    var group = removes ? all.group(name) : all.findGroup(name).orElse(null);
+    if (group == null || !removes || !members.isEmpty()) {
+      var method = group == null ? IdentityContract.CREATE_GROUP : IdentityContract.CHANGE_GROUP;
+      var changes = removes ? new NameChanges(List.of(), members) : NameChanges.adding(members);
+      return bus.request(method, new ChangeGroup(name, null, null, NameChanges.NONE, changes))
           .mapEmpty();
     }
     if (!group.members().isEmpty()) {
@@ -238,15 +224,9 @@ final class MinioIdentityCalls {
 
   private static JsonObject describeGroup(Call call, MinioDirectory all) {
     var group = all.group(call.param("group"));
-    return JsonObject.of(
-        "name",
-        group.name(),
-        "status",
-        statusOf(group.disabled()),
-        "members",
-        all.namesOf(group.members()),
-        "policy",
-        String.join(",", group.policies()));
+    return JsonObject.of("name", group.name(), "status", statusOf(group.disabled()))
+        .put("members", all.namesOf(group.members()))
+        .put("policy", String.join(",", group.policies()));
   }
 
   private Future<?> putPolicy(Call call) {

@@ -189,9 +189,7 @@ final class MinioKeyCalls {
   }
 
   private static List<JsonObject> list(String parent, MinioDirectory all) {
-    var user = all.parent(parent);
-    return all.accounts().stream()
-        .filter(key -> key.user().equals(user))
+    return all.accountsByUser().getOrDefault(all.parent(parent), List.of()).stream()
         .map(key -> describe(key, all))
         .toList();
   }

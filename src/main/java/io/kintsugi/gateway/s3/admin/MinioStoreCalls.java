@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.bucket.BucketUsage;
@@ -78,7 +79,7 @@ final class MinioStoreCalls {
   /// Presents the pool as one erasure set, whose drives are the origins.
   private Future<?> describeStore() {
     var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var listed = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    var listed = env.bus().request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
     return Future.all(space, listed)
         .map(_ -> {
           var pool = new PoolCapacity(space.result());
@@ -89,6 +90,7 @@ final class MinioStoreCalls {
                   .toList();
           var usage =
               buckets.stream().map(Bucket::usage).reduce(BucketUsage.ZERO, BucketUsage::plus);
+          int count = buckets.stream().mapToInt(listed.result()::count).sum();
           long online = origins.stream().filter(MinioStoreCalls::isOnline).count();
           var byNode =
               origins.stream()
@@ -99,7 +101,7 @@ final class MinioStoreCalls {
                           Collectors.toList()));
           return new JsonObject()
               .put("mode", "online")
-              .put("buckets", JsonObject.of("count", buckets.size()))
+              .put("buckets", JsonObject.of("count", count))
               .put("objects", JsonObject.of("count", usage.objects()))
               .put("usage", JsonObject.of("size", usage.bytes()))
               .put(

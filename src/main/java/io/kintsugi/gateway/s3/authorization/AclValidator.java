@@ -32,7 +32,7 @@ public record AclValidator(RuntimeEnvironment env, Principal caller) {
       return Future.succeededFuture();
     }
     return env.bus()
-        .request(AccessContract.LIST_USERS, new AccessContract.ListUsers())
+        .request(AccessContract.LIST_USERS, new AccessContract.ListUsers(unknown.stream().toList()))
         .compose(list -> {
           list.users().forEach(user -> unknown.remove(user.name()));
           return unknown.isEmpty()

@@ -28,6 +28,7 @@ import io.kintsugi.core.changelog.BucketChanges.BucketSaved;
 import io.kintsugi.core.changelog.BucketChanges.StoredQuota;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.StoredLayout;
+import io.kintsugi.core.format.ErasureGeometry;
 import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
@@ -55,9 +56,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Creates, reads, updates and deletes buckets.
 public final class BucketRepository {
-  private static final String COLUMNS =
-      "name, k, m, class, strategy, created, version, versioning, settings::text, owner, "
-          + BucketUsageCounters.COLUMNS;
+  private static final String SETTINGS =
+      "name, k, m, class, strategy, created, version, versioning, settings::text, owner, ";
+  private static final String COLUMNS = SETTINGS + BucketUsageCounters.COLUMNS;
 
   /// A longer list is converted off the event loop, which all commits share.
   private static final int MAX_INLINE_ROWS = 500;
@@ -172,9 +173,14 @@ public final class BucketRepository {
   }
 
   public Future<CatalogContract.BucketList> list(ListBuckets request) {
+    var source =
+        request.selection() == ListBuckets.Selection.TOTALS
+            ? "quota_bytes, quota_objects, t.* FROM bucket JOIN bucket_totals(%s) t ON name = first_name"
+                .formatted(ErasureGeometry.SMALL_SEGMENT_BYTES)
+            : BucketUsageCounters.COLUMNS + ", 1 AS members FROM bucket";
     var condition =
         switch (request.selection()) {
-          case ALL -> "true";
+          case ALL, TOTALS -> "true";
           case ONE_PER_LAYOUT ->
               "name IN (SELECT min(name) FROM bucket GROUP BY k, m, strategy, settings)";
           case SHARED ->
@@ -183,15 +189,23 @@ public final class BucketRepository {
                 AND split_part(content, ';', 2) <> split_part(content, ';', 1) || '=FULL_CONTROL'))
               """;
         };
-    return db.query(
-            "SELECT %s FROM bucket WHERE name ^@ ANY ($1::text[]) AND %s ORDER BY name"
-                .formatted(COLUMNS, condition),
-            (Object) request.prefixes().toArray(String[]::new))
+    var named = "'*' = ANY ($1::text[]) OR name = ANY ((SELECT find_bucket_names($1))::text[])";
+    var sql =
+        "SELECT %s WHERE (%s) AND %s ORDER BY name LIMIT $2::int"
+            .formatted(SETTINGS + source, named, condition);
+    return db.query(sql, request.names().toArray(String[]::new), request.limit())
         .compose(rows ->
             rows.size() > MAX_INLINE_ROWS
-                ? env.compute(() -> SqlRows.map(rows, BucketRepository::toBucket))
-                : Future.succeededFuture(SqlRows.map(rows, BucketRepository::toBucket)))
-        .map(CatalogContract.BucketList::new);
+                ? env.compute(() -> toList(rows))
+                : Future.succeededFuture(toList(rows)));
+  }
+
+  private static CatalogContract.BucketList toList(RowSet<Row> rows) {
+    return new CatalogContract.BucketList(
+        SqlRows.map(rows, BucketRepository::toBucket),
+        rows.stream()
+            .filter(row -> row.getInteger("members") > 1)
+            .collect(Collectors.toMap(row -> row.getString(0), row -> row.getInteger("members"))));
   }
 
   public Future<Bucket> update(UpdateBucket request) {
@@ -253,17 +267,15 @@ public final class BucketRepository {
   }
 
   private static Future<?> rejectQuotaOnTree(SqlConnection tx, String name) {
+    var problem =
+        "Cannot set a quota on %s: it is a tree, whose files can change outside Kintsugi. Use the quotas of its origins' file systems."
+            .formatted(name);
+    return failIfTree(tx, name, KintsugiException.invalid(problem));
+  }
+
+  private static Future<?> failIfTree(SqlConnection tx, String name, KintsugiException failure) {
     return Database.run(tx, "SELECT FROM tree WHERE name = $1", name)
-        .map(rows -> {
-          if (rows.size() > 0) {
-            throw KintsugiException.invalid(
-                "Cannot set a quota on "
-                    + name
-                    + ": it is a tree, whose files can change outside Kintsugi. Use the quotas of"
-                    + " its origins' file systems.");
-          }
-          return rows;
-        });
+        .compose(rows -> rows.size() > 0 ? Future.failedFuture(failure) : Future.succeededFuture());
   }
 
   /// Deletes an empty bucket. The row lock waits for running commits, so the emptiness check cannot
@@ -280,12 +292,8 @@ public final class BucketRepository {
       AdvisoryLocks.lockExclusive(tx, request.name());
       return Database.run(
               tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", request.name())
-          .compose(rows -> {
-            if (rows.size() == 0) {
-              throw CatalogErrors.bucketNotFound(request.name());
-            }
-            return deleteIfEmpty(tx, rows.iterator().next().getInteger(0), request);
-          });
+          .map(rows -> requireRow(rows, request.name()).getInteger(0))
+          .compose(bucketId -> deleteIfEmpty(tx, bucketId, request));
     });
   }
 
@@ -377,7 +385,7 @@ public final class BucketRepository {
 
   private static Row requireInserted(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
-      throw KintsugiException.conflict("Bucket " + name + " already exists", FailureReason.BUCKET);
+      throw nameTaken(name);
     }
     BucketValidator.requireNotReserved(name);
     return rows.iterator().next();
@@ -395,12 +403,8 @@ public final class BucketRepository {
     if (expectedVersion != null && expectedVersion != version) {
       throw KintsugiException.of(
           FailureCode.PRECONDITION_FAILED,
-          "Cannot update bucket "
-              + request.name()
-              + ": expected version "
-              + expectedVersion
-              + " but found "
-              + version,
+          "Cannot update bucket %s: expected version %s but found %s"
+              .formatted(request.name(), expectedVersion, version),
           "version",
           String.valueOf(version));
     }
@@ -422,14 +426,10 @@ public final class BucketRepository {
   /// Locks the name and fails with CONFLICT if a tree has it. Must run first when creating a
   /// bucket.
   private static Future<?> requireNoTree(SqlConnection tx, String name) {
-    return lockName(tx, name)
-        .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", name))
-        .map(rows -> {
-          if (rows.size() > 0) {
-            throw KintsugiException.conflict(
-                "Bucket " + name + " already exists", FailureReason.BUCKET);
-          }
-          return rows;
-        });
+    return lockName(tx, name).compose(_ -> failIfTree(tx, name, nameTaken(name)));
+  }
+
+  private static KintsugiException nameTaken(String name) {
+    return KintsugiException.conflict("Bucket " + name + " already exists", FailureReason.BUCKET);
   }
 }

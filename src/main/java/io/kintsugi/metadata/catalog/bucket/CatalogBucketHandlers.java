@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
+import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
@@ -37,7 +38,8 @@ public final class CatalogBucketHandlers {
     registerDocuments(dispatcher, databases, cap, publicAcls);
     var durability = new DurabilityReportQuery(databases.general(), counters, dispatcher.env());
     dispatcher.handle(CatalogContract.GET_DURABILITY, CHECK_FENCE, durability::get);
-    dispatcher.handle(CatalogContract.SAMPLE_VERIFICATION, CHECK_FENCE, _ -> durability.sample());
+    var shares = new VerifiedShareQuery(counters);
+    dispatcher.handle(CatalogContract.SAMPLE_VERIFICATION, CHECK_FENCE, shares::run);
     dispatcher.handle(
         CatalogHealContract.GET_UPLOAD_BACKLOG, CHECK_FENCE, new UploadBacklogQuery(counters)::get);
   }

@@ -1,16 +1,12 @@
 package io.kintsugi.metadata.catalog.bucket;
 
-import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
-import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.metadata.catalog.counter.CounterUpdater;
-import io.kintsugi.metadata.catalog.counter.VerifiedShareQuery;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import java.util.List;
@@ -56,7 +52,6 @@ public final class DurabilityReportQuery {
     final DurabilityCalculation calculation;
     final List<OriginState> readableOrigins;
     long startNanos;
-    @Nullable Future<VerificationSamples> samples;
     Future<DurabilityReport> report = Future.failedFuture("Not started");
     long durationNanos = -1;
 
@@ -87,7 +82,7 @@ public final class DurabilityReportQuery {
                     OriginContract.LIST_ORIGINS, new ListOrigins(), LIST_ORIGINS_TIMEOUT_MILLIS))
         .compose(origins -> {
           pool = origins.origins();
-          var readableOrigins = filterReadable(origins);
+          var readableOrigins = pool.stream().filter(OriginState::online).toList();
           var cached = latest;
           if (cached == null
               || !identities(cached.readableOrigins).equals(identities(readableOrigins))) {
@@ -97,6 +92,10 @@ public final class DurabilityReportQuery {
               cached.calculation.replaceWith(report);
             }
             return report;
+          }
+          if (lastSuccessful == null && !cached.report.isComplete()) {
+            // The requests of one page must not each compute the first report of a large store.
+            return cached.report.compose(_ -> get(request));
           }
           return switch (decide(cached)) {
             case RECOMPUTE -> usePreviousIfSlow(compute(readableOrigins));
@@ -121,18 +120,6 @@ public final class DurabilityReportQuery {
     return DurabilityRefreshDecision.decide(ageNanos, cached.durationNanos);
   }
 
-  /// Draws the samples of a large store once per report.
-  Future<VerificationSamples> sample() {
-    var current = lastSuccessful;
-    if (current == null || !current.isLarge()) {
-      return VerifiedShareQuery.run(counters);
-    }
-    if (current.samples == null || current.samples.failed()) {
-      current.samples = VerifiedShareQuery.run(counters);
-    }
-    return current.samples;
-  }
-
   private Future<DurabilityReport> usePreviousIfSlow(Future<DurabilityReport> running) {
     var previous = lastSuccessful;
     return previous == null
@@ -147,15 +134,9 @@ public final class DurabilityReportQuery {
     return db.query(MIN_TASK_REDUNDANCY)
         .map(rows -> {
           var minRedundancy = rows.iterator().next().getInteger(0);
-          return minRedundancy != null && minRedundancy < minRedundancy(cached);
+          return minRedundancy != null
+              && cached.buckets().stream().allMatch(one -> minRedundancy < one.survivesLosses());
         });
-  }
-
-  private static int minRedundancy(DurabilityReport report) {
-    return report.buckets().stream()
-        .mapToInt(BucketDurability::survivesLosses)
-        .min()
-        .orElse(Integer.MAX_VALUE);
   }
 
   private Future<DurabilityReport> compute(List<OriginState> readableOrigins) {
@@ -176,10 +157,6 @@ public final class DurabilityReportQuery {
               }
             });
     return computation.report;
-  }
-
-  private static List<OriginState> filterReadable(Origins origins) {
-    return origins.origins().stream().filter(OriginState::online).toList();
   }
 
   /// An origin's identity changes when it is replaced or moved to another failure domain.

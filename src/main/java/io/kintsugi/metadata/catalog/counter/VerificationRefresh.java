@@ -64,17 +64,20 @@ public final class VerificationRefresh {
             AND t.cause IN ('scan', 'read') OFFSET 0)
       """;
 
-  /// Updates the `$2` lowest times in each of the buckets `$1`, as far as about 5,000 segments
-  /// allow. Returns the buckets in which all that were updated have overtaken the next one.
+  /// Updates the `$2` lowest times in 500 of the buckets `$1`, as far as about 5,000 segments allow.
+  /// Returns the others, and those in which all that were updated have overtaken the next one.
   private static final String SQL =
       """
-      WITH probed AS MATERIALIZED (
+      WITH wanted AS (
+        SELECT bucket_id, row_number() OVER () <= 500 AS taken
+          FROM unnest(coalesce($1::int[], ARRAY(SELECT bucket_id FROM bucket ORDER BY random()))) bucket_id
+      ), probed AS MATERIALIZED (
         SELECT b.bucket_id, o.owner_id, o.oldest_segment, o.verified AS stored,
                (SELECT coalesce(sum(n), 0) FROM unnest(o.segments) n) AS weight,
                (SELECT min(greatest(created, verified)) FROM (%1$s) shard) AS probe
-          FROM bucket b, LATERAL (
+          FROM wanted b, LATERAL (
             SELECT * FROM counted_owner WHERE bucket_id = b.bucket_id ORDER BY verified LIMIT $2) o
-         WHERE $1::int[] IS NULL OR b.bucket_id = ANY($1)
+         WHERE taken
       ), lowest AS MATERIALIZED (
         SELECT bucket_id, owner_id, stored, probe AS actual, oldest_segment, probe <> stored AS changed
           FROM probed WHERE %3$s
@@ -90,6 +93,7 @@ public final class VerificationRefresh {
         UPDATE counted_owner c SET verified = l.actual, oldest_segment = l.oldest_segment
           FROM lowest l WHERE c.owner_id = l.owner_id AND l.changed
       )
+      SELECT bucket_id FROM wanted WHERE NOT taken UNION ALL
       SELECT bucket_id FROM lowest GROUP BY bucket_id
       HAVING coalesce(min(actual), 'infinity') > coalesce(
         min(stored) FILTER (WHERE actual IS NULL), CASE WHEN count(*) = $2 THEN max(stored) END)

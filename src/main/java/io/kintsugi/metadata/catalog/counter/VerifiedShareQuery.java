@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.catalog.counter;
 
+import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
 import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -10,7 +11,7 @@ import java.util.HashMap;
 ///
 /// No counter can follow that share, because a scan verifies thousands of versions by writing one
 /// row. Large buckets and large versions are therefore sampled.
-public final class VerifiedShareQuery {
+public record VerifiedShareQuery(CounterUpdater counters) {
   /// Four evenly spaced segments of `o.owner_id`, and the one that was last found to be the oldest.
   private static final String SEGMENTS =
       """
@@ -29,19 +30,19 @@ public final class VerifiedShareQuery {
             SELECT owner_id, oldest_segment, %s AS last
               FROM counted_owner o WHERE bucket_id = b.bucket_id ORDER BY uuid_hash(owner_id)
              LIMIT (SELECT least(400, 20 + 2000 / n, 1 + 5000 / n) FROM (
-               SELECT greatest(1, count(*)) AS n FROM bucket_usage WHERE objects > 0) used)) o) sample
+               SELECT greatest(1, count(*)) AS n FROM bucket_usage WHERE objects > 0) used)) o
+         WHERE $1::text[] IS NULL OR b.name = ANY($1)) sample
        GROUP BY name
       """
           .formatted(
               VerificationRefresh.SHARD_TIMES_OF.formatted(SEGMENTS),
               RecountStatement.LAST_ORDINAL);
 
-  private VerifiedShareQuery() {}
-
   /// Does not wait for the counters, so it omits the versions that they have yet to count.
-  public static Future<VerificationSamples> run(CounterUpdater counters) {
+  public Future<VerificationSamples> run(SampleVerification request) {
+    Object names = request.buckets() == null ? null : request.buckets().toArray(String[]::new);
     return counters
-        .read(tx -> Database.run(tx, SQL))
+        .read(tx -> Database.run(tx, SQL, names))
         .map(rows -> {
           var byBucket = new HashMap<String, VerificationSample>();
           for (var row : rows) {

@@ -40,7 +40,8 @@ public final class StagedUploadCleaner {
   private static Future<?> deleteExpired(RuntimeEnvironment env) {
     return env.bus()
         .request(
-            CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, List.of(STAGING_BUCKET)))
+            CatalogContract.LIST_BUCKETS,
+            new ListBuckets(Selection.ALL, List.of(STAGING_BUCKET), null))
         .map(list ->
             list.buckets().stream()
                 .filter(bucket -> bucket.name().startsWith(STAGING_BUCKET))

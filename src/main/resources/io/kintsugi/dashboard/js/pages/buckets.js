@@ -1,6 +1,7 @@
-import { html, useState } from '../lib.js';
+import { html, useEffect, useState } from '../lib.js';
 import { can, request, session, url, useResource } from '../api.js';
 import { Card, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Table, Time, useSorting } from '../components.js';
+import { LoadingRest, useLongList } from '../filtered-table.js';
 import * as format from '../format.js';
 import { countedObjects } from './bucket-general.js';
 import { LayoutPicker, Tolerance, layoutName, readLayout } from './bucket-layout.js';
@@ -48,7 +49,7 @@ function owns(bucket) {
 const routeOf = ({ name, tree }) => (tree ? url`#/buckets?tree=${name}` : url`#/buckets?bucket=${name}`);
 
 /** A table of buckets or trees, one page at a time, in which the public ones are marked. */
-function PagedList({ heading, rows, columns, empty }) {
+function PagedList({ heading, rows, columns, empty, filtered, loadRest }) {
   const [wanted, setPage] = useState(0);
   const lastPage = Math.max(0, Math.ceil(rows.length / PAGE_SIZE) - 1);
   const page = Math.min(wanted, lastPage);
@@ -65,11 +66,13 @@ function PagedList({ heading, rows, columns, empty }) {
     html`<button class="btn btn-sm btn-default" disabled=${target < 0 || target > lastPage} onClick=${() => setPage(target)}>${label}</button>`;
   return html`
     ${exposure.error && html`<div class="outdated">Could not find out which are public. ${exposure.error.message}</div>`}
-    <${Table} rows=${shown} columns=${allColumns} sorting=${sorting} rowKey=${({ name }) => name} empty=${empty} />
+    ${loadRest && (filtered || sorting.active || page === lastPage) && html`
+      <div class="outdated" role="status"><${LoadingRest} loadRest=${loadRest} /> the other buckets</div>`}
+    <${Table} rows=${shown} columns=${allColumns} sorting=${sorting} rowKey=${({ name }) => name} empty=${!loadRest && empty} />
     ${lastPage > 0 && html`
       <footer class="actions">
         ${turn('Previous', page - 1)}${turn('Next', page + 1)}
-        <span class="detail">${page * PAGE_SIZE + 1} to ${page * PAGE_SIZE + shown.length} of ${format.count(rows.length)}</span>
+        <span class="detail">${page * PAGE_SIZE + 1} to ${page * PAGE_SIZE + shown.length} of ${format.count(rows.length)}${loadRest && ' or more'}</span>
       </footer>`}`;
 }
 
@@ -79,10 +82,15 @@ const matching = (rows, filter) => rows.filter(({ name }) => name.includes(filte
 
 /** Everything, for a user who may monitor the system. */
 function AllBuckets({ filter }) {
-  const buckets = useResource('/api/v1/buckets', ['task', 'storage']);
+  const buckets = useLongList('/api/v1/buckets', 'buckets', ['task', 'storage']);
   const trees = useResource('/api/v1/trees');
-  const reports = useResource('/api/v1/durability', ['task', 'storage']).data?.buckets;
-  const byName = new Map(reports?.map((entry) => [entry.bucket, entry]));
+  const reports = useLongList('/api/v1/durability', 'buckets', ['task', 'storage']);
+  // The reports follow the whole list, so that they do not hold it up.
+  const needsReports = buckets.data && !buckets.loadRest && !!reports.loadRest;
+  useEffect(() => {
+    if (needsReports) reports.loadRest();
+  }, [needsReports]);
+  const byName = new Map(reports.data?.buckets.map((entry) => [entry.bucket, entry]));
   const report = (bucket) => byName.get(bucket.name);
   const withLimit = (show, used, limit) => html`${show(used)}<${Detail}>${limit && `of ${show(limit)}`}<//>`;
   const layout = (bucket) => (bucket.strategy === 'Replicated'
@@ -106,7 +114,7 @@ function AllBuckets({ filter }) {
     <${Card} id="buckets">
       <${Loaded} resource=${buckets}>
         ${(data) => html`
-          <${PagedList} key=${filter} heading="Bucket" rows=${matching(data.buckets, filter)} columns=${columns}
+          <${PagedList} key=${filter} heading="Bucket" rows=${matching(data.buckets, filter)} columns=${columns} filtered=${!!filter} loadRest=${buckets.loadRest}
             empty=${data.buckets.length ? html`<${NoMatch} />` : none} />`}
       <//>
     <//>

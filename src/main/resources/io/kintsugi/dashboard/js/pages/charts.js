@@ -1,4 +1,4 @@
-import { html, useMemo } from '../lib.js';
+import { html, useEffect, useMemo, useRef, useState } from '../lib.js';
 import { useResource } from '../api.js';
 import { COLORS, Chart, ValuesButton } from '../chart.js';
 import { Card, Empty, Loaded, PageHeader, Status, Table } from '../components.js';
@@ -61,6 +61,19 @@ function PanelCard({ panel, view, history, plot, children }) {
 }
 
 const Panel = ({ panel, view }) => html`<${PanelCard} panel=${panel} view=${view} ...${usePlot(panel, view)} />`;
+
+/** Loads its history once it comes into view, since a long range reads millions of samples. */
+function DeferredPanel({ panel, view }) {
+  const frame = useRef();
+  const [seen, setSeen] = useState(false);
+  useEffect(() => {
+    const observer = new IntersectionObserver((entries) => entries.some((entry) => entry.isIntersecting) && setSeen(true), { rootMargin: '300px' });
+    observer.observe(frame.current);
+    return () => observer.disconnect();
+  }, []);
+  if (seen) return html`<${Panel} panel=${panel} view=${view} />`;
+  return html`<${Card} id="chart-${panel.id}" title=${panel.title}><div class="chart-frame" ref=${frame}></div><//>`;
+}
 
 /** Continues the line of each layout that is filling up towards the time at which it is full. */
 function withForecast(plot, layouts) {
@@ -138,7 +151,7 @@ const Section = ({ title, control, children }) => html`
   <div class="chart-section"><h2>${title}</h2>${control}</div>
   <div class="columns even charts">${children}</div>`;
 
-const panelsOf = (panels, view) => panels.map((panel) => html`<${Panel} key=${panel.id} panel=${panel} view=${view} />`);
+const panelsOf = (panels, view, component = Panel) => panels.map((panel) => html`<${component} key=${panel.id} panel=${panel} view=${view} />`);
 
 function S3Section({ query, view }) {
   const labels = { instance: view.node };
@@ -187,7 +200,7 @@ export function ChartsPage({ query }) {
     <${MarkKey} />
     <${S3Section} query=${query} view=${view} />
     <${Section} title="Capacity"><${CapacityPanel} view=${view} /><${Panel} panel=${STORED_PANEL} view=${view} /><//>
-    <${Section} title="Healing and scans">${panelsOf(HEAL_PANELS, view)}<//>
-    <${Section} title="Origins and hosts">${panelsOf(HARDWARE_PANELS, view)}<//>
+    <${Section} title="Healing and scans">${panelsOf(HEAL_PANELS, view, DeferredPanel)}<//>
+    <${Section} title="Origins and hosts">${panelsOf(HARDWARE_PANELS, view, DeferredPanel)}<//>
     <${MarkList} marks=${marks} omission=${omission} />`;
 }

@@ -3,7 +3,7 @@ import { request, session, url, useResource } from '../api.js';
 import {
   ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Status, Time, showDialog,
 } from '../components.js';
-import { FilteredTable } from '../filtered-table.js';
+import { FilteredTable, useLongList } from '../filtered-table.js';
 import { GrantList, GrantPicker, toGrants, toRows } from '../access/grants.js';
 import { ADMIN_USER, LockoutWarning, PermissionChoices, permissionLabels } from '../access/permissions.js';
 import { readable } from '../access/policy-templates.js';
@@ -168,8 +168,8 @@ function CredentialTable({ heading, actions, ...table }) {
 
 export function KeysPage({ query }) {
   const filter = query.get('filter') ?? '';
-  const keys = useResource('/api/v1/keys');
-  const tokens = useResource('/api/v1/tokens');
+  const keys = useLongList('/api/v1/keys', 'keys');
+  const tokens = useLongList('/api/v1/tokens', 'tokens');
   return html`
     <${PageHeader} title="Access keys" subtitle="Keys are for S3 clients; tokens for the API and this dashboard">
       <${DialogButton} style="btn-default" dialog=${html`<${CreateTokenDialog} />`}>Create token<//>
@@ -178,14 +178,14 @@ export function KeysPage({ query }) {
     <${Card} title="S3 keys" id="keys">
       <${Loaded} resource=${keys}>
         ${(data) => html`
-          <${CredentialTable} key=${filter} heading="Access key" noun="keys" rows=${data.keys} actions=${KeyActions} initialFilter=${filter}
+          <${CredentialTable} key=${filter} heading="Access key" noun="keys" rows=${data.keys} loadRest=${keys.loadRest} actions=${KeyActions} initialFilter=${filter}
             empty=${html`<${Empty} icon="key" title="No S3 keys">An administrator's key from the node's configuration is not listed here.<//>`} />`}
       <//>
     <//>
     <${Card} title="API tokens" id="tokens">
       <${Loaded} resource=${tokens}>
         ${(data) => html`
-          <${CredentialTable} key=${filter} heading="Token" noun="tokens" rows=${data.tokens} actions=${TokenActions} initialFilter=${filter}
+          <${CredentialTable} key=${filter} heading="Token" noun="tokens" rows=${data.tokens} loadRest=${tokens.loadRest} actions=${TokenActions} initialFilter=${filter}
             empty=${html`<${Empty} icon="key" title="No API tokens">A token from the node's configuration is not listed here.<//>`} />`}
       <//>
     <//>`;

@@ -41,7 +41,7 @@ function Stored({ durability, trees }) {
   const inTrees = trees?.length > 0 && `, and ${format.plural(trees.length, 'tree')}`;
   return html`
     <${Stat} label="Stored" value=${format.bytes(durability?.bytes)}>
-      <${Detail}>${durability && html`${format.plural(durability.objects, 'object version')} in ${format.plural(durability.buckets.length, 'bucket')}${inTrees}`}<//>
+      <${Detail}>${durability && html`${format.plural(durability.objects, 'object version')} in ${format.plural(durability.bucket_count, 'bucket')}${inTrees}`}<//>
     <//>`;
 }
 
@@ -110,10 +110,10 @@ const TREE_COLUMNS = [
 ];
 
 /** Shows the rows that are most at risk, and links to the rest. */
-function RiskTable({ rows, risk, noun, ...table }) {
+function RiskTable({ rows, total = rows.length, risk, noun, ...table }) {
   return html`
-    <${Table} rows=${rows.toSorted((a, b) => risk(b) - risk(a))} limit=${MAX_ROWS} ...${table} />
-    ${rows.length > MAX_ROWS && html`<footer><a href="#/buckets">${format.plural(rows.length - MAX_ROWS, `more ${noun}`)}</a></footer>`}`;
+    <${Table} rows=${rows.toSorted((a, b) => risk(b) - risk(a))} limit=${MAX_ROWS} partial=${total > rows.length} ...${table} />
+    ${rows.length > MAX_ROWS && html`<footer><a href="#/buckets">${format.plural(total - MAX_ROWS, `more ${noun}`)}</a></footer>`}`;
 }
 
 const bucketRisk = (bucket) => (bucket.objects ? 1000 - bucket.survives_losses + (countObjects(bucket).reduced ? 0.5 : 0) : 0);
@@ -164,7 +164,7 @@ function useSafetyInputs() {
   return withoutOutdated({
     connected,
     ...useHealing(),
-    durability: useResource('/api/v1/durability', ['task', 'storage', 'system', 'alert'], 5_000),
+    durability: useResource('/api/v1/durability?order=risk&limit=200', ['task', 'storage', 'system', 'alert'], 5_000),
     trees: useResource('/api/v1/durability/trees', ['task', 'storage'], 5_000),
     health: useResource('/api/v1/health', ['task', 'system', 'storage', 'alert'], 5_000),
     origins: useResource('/api/v1/origins', ['storage']),
@@ -198,8 +198,8 @@ function Overview() {
       <div>
         <${Card} title="Redundancy by bucket">
           <${Loaded} resource=${durability}>
-            ${({ buckets }) => html`
-              <${RiskTable} rows=${buckets} risk=${bucketRisk} noun="bucket" columns=${BUCKET_COLUMNS} rowKey=${(row) => row.bucket}
+            ${({ buckets, bucket_count: total }) => html`
+              <${RiskTable} rows=${buckets} total=${total} risk=${bucketRisk} noun="bucket" columns=${BUCKET_COLUMNS} rowKey=${(row) => row.bucket}
                 empty=${html`<${Empty} icon="bucket" title="No buckets"><a href="#/buckets">Create the first one</a><//>`} />`}
           <//>
         <//>

@@ -4,7 +4,7 @@ import {
   ActionButton, Card, Choices, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Status, Tabs,
   Time, showDialog,
 } from '../components.js';
-import { FilteredTable } from '../filtered-table.js';
+import { FilteredTable, LoadingRest, useLongList } from '../filtered-table.js';
 import * as format from '../format.js';
 import { GrantPicker, toGrants, toRows } from '../access/grants.js';
 import {
@@ -239,10 +239,13 @@ function describeOrigin({ name, declared }) {
 
 function Users({ directory }) {
   const provider = useResource('/api/v1/login', [], 0).data?.provider;
-  const keys = useResource('/api/v1/keys').data?.keys ?? [];
-  const tokens = useResource('/api/v1/tokens').data?.tokens ?? [];
-  const owned = Map.groupBy([...keys, ...tokens], (credential) => credential.user);
+  const lists = [useLongList('/api/v1/keys', 'keys'), useLongList('/api/v1/tokens', 'tokens')];
+  const rowsOf = ({ data }) => data?.keys ?? data?.tokens ?? [];
+  const owned = Map.groupBy(lists.flatMap(rowsOf), (credential) => credential.user);
   function credentials({ name, has_password: hasPassword }) {
+    // The lists are ordered by user.
+    const lacking = lists.findIndex((list) => list.loadRest && name >= rowsOf(list).at(-1).user);
+    if (lacking >= 0) return html`<${LoadingRest} key=${lacking} loadRest=${lists[lacking].loadRest} />`;
     const all = owned.get(name) ?? [];
     const keyCount = all.filter((credential) => credential.access_key).length;
     const counts = [[keyCount, 'key'], [all.length - keyCount, 'token']].filter(([count]) => count).map((pair) => format.plural(...pair));

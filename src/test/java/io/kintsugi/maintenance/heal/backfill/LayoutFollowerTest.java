@@ -18,6 +18,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -44,7 +45,7 @@ class LayoutFollowerTest {
       var bus = client.env().bus();
       bus.handle(OriginCapacityContract.GET_POOL_SPACE, _ -> Future.succeededFuture(pool.space()));
       bus.handle(
-          CatalogContract.LIST_BUCKETS, _ -> Future.succeededFuture(new BucketList(BUCKETS)));
+          CatalogContract.LIST_BUCKETS, _ -> Future.succeededFuture(new BucketList(BUCKETS, Map.of())));
       bus.handle(
           CatalogContract.UPDATE_BUCKET,
           update -> {

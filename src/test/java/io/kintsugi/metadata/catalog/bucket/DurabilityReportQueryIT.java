@@ -55,8 +55,9 @@ class DurabilityReportQueryIT {
   }
 
   @Test
-  void reportOnManyBucketsIsReusedAndThenReplacedInTheBackground() {
-    try (var catalog = new CatalogFixture()) {
+  void reportOnManyBucketsIsReusedAndThenReplacedInTheBackground() throws SQLException {
+    try (var catalog = new CatalogFixture();
+        var lockHolder = catalog.connect()) {
       catalog.createBucket("aaa");
       catalog.sql(
           "INSERT INTO bucket (name, k, m, class, strategy)"
@@ -65,10 +66,12 @@ class DurabilityReportQueryIT {
       var pool = PgPoolFactory.open(catalog.vertx, catalog.address, 4);
       var db = new Database(pool, time, new CatalogRollbackDetector());
       var query = new DurabilityReportQuery(db, new CounterUpdater(db), time);
-      var report = CatalogFixture.await(query.get(new GetDurability()));
+      var first = startBlockedQuery(catalog, lockHolder, query);
+      var second = query.get(new GetDurability());
+      lockHolder.commit();
+      var report = CatalogFixture.await(first);
+      assertThat(CatalogFixture.await(second)).isSameAs(report);
       assertThat(CatalogFixture.await(query.get(new GetDurability()))).isSameAs(report);
-      assertThat(CatalogFixture.await(query.sample()))
-          .isSameAs(CatalogFixture.await(query.sample()));
 
       time.advance(Duration.ofMinutes(1));
       assertThat(CatalogFixture.await(query.get(new GetDurability()))).isSameAs(report);

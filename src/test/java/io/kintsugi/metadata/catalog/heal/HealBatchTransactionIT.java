@@ -86,7 +86,7 @@ class HealBatchTransactionIT {
     catalog.call(COMPLETE_HEALS, new CompleteHeals(session, List.of(healed(claim(1, 0).getFirst()))));
 
     assertThat(catalog.freshDurability().objects()).isPositive();
-    var samples = catalog.call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification());
+    var samples = catalog.call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification(null));
     assertThat(samples.byBucket()).containsEntry(bucket, new VerificationSample(1, 1));
   }
 

@@ -10,7 +10,6 @@ import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.CreateUser;
 import io.kintsugi.contract.access.AccessContract.Credential;
-import io.kintsugi.contract.access.AccessContract.CredentialList;
 import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
 import io.kintsugi.contract.access.AccessContract.ListCredentials;
 import io.kintsugi.contract.access.AccessContract.ListObtained;
@@ -100,11 +99,9 @@ public final class AccessResource {
             request -> revokeTemporaryKeys(null, request.pathParam("id"))));
     for (var kind : CredentialKind.values()) {
       var path = "/api/v1/" + collection(kind);
-      routes.add(
-          RestRoute.get(
-              path,
-              request ->
-                  list(request.query(query -> new ListCredentials(kind, query.text("user"))))));
+      Function<JsonFieldReader, ListCredentials> filter =
+          query -> new ListCredentials(kind, query.text("user"), null, null, query.intValue("limit"));
+      routes.add(RestRoute.get(path, request -> list(request.query(filter))));
       routes.add(
           RestRoute.post(path, request -> create(kind, request))
               .withReader(body -> readExpiry(kind, body)));
@@ -129,7 +126,7 @@ public final class AccessResource {
 
   private Future<RestResponse> listUsers() {
     return env.bus()
-        .request(AccessContract.LIST_USERS, new ListUsers())
+        .request(AccessContract.LIST_USERS, new ListUsers(null))
         .compose(list ->
             listQuotas(null)
                 .map(quotas -> {
@@ -300,14 +297,6 @@ public final class AccessResource {
     return caller.user();
   }
 
-  private Future<List<Credential>> listOwnKeys(RestRequest request) {
-    return env.bus()
-        .request(
-            AccessContract.LIST_CREDENTIALS,
-            new ListCredentials(CredentialKind.S3_KEY, ownerOf(request)))
-        .map(CredentialList::credentials);
-  }
-
   /// The key has no grants, so only the policies of its user allow it anything.
   private Future<RestResponse> createOwnKey(RestRequest request) {
     var create =
@@ -328,9 +317,11 @@ public final class AccessResource {
 
   private Future<RestResponse> removeOwnKey(RestRequest request) {
     var id = request.pathParam("id");
-    return listOwnKeys(request)
+    var own = new ListCredentials(CredentialKind.S3_KEY, ownerOf(request));
+    return env.bus()
+        .request(AccessContract.LIST_CREDENTIALS, own)
         .compose(keys -> {
-          if (keys.stream().noneMatch(key -> key.id().equals(id))) {
+          if (keys.credentials().stream().noneMatch(key -> key.id().equals(id))) {
             throw KintsugiException.notFound("You have no key with this access key");
           }
           return env.bus()

@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.capacity.BucketLayout;
 import io.kintsugi.common.capacity.LayoutAdvisor;
@@ -9,11 +11,13 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.RemoteWritesChange;
 import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
@@ -48,6 +52,7 @@ import io.kintsugi.gateway.rest.support.RestRoute;
 import io.kintsugi.gateway.rest.support.VersionEtags;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -57,6 +62,14 @@ import org.jspecify.annotations.Nullable;
 /// REST endpoints for bucket settings, quotas and the durability report.
 public final class BucketResource {
 
+  private static final int NO_LIMIT = Integer.MAX_VALUE;
+
+  /// Of two buckets that survive as many losses, the one with more parity has lost some.
+  private static final Comparator<BucketDurability> BY_RISK =
+      Comparator.<BucketDurability, Boolean>comparing(bucket -> bucket.objects() == 0)
+          .thenComparingInt(BucketDurability::survivesLosses)
+          .thenComparingInt(bucket -> -bucket.layout().m());
+
   private final RuntimeEnvironment env;
 
   public BucketResource(RuntimeEnvironment env) {
@@ -65,16 +78,17 @@ public final class BucketResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/api/v1/buckets", _ -> list()),
+        RestRoute.get("/api/v1/buckets", this::list),
         RestRoute.get("/api/v1/buckets/{name}", this::get),
         RestRoute.put("/api/v1/buckets/{name}", this::put),
         RestRoute.delete("/api/v1/buckets/{name}", this::delete),
-        RestRoute.get("/api/v1/durability", _ -> durability()));
+        RestRoute.get("/api/v1/durability", this::durability));
   }
 
-  private Future<RestResponse> list() {
+  private Future<RestResponse> list(RestRequest httpRequest) {
+    int limit = httpRequest.query(query -> requireNonNullElse(query.intValue("limit"), NO_LIMIT));
     return env.bus()
-        .request(CatalogContract.LIST_BUCKETS, new ListBuckets())
+        .request(CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, List.of("*"), limit))
         .compose(
             all -> env.compute(() -> all.buckets().stream().map(BucketResource::toJson).toList()))
         .map(buckets -> RestResponse.data(new JsonObject().put("buckets", buckets)));
@@ -113,21 +127,17 @@ public final class BucketResource {
       return Future.succeededFuture(change);
     }
     var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var list = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
-    return Future.all(space, list)
+    var totals = env.bus().request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
+    var bucket = env.bus().request(CatalogContract.GET_BUCKET, new GetBucket(change.name()));
+    return Future.all(space, totals, bucket)
         .map(_ -> {
           var pool = new PoolCapacity(space.result());
-          var buckets = list.result().buckets();
-          return buckets.stream()
-              .filter(bucket -> bucket.name().equals(change.name()))
-              .findFirst()
-              .map(bucket ->
-                  change.withAutomaticLayout(
-                      Boolean.TRUE.equals(change.confirmLowerProtection())
-                          ? pool.defaultLayout()
-                          : new LayoutAdvisor(pool, buckets, false).findNext(bucket),
-                      bucket.version()))
-              .orElse(change);
+          var advisor = new LayoutAdvisor(pool, totals.result().buckets(), false);
+          return change.withAutomaticLayout(
+              Boolean.TRUE.equals(change.confirmLowerProtection())
+                  ? pool.defaultLayout()
+                  : advisor.findNext(bucket.result()),
+              bucket.result().version());
         });
   }
 
@@ -203,7 +213,9 @@ public final class BucketResource {
         });
   }
 
-  private Future<RestResponse> durability() {
+  private Future<RestResponse> durability(RestRequest httpRequest) {
+    int limit = httpRequest.query(query -> requireNonNullElse(query.intValue("limit"), NO_LIMIT));
+    boolean byRisk = httpRequest.query(query -> "risk".equals(query.text("order")));
     var report = env.bus().request(CatalogContract.GET_DURABILITY, new GetDurability());
     var origins = env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins());
     var backlog =
@@ -211,28 +223,13 @@ public final class BucketResource {
             .request(CatalogHealContract.GET_UPLOAD_BACKLOG, new GetUploadBacklog())
             .map(total -> JsonObject.of("shards", total.shards(), "bytes", total.bytes()))
             .otherwiseEmpty();
-    var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var settings = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
-    // The report waits for the counters, from which the samples are drawn.
-    var samples =
-        report
-            .compose(_ ->
-                env.bus().request(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification()))
-            .map(VerificationSamples::byBucket)
-            .otherwise(Map.of());
-    return Future.all(
-            report, origins, backlog, samples, space.otherwiseEmpty(), settings.otherwiseEmpty())
-        .compose(_ ->
-            env.compute(() -> {
-              var buckets =
-                  report.result().buckets().stream()
-                      .map(bucket -> toJson(bucket, samples.result().get(bucket.bucket())))
-                      .toList();
-              if (space.succeeded() && settings.succeeded()) {
-                addOutlook(buckets, new PoolCapacity(space.result()), settings.result().buckets());
-              }
-              return buckets;
-            }))
+    return Future.all(report, origins, backlog)
+        .compose(_ -> {
+          var all = report.result().buckets();
+          var ordered = byRisk ? all.stream().sorted(BY_RISK) : all.stream();
+          return env.compute(ordered.limit(limit)::toList)
+              .compose(selected -> describeDurability(selected, limit >= all.size()));
+        })
         .map(buckets -> {
           var durability = report.result();
           return RestResponse.data(
@@ -249,15 +246,38 @@ public final class BucketResource {
                           .filter(origin -> !origin.encrypted())
                           .map(OriginState::id)
                           .toList())
+                  .put("bucket_count", durability.buckets().size())
                   .put("buckets", buckets));
         });
   }
 
+  private Future<List<JsonObject>> describeDurability(List<BucketDurability> reports, boolean all) {
+    var bus = env.bus();
+    var names = all ? List.of("*") : reports.stream().map(BucketDurability::bucket).toList();
+    var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
+    var own = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, names, null));
+    var totals = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
+    var outlook = Future.all(space, own, totals);
+    var samples =
+        bus.request(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification(all ? null : names))
+            .map(VerificationSamples::byBucket)
+            .otherwise(Map.of());
+    return Future.join(samples, outlook)
+        .transform(_ ->
+            env.compute(() -> {
+              var json = reports.stream().map(one -> toJson(one, samples.result())).toList();
+              if (outlook.succeeded()) {
+                addOutlook(json, new PoolCapacity(space.result()), own.result(), totals.result());
+              }
+              return json;
+            }));
+  }
+
   /// Adds the room that each bucket has, and a warning if the pool could protect it better.
   private static void addOutlook(
-      List<JsonObject> reports, PoolCapacity pool, List<Bucket> buckets) {
-    var advisor = new LayoutAdvisor(pool, buckets, false);
-    var byName = buckets.stream().collect(Collectors.toMap(Bucket::name, bucket -> bucket));
+      List<JsonObject> reports, PoolCapacity pool, BucketList own, BucketList totals) {
+    var advisor = new LayoutAdvisor(pool, totals.buckets(), false);
+    var byName = own.buckets().stream().collect(Collectors.toMap(Bucket::name, bucket -> bucket));
     for (var report : reports) {
       var bucket = byName.get(report.getString("bucket"));
       if (bucket != null) {
@@ -271,7 +291,8 @@ public final class BucketResource {
   }
 
   private static JsonObject toJson(
-      BucketDurability durability, @Nullable VerificationSample sample) {
+      BucketDurability durability, Map<String, VerificationSample> samples) {
+    var sample = samples.get(durability.bucket());
     var bySpare = new JsonObject(new TreeMap<>(durability.objectsByRedundancy()));
     var body =
         new JsonObject()
@@ -349,17 +370,10 @@ public final class BucketResource {
   }
 
   private static JsonObject toJson(BucketUsage usage) {
-    return JsonObject.of(
-        "bytes",
-        usage.bytes(),
-        "objects",
-        usage.objects(),
-        "part_bytes",
-        usage.partBytes(),
-        "delete_markers",
-        usage.markers(),
-        "uploads",
-        usage.uploads());
+    return JsonObject.of("bytes", usage.bytes(), "objects", usage.objects())
+        .put("part_bytes", usage.partBytes())
+        .put("delete_markers", usage.markers())
+        .put("uploads", usage.uploads());
   }
 
   private static JsonObject toJson(ErasureLayout readLayout) {

@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
@@ -52,7 +53,7 @@ public final class CapacityResource {
   /// Reports the raw space even while the catalog is fenced or down.
   private Future<RestResponse> capacity() {
     var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var buckets = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    var buckets = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
     var estimator = DurationEstimatorLoader.load(bus);
     return Future.all(space, buckets.otherwiseEmpty(), estimator)
         .map(_ ->
@@ -67,7 +68,7 @@ public final class CapacityResource {
     var query = request.query(CapacityResource::readLayoutQuery);
     var name = query.bucket();
     var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var all = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    var all = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
     var named =
         name == null
             ? Future.<Bucket>succeededFuture()
@@ -168,17 +169,19 @@ public final class CapacityResource {
   }
 
   private static JsonObject toJson(PoolCapacity pool, @Nullable BucketList buckets) {
-    var layouts = buckets == null ? List.<LayoutCapacity>of() : pool.layouts(buckets.buckets());
-    return describePool(pool)
-        .put("free_bytes", pool.rawSpace().freeBytes())
-        .put("layouts", layouts.stream().map(CapacityResource::toJson).toList());
+    var layouts =
+        buckets == null
+            ? List.of()
+            : pool.layouts(buckets.buckets()).stream().map(one -> toJson(one, buckets)).toList();
+    return describePool(pool).put("free_bytes", pool.rawSpace().freeBytes()).put("layouts", layouts);
   }
 
-  private static JsonObject toJson(LayoutCapacity capacity) {
+  private static JsonObject toJson(LayoutCapacity capacity, BucketList all) {
+    var own = all.buckets().stream().filter(one -> BucketLayout.of(one).equals(capacity.layout()));
     var free = capacity.free();
     return new JsonObject()
         .put("layout", capacity.layout().label())
-        .put("buckets", capacity.buckets())
+        .put("buckets", own.mapToInt(all::count).sum())
         .put("stored_bytes", capacity.storedBytes())
         .put("capacity_bytes", toBytes(capacity.capacityBytes()))
         .put("usable_bytes", toBytes(free.usableBytes()))

@@ -21,12 +21,14 @@ import picocli.CommandLine.Command;
 /// `kintsugi status`: shows capacity, durability, the subsystems and the safety verdict.
 @Command(name = "status", description = "Shows whether the data is safe, capacity and health.")
 public final class StatusCommand extends Subcommand implements Callable<Integer> {
+  private static final String DURABILITY_PATH = "/api/v1/durability?order=risk&limit=1000";
+
   @Override
   public Integer call() {
     var api = api();
     var status = (ObjectNode) api.get("/status/health");
     status.set("capacity", fetchSection(() -> api.get("/api/v1/pool/capacity")));
-    status.set("durability", fetchSection(() -> api.get("/api/v1/durability")));
+    status.set("durability", fetchSection(() -> api.get(DURABILITY_PATH)));
     status.set("cluster_key", fetchSection(() -> api.get(ClusterKeyCommand.PATH)));
     printResult(status, () -> print(status));
     var durability = status.path("durability");

@@ -123,20 +123,7 @@ class BucketResourceTest extends RestFixture {
   @Test
   @DisplayName("G5: the durability report warns about unreachable origins")
   void durabilityWarnsAboutUnreachableOrigins() {
-    var durability =
-        new BucketDurability(
-            "photos",
-            new ErasureLayout(6, 2),
-            1,
-            9,
-            0,
-            Map.of("0", 1L),
-            null,
-            false,
-            List.of("disk-7"),
-            null,
-            null,
-            CatalogContract.AwaitingUpload.NONE);
+    var durability = durability("photos", 0);
     stubs.respondWith(
         CatalogContract.GET_DURABILITY,
         new DurabilityReport(List.of(durability), 1, 9, Instant.parse("2026-01-02T03:04:05Z")));
@@ -146,6 +133,35 @@ class BucketResourceTest extends RestFixture {
         .containsEntry("unreachable_origins", List.of("disk-7"))
         .containsEntry(
             "warning", "Cannot reach disk-7; the integrity of the shards there is unknown");
+  }
+
+  private static BucketDurability durability(String bucket, int losses) {
+    return new BucketDurability(
+        bucket,
+        new ErasureLayout(6, 2),
+        1,
+        9,
+        losses,
+        Map.of(Integer.toString(losses), 1L),
+        null,
+        false,
+        List.of("disk-7"),
+        null,
+        null,
+        CatalogContract.AwaitingUpload.NONE);
+  }
+
+  @Test
+  void limitedDurabilityExaminesOnlyTheBucketsThatItLists() {
+    var buckets = List.of(durability("a", 2), durability("b", 1), durability("c", -1));
+    stubs.respondWith(
+        CatalogContract.GET_DURABILITY, new DurabilityReport(buckets, 3, 27, Instant.EPOCH));
+    var response = client.get("/api/v1/durability?order=risk&limit=2");
+    openApi.assertConforms("GET", "/api/v1/durability", 200, response.json());
+    assertThat(response.data().getInteger("bucket_count")).isEqualTo(3);
+    assertThat(response.data().getJsonArray("buckets")).hasSize(2);
+    assertThat(stubs.lastRequest(CatalogContract.SAMPLE_VERIFICATION).buckets())
+        .containsExactly("c", "b");
   }
 
   @Test

@@ -16,6 +16,7 @@ import io.kintsugi.gateway.rest.RestFixture;
 import io.kintsugi.testing.TestPools;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /// Tests the capacity report, plans and the return of a bucket to an automatic layout.
@@ -26,9 +27,9 @@ class CapacityResourceTest extends RestFixture {
   private void givenBucket(String layout, LayoutMode mode) {
     var pool = TestPools.of(disk("a", 100, 60), disk("b", 100, 60), disk("c", 100, 60));
     stubs.respondWith(OriginCapacityContract.GET_POOL_SPACE, pool.space());
-    stubs.respondWith(
-        CatalogContract.LIST_BUCKETS,
-        new BucketList(List.of(bucket("user-uploads", layout, mode, 120))));
+    var bucket = bucket("user-uploads", layout, mode, 120);
+    stubs.respondWith(CatalogContract.GET_BUCKET, bucket);
+    stubs.respondWith(CatalogContract.LIST_BUCKETS, new BucketList(List.of(bucket), Map.of()));
   }
 
   private JsonObject plan(String body) {
