@@ -246,7 +246,7 @@ paths:
         - {name: user, in: query, description: Only this user's calls, schema: {type: string}}
         - name: search
           in: query
-          description: Text in the action, target, outcome, credential or client, in any case
+          description: Text in the action, target, outcome, credential or client, in any case. Beyond 50,000 entries, only whole names match
           schema: {type: string}
         - name: period
           in: query
@@ -387,10 +387,17 @@ components:
         created_at: {type: string, format: date-time}
         expires_at: {type: [string, "null"], format: date-time}
         expired: {type: boolean}
+        state: {$ref: "#/components/schemas/CredentialState"}
+        last_used_at: {type: [string, "null"], format: date-time, description: "In a list: when it was last accepted, to within a minute"}
         created_by: {type: string, description: "The credential or import that created it, in a list and if known"}
         obtained: {$ref: "#/components/schemas/ObtainedCredentials"}
       required: [id, user, description, permissions, grants, created_at, expires_at, expired]
       additionalProperties: false
+
+    CredentialState:
+      type: string
+      description: "In a list: active if the credential is accepted now, and otherwise why not"
+      enum: [active, disabled, expired, user-disabled, unusable, fenced]
 
     Tokens:
       type: object
@@ -433,6 +440,8 @@ components:
         created_at: {type: string, format: date-time}
         expires_at: {type: [string, "null"], format: date-time}
         expired: {type: boolean}
+        state: {$ref: "#/components/schemas/CredentialState"}
+        last_used_at: {type: [string, "null"], format: date-time, description: "In a list: when it was last accepted, to within a minute"}
         created_by: {type: string, description: "The credential or import that created it, in a list and if known"}
         obtained: {$ref: "#/components/schemas/ObtainedCredentials"}
       required: [access_key, user, description, grants, created_at, expires_at, expired]
@@ -497,7 +506,7 @@ components:
         credential: {type: string, description: "A token id, access key, configured or loopback; empty if unknown"}
         protocol: {type: string}
         client: {type: string, description: "The caller's address; for failed logins also an IPv6 network, or others"}
-        action: {type: string, description: "The operation id, an STS action such as assumeRole, or failedLogin"}
+        action: {type: string, description: "The operation id, an S3 or STS action such as deleteBucket, or failedLogin"}
         target: {type: string, description: "For failed logins: reason, attempts, protocol and last time. A summary starts with calls="}
         outcome:
           type: [string, "null"]

@@ -61,6 +61,8 @@ public final class ConfigReloader {
       LOG.error("Reload failed, keeping the previous configuration cause=\"{}\"", describe(e));
       return;
     }
+    var applied = ConfigDiff.changedSettings(current, next);
+    node.audit("reloadConfiguration", "settings=" + applied);
     try {
       apply(next, certificate);
     } catch (RuntimeException e) {
@@ -72,7 +74,6 @@ public final class ConfigReloader {
           .forEach((id, warning) ->
               LOG.warn("Disk may not be mounted origin={} detail=\"{}\"", id, warning));
     }
-    var applied = ConfigDiff.changedSettings(current, next);
     current = next;
     var pending = ConfigDiff.changedSettings(next, requested);
     if (!pending.isEmpty()) {

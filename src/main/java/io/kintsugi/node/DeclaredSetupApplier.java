@@ -3,6 +3,8 @@ package io.kintsugi.node;
 import io.kintsugi.common.config.DeclaredSetup;
 import io.kintsugi.common.config.DeclaredSetup.DeclaredBucket;
 import io.kintsugi.common.config.StartupException;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -40,7 +42,6 @@ final class DeclaredSetupApplier {
       Set.of(FailureCode.INVALID_REQUEST, FailureCode.NOT_FOUND, FailureCode.CONFLICT);
 
   private final RuntimeEnvironment env;
-  private final String node;
   private final DeclaredSetup setup;
   private final Consumer<@Nullable String> reportProblem;
   private final Promise<Void> mayProceed = Promise.promise();
@@ -48,12 +49,8 @@ final class DeclaredSetupApplier {
 
   /// @param reportProblem receives why the set-up is not applied yet, and null once it is
   DeclaredSetupApplier(
-      RuntimeEnvironment env,
-      String node,
-      DeclaredSetup setup,
-      Consumer<@Nullable String> reportProblem) {
+      RuntimeEnvironment env, DeclaredSetup setup, Consumer<@Nullable String> reportProblem) {
     this.env = env;
-    this.node = node;
     this.setup = setup;
     this.reportProblem = reportProblem;
   }
@@ -110,7 +107,7 @@ final class DeclaredSetupApplier {
     return setup.users().isEmpty()
         ? Future.succeededFuture()
         : env.bus()
-            .request(IdentityContract.DECLARE_USERS.at(node), new DeclareUsers(setup.users()))
+            .request(IdentityContract.DECLARE_USERS.at(env.node()), new DeclareUsers(setup.users()))
             .mapEmpty();
   }
 
@@ -120,7 +117,7 @@ final class DeclaredSetupApplier {
     return env.bus()
         .request(
             CatalogContract.CREATE_BUCKET, new CatalogContract.CreateBucket(name, null, null, null))
-        .onSuccess(_ -> LOG.info("Declared set-up applied bucket={}", name))
+        .onSuccess(_ -> report("createBucket", name))
         .transform(created ->
             created.failed() && !KintsugiException.from(created.cause()).is(FailureCode.CONFLICT)
                 ? Future.<Void>failedFuture(created.cause())
@@ -131,6 +128,12 @@ final class DeclaredSetupApplier {
         });
   }
 
+  private void report(String action, String bucket) {
+    LOG.info("Declared set-up applied bucket={} action={}", bucket, action);
+    var entry = AuditEntry.local(env.clock().instant(), env.node(), action, "/" + bucket);
+    env.bus().request(AccessContract.RECORD_AUDIT_ENTRY, entry);
+  }
+
   /// Leaves versioning alone if someone has suspended it.
   private Future<Void> enableVersioning(String name) {
     var update = new CatalogContract.UpdateBucket(name, null, null, null, null, null, "Enabled");
@@ -138,7 +141,10 @@ final class DeclaredSetupApplier {
         .request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(name))
         .compose(bucket ->
             bucket.versioning() == null
-                ? env.bus().request(CatalogContract.UPDATE_BUCKET, update).mapEmpty()
+                ? env.bus()
+                    .request(CatalogContract.UPDATE_BUCKET, update)
+                    .onSuccess(_ -> report("putBucketVersioning", name))
+                    .mapEmpty()
                 : Future.succeededFuture());
   }
 }

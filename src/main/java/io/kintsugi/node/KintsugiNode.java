@@ -6,6 +6,8 @@ import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.config.VerticleDeploymentConfig;
 import io.kintsugi.common.sql.DatabaseSetupException;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.SyncJournal;
@@ -15,6 +17,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ClosePacks;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.core.BuildVersion;
+import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.ProcessIdentity;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
@@ -30,8 +33,10 @@ import io.kintsugi.node.cluster.StoreGuard;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.file.FileSystemOptions;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -230,9 +235,7 @@ public final class KintsugiNode {
       tlsIdentity.start(certificate::replace);
     } else if (name.equals("access") && !config.setup().isEmpty()) {
       var env = VertxEnvironment.of(vertx, factory.process());
-      var applier =
-          new DeclaredSetupApplier(
-              env, config.node(), config.setup(), reporter::recordSetupProblem);
+      var applier = new DeclaredSetupApplier(env, config.setup(), reporter::recordSetupProblem);
       StartupPrerequisites.runUnlessCancelled(() -> applier.start().await(), cancelled);
     }
   }
@@ -266,6 +269,12 @@ public final class KintsugiNode {
     if (!factory.offline()) {
       // The scalar kernel is used in the meantime.
       KernelSelector.warmUp();
+      var files = vertx.fileSystem();
+      files
+          .readFile(pendingAuditFile())
+          .map(json -> JsonCodec.decode(json.toString(), AuditEntry.class))
+          .compose(entry -> bus().request(AccessContract.RECORD_AUDIT_ENTRY, entry))
+          .onSuccess(_ -> files.delete(pendingAuditFile()));
     }
   }
 
@@ -319,6 +328,20 @@ public final class KintsugiNode {
   /// Writes the journaled self-signed certificate to the data directory after an offline rebuild.
   public void restoreTlsIdentity() {
     tlsIdentity.restoreOffline();
+  }
+
+  /// Records a change that was made on this machine. An offline node has no audit log, and leaves
+  /// the entry to the next start. Never fails.
+  public Future<?> audit(String action, String target) {
+    var entry = AuditEntry.local(Instant.now(), config.node(), action, target);
+    var json = Buffer.buffer(JsonCodec.encodeToString(entry));
+    return factory.offline()
+        ? vertx.fileSystem().writeFile(pendingAuditFile(), json).otherwiseEmpty()
+        : bus().request(AccessContract.RECORD_AUDIT_ENTRY, entry).otherwiseEmpty();
+  }
+
+  private String pendingAuditFile() {
+    return config.dataDir().resolve("pending-audit.json").toString();
   }
 
   /// Reloads a verticle's settings, after waiting for a replacement of the database to end.

@@ -32,6 +32,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
@@ -323,6 +324,44 @@ class AccessControlIT {
         }
       }
     }
+  }
+
+  /// [#everyS3OperationNeedsItsGrantLevel] checks that the calls cover all operations.
+  @Test
+  void everyS3OperationIsAuditedUnlessItReadsOrOnlyConcernsData() {
+    var unaudited =
+        "(Get|Head|List).*|(Put|Copy|Delete)Object(s|Tagging)?|(Create|Complete|Abort)Upload"
+            + "|UploadPart(Copy)?";
+    var calls = s3Calls("0".repeat(32));
+    var changes = calls.stream().map(S3Call::operation).filter(name -> !name.matches(unaudited));
+    var expected = changes.map(name -> name.toLowerCase(Locale.ROOT)).toList();
+    for (var grant : List.of("audited=owner", "mine=read")) {
+      var key = createKey(grant);
+      try (var store = s3(key)) {
+        var _ = isDenied(() -> store.createBucket("audited"));
+        for (var call : calls) {
+          var _ = isDenied(() -> call.call().accept(store.client(), "audited"));
+        }
+      }
+      await()
+          .untilAsserted(() ->
+              assertThat(auditEntries(key.accessKey()))
+                  .filteredOn(entry -> entry.getString("credential").equals(key.accessKey()))
+                  .allMatch(entry -> entry.getString("target").startsWith("/audited"))
+                  .extracting(entry -> entry.getString("action").toLowerCase(Locale.ROOT))
+                  .hasSameElementsAs(expected));
+    }
+    assertThat(cli("system", "audit")).doesNotContain("INTERNAL_ERROR");
+    assertThat(auditEntries("declareUser")).isNotEmpty();
+    await()
+        .untilAsserted(
+            () -> assertThat(cli("keys", "list")).containsPattern("audited=owner +active +20"));
+  }
+
+  private List<JsonObject> auditEntries(String search) {
+    return admin("GET", "/api/v1/audit?search=" + search, null).getJsonArray("entries").stream()
+        .map(JsonObject.class::cast)
+        .toList();
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.kintsugi.e2e;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.metadata.access.MinioIamFixture;
@@ -12,12 +13,16 @@ import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
+import org.openqa.selenium.interactions.Actions;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
+import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 
 /// Manages users, keys, imports and notification targets in the dashboard, and reads the audit log.
 class AdministrationDashboardIT extends DashboardFixture {
@@ -63,16 +68,16 @@ class AdministrationDashboardIT extends DashboardFixture {
         .doesNotContain("$(a)");
     browser.click("Done");
 
-    clickInRow("awkward", "Edit");
+    chooseInMenu("awkward", "Edit");
     click("//dialog//option[@value='read']");
     submit("Save");
-    clickInRow("awkward", "Disable");
+    chooseInMenu("awkward", "Disable");
     submit("Disable");
     var key = find("keys", "access_key", "awkward");
     assertThat(key.getJsonObject("grants")).isEqualTo(JsonObject.of("photos", "read"));
     assertThat(key.getBoolean("disabled")).isTrue();
     browser.awaitText("#keys", MARKUP);
-    clickInRow(browserToken.getString("id"), "Revoke");
+    chooseInMenu(browserToken.getString("id"), "Revoke");
     browser.awaitText("dialog", "You are signed in with this token");
     submit("Cancel");
   }
@@ -94,14 +99,14 @@ class AdministrationDashboardIT extends DashboardFixture {
     assertThat(call(secret, "PUT", "/api/v1/buckets/private/content?key=a", "a").status())
         .isEqualTo(403);
 
-    clickInRow("ann", "Edit");
+    chooseInMenu("ann", "Edit");
     click("//dialog//input[@value='monitoring:read']");
     submit("Save");
     var ann = find("users", "name", "ann");
     assertThat(ann.getJsonArray("permissions")).containsExactly("monitoring:read");
     assertThat(ann.getJsonArray("policies")).containsExactly("user-ann");
 
-    clickInRow("ann", "Delete");
+    chooseInMenu("ann", "Delete");
     browser.awaitText("dialog", token.getString("id"));
     browser.type("[name=confirmation]", "ann");
     submit("Delete");
@@ -135,6 +140,40 @@ class AdministrationDashboardIT extends DashboardFixture {
           admin("GET", "/api/v1/buckets/private", null);
           assertThat(textOf("#requests")).contains("getBucket").doesNotContain("photos");
         });
+  }
+
+  @Test
+  void keyThatDeletedABucketIsFoundAndDisabledWithTheKeyboard() {
+    admin("POST", "/api/v1/users", "{\"name\": \"backup-operator\"}");
+    var request = JsonObject.of("user", "backup-operator", "grants", JsonObject.of("*", "owner"));
+    var key = admin("POST", "/api/v1/keys", request.encode());
+    var id = key.getString("access_key");
+    var secret = AwsBasicCredentials.create(id, key.getString("secret_key"));
+    try (var store = new NodeS3Client(node.s3Url(), StaticCredentialsProvider.create(secret))) {
+      store.createBucket("payroll");
+      assertThatThrownBy(() ->
+              store.client().putObjectAcl(r -> r.bucket("payroll").key(MARKUP).acl("private")))
+          .hasMessageContaining("404");
+      var hold = "/api/v1/buckets/payroll/object/legal-hold?key=a%20name%3Db%0A";
+      call(adminToken, "PUT", hold, "{\"enabled\": true}");
+      store.client().deleteBucket(r -> r.bucket("payroll"));
+    }
+    open("audit");
+    browser.type("[name=search]", "payroll", Keys.ENTER);
+    browser.awaitText("#audit tbody", "Delete bucket\npayroll\nbackup-operator\n" + id);
+    browser.awaitText("#audit tbody", "Put object ACL\npayroll/%3Cimg%20src");
+    browser.awaitText("#audit tbody", "Put object legal hold\npayroll/a%20name%3Db%0A");
+
+    open("keys");
+    clickInRow(id, "Actions");
+    assertThat(press(Keys.ARROW_UP)).isEqualTo("Revoke");
+    assertThat(press(Keys.ESCAPE)).isEqualTo("Actions for " + id);
+    assertThat(press(Keys.ENTER, Keys.ARROW_DOWN, Keys.ARROW_DOWN)).isEqualTo("Disable");
+    press(Keys.ENTER);
+    submit("Disable");
+    await().until(() -> ("Actions for " + id).equals(press(Keys.SHIFT)));
+    assertThat(find("keys", "access_key", id).getString("state")).isEqualTo("disabled");
+    browser.assertAccessible();
   }
 
   @Test
@@ -359,6 +398,17 @@ class AdministrationDashboardIT extends DashboardFixture {
   private void submit(String label) {
     click("//dialog//button[normalize-space()='%s']".formatted(label));
     browser.awaitAbsent("dialog");
+  }
+
+  private void chooseInMenu(String name, String label) {
+    clickInRow(name, "Actions");
+    clickInRow(name, label);
+  }
+
+  /// Presses keys, and returns the name of the control that has the focus afterwards.
+  private @Nullable String press(Keys... keys) {
+    new Actions(browser.driver()).sendKeys(keys).perform();
+    return browser.driver().switchTo().activeElement().getAccessibleName();
   }
 
   private void clickInRow(String name, String label) {

@@ -106,6 +106,7 @@ class ConfigReloadIT {
       assertThat(rest.get("/api/v1/cache").toString()).contains("1000000000");
       assertThat(addTree(node, directory.resolve("used"))).contains("allowed_roots");
       assertThat(addTree(node, directory.resolve("data/postgres"))).contains("data directory");
+      assertThat(rest.get("/api/v1/audit?search=reload").toString()).contains("gc.grace");
       s3.createBucket("after");
       assertThat(rest.get("/api/v1/buckets/after").toString()).contains("LeastLoaded");
       s3.put("after", "key", CONTENT);

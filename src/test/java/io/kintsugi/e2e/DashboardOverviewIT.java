@@ -229,8 +229,10 @@ class DashboardOverviewIT extends DashboardFixture {
     for (var page : List.of("keys", "users")) {
       open(page);
       browser.awaitText("#" + page, "backup-operator");
+      assertUncovered("#" + page + " .row-actions .btn");
+      browser.click("Actions");
       browser.awaitText("#" + page, "Revoke temporary keys");
-      assertUncovered("#" + page + " .row-actions button");
+      assertUncovered("#" + page + " :popover-open button");
     }
   }
 

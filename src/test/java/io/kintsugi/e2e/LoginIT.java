@@ -2,6 +2,7 @@ package io.kintsugi.e2e;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.e2e.LoginClient.Session;
@@ -331,6 +332,14 @@ class LoginIT {
     assertThat(auditLog())
         .contains(LoginClient.element(external, "AccessKeyId"))
         .doesNotContain(LoginClient.element(single, "SecretAccessKey"));
+    try (var s3 = client.s3(single)) {
+      assertThatThrownBy(() -> s3.client().deleteBucket(b -> b.bucket("shared")))
+          .hasMessageContaining("403");
+    }
+    await()
+        .untilAsserted(() ->
+            assertThat(client.admin("GET", "audit?search=temporary_key%3D" + id, null).encode())
+                .contains("deleteBucket", "FORBIDDEN", parent.accessKeyId()));
 
     var admin = LoginClient.ADMIN_TOKEN;
     var removed =

@@ -2,6 +2,7 @@ package io.kintsugi.e2e;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.sql.TestPostgres;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -102,6 +103,8 @@ class RecoverIT {
     assertThat(hashDisks()).isEqualTo(before);
     try (var node = serve(data, mounts("d", "c", "b", "a"))) {
       assertObjectsServed(node);
+      var actions = "SELECT action FROM access.audit_entry";
+      await().until(() -> new NodeDatabase(data).query(actions).contains("recover"));
     }
   }
 

@@ -1,11 +1,13 @@
 package io.kintsugi.contract.access;
 
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Bus API for users, credentials and the audit log. It does not depend on the catalog.
@@ -24,6 +26,10 @@ public final class AccessContract {
   /// Tells gateways to drop their cached credentials early.
   public static final Topic<CredentialsChanged> CREDENTIALS_CHANGED =
       new Topic<>("access.event.credentials-changed.v1", CredentialsChanged.class);
+
+  /// A gateway has accepted a credential. Each of its instances says so at most once a minute.
+  public static final Topic<CredentialUsed> CREDENTIAL_USED =
+      new Topic<>("access.event.credential-used.v1", CredentialUsed.class).local();
 
   /// Fails with AUTH_ERROR for an unknown token. The caller checks the expiry.
   public static final RpcMethod<FindToken, Principal> FIND_TOKEN =
@@ -86,6 +92,9 @@ public final class AccessContract {
   public static final RpcMethod<ListCredentials, CredentialList> LIST_CREDENTIALS =
       new RpcMethod<>(
           "access.call.list-credentials.v1", ListCredentials.class, CredentialList.class);
+  public static final RpcMethod<CredentialIds, CredentialStatuses> GET_STATUSES =
+      new RpcMethod<>("access.call.get-statuses.v1", CredentialIds.class, CredentialStatuses.class);
+
   public static final RpcMethod<SetGrants, Credential> SET_GRANTS =
       new RpcMethod<>("access.call.set-grants.v1", SetGrants.class, Credential.class);
   public static final RpcMethod<RemoveCredential, Credential> REMOVE_CREDENTIAL =
@@ -112,8 +121,9 @@ public final class AccessContract {
           EmptyResponse.class,
           AUDIT_TIMEOUT_MILLIS);
 
-  /// Asks whether a call may have an entry of its own. Beyond its credential's limit, adds it to a
-  /// summary with the given outcome and fails with RATE_LIMIT_EXCEEDED. Needs no database.
+  /// Asks whether a call may have an entry of its own. Beyond its caller's limit, adds it to a
+  /// summary with the given outcome and fails with RATE_LIMIT_EXCEEDED, unless that outcome is
+  /// null. Needs no database.
   public static final RpcMethod<AuditEntry, EmptyResponse> ADMIT_AUDIT_ENTRY =
       new RpcMethod<>(
           "access.call.admit-audit-entry.v1",
@@ -364,6 +374,25 @@ public final class AccessContract {
     }
   }
 
+  public record CredentialUsed(String id, Instant time) {}
+
+  public record CredentialIds(List<String> ids) {}
+
+  /// Whether a credential is accepted now, or why not.
+  public enum CredentialState implements LabeledEnum {
+    ACTIVE,
+    DISABLED,
+    EXPIRED,
+    USER_DISABLED,
+    /// The key's secret cannot be decrypted, or the configured key has the same access key.
+    UNUSABLE,
+    FENCED
+  }
+
+  public record CredentialStatus(CredentialState state, @Nullable Instant lastUsed) {}
+
+  public record CredentialStatuses(Map<String, CredentialStatus> byId) {}
+
   /// Replaces all grants of a credential.
   public record SetGrants(CredentialKind kind, String id, Map<String, GrantLevel> grants) {
     public SetGrants {
@@ -398,7 +427,7 @@ public final class AccessContract {
 
   /// One call, or a series of calls or failed logins. Request and response bodies are not recorded.
   ///
-  /// @param protocol `rest`, `grpc` or `s3`
+  /// @param protocol `rest`, `grpc`, `s3` or `local`
   /// @param client the caller's network address
   /// @param action the name of the operation
   /// @param outcome `OK` or an error code; null while the call runs or if the node stopped in it
@@ -412,7 +441,18 @@ public final class AccessContract {
       String client,
       String action,
       String target,
-      @Nullable String outcome) {}
+      @Nullable String outcome) {
+    /// Describes a change that was made on the node's machine, and so without a credential.
+    public static AuditEntry local(Instant time, String node, String action, String target) {
+      var id = UUID.randomUUID().toString();
+      return new AuditEntry(id, time, node, "", "", "local", node, action, target, "OK");
+    }
+
+    public AuditEntry withResult(String text, @Nullable String result) {
+      return new AuditEntry(
+          id, time, node, user, credentialId, protocol, client, action, text, result);
+    }
+  }
 
   /// A request whose credential was not accepted. It holds no text that the client chose.
   ///
@@ -433,7 +473,7 @@ public final class AccessContract {
   /// @param cursor the `nextCursor` of the previous page
   /// @param limit 1 to 1000
   /// @param search text that the action, target, outcome, credential or client contains, in any
-  ///   case
+  ///   case; old entries match only by whole names
   public record ListAuditEntries(
       @Nullable AuditKind kind,
       @Nullable String user,

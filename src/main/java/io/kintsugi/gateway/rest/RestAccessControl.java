@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.authorization.ConditionValues;
+import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -23,6 +24,7 @@ import io.kintsugi.gateway.web.auth.HttpConditionValues;
 import io.kintsugi.gateway.web.auth.RateLimitClass;
 import io.kintsugi.gateway.web.auth.TokenAuthenticator;
 import io.kintsugi.gateway.web.document.BucketDocumentLoader;
+import io.vertx.core.AsyncResult;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import io.vertx.ext.web.RoutingContext;
@@ -57,6 +59,10 @@ public final class RestAccessControl {
           "outcomes",
           "scan_id",
           "heal_request_id");
+
+  /// These can be as frequent as writes, so they are recorded afterwards and never refused.
+  static final List<String> OBJECT_LOCK_OPERATIONS =
+      List.of("putObjectRetention", "deleteObjectRetention", "putObjectLegalHold");
 
   private final RuntimeEnvironment env;
   private final TokenAuthenticator authenticator;
@@ -160,15 +166,15 @@ public final class RestAccessControl {
                 : Future.failedFuture(cause))
         .recover(cause ->
             rule.audited() && KintsugiException.from(cause).is(FailureCode.FORBIDDEN)
-                ? audit
-                    .recordEvent(
-                        caller.principal(),
-                        caller.client(),
-                        operation.id(),
-                        caller.target(),
-                        FailureCode.FORBIDDEN.name())
+                ? recordEnded(caller, operation, Future.failedFuture(cause))
                     .compose(_ -> Future.failedFuture(cause))
                 : Future.failedFuture(cause));
+  }
+
+  private Future<?> recordEnded(Caller caller, ApiOperation operation, AsyncResult<?> result) {
+    var outcome = audit.outcomeOf(result);
+    return audit.recordEvent(
+        caller.principal(), caller.client(), operation.id(), caller.target(), outcome);
   }
 
   /// Lets the credentials of a fenced node start a rebuild and follow it to its end. The handler
@@ -199,6 +205,12 @@ public final class RestAccessControl {
 
   Future<RestResponse> runAudited(
       RoutingContext context, ApiOperation operation, Supplier<Future<RestResponse>> handler) {
+    if (OBJECT_LOCK_OPERATIONS.contains(operation.id())) {
+      var caller = callerOf(context);
+      var path = "/" + context.pathParam("name") + "/" + context.queryParams().get("key");
+      var object = new Caller(caller.principal(), caller.client(), SigV4.uriEncode(path, true));
+      return handler.get().andThen(result -> recordEnded(object, operation, result));
+    }
     return isAudited(operation) ? runAudited(callerOf(context), operation, handler) : handler.get();
   }
 

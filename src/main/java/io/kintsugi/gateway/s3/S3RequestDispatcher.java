@@ -35,6 +35,7 @@ import io.kintsugi.gateway.s3.handler.VersionStateHeaders;
 import io.kintsugi.gateway.s3.handler.VersioningHandlers;
 import io.kintsugi.gateway.s3.http.BufferedRequestBody;
 import io.kintsugi.gateway.s3.http.KeepAliveResponse;
+import io.kintsugi.gateway.s3.http.S3ChangeAuditor;
 import io.kintsugi.gateway.s3.http.S3Exchange;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.http.S3RequestMetrics;
@@ -86,6 +87,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final S3RequestMetrics metrics;
   private final RequestRecorder recorder;
   private final S3AccessControl accessControl;
+  private final S3ChangeAuditor audit;
   private final BucketAccessHandlers bucketAccessHandlers;
   private final ObjectAclHandlers objectAclHandlers;
   private final BucketHandlers bucketHandlers;
@@ -141,7 +143,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     accessControl = new S3AccessControl(env, documents, treeBuckets::contains);
     bucketAccessHandlers = new BucketAccessHandlers(env, documents);
     objectAclHandlers = new ObjectAclHandlers(env, new ShardedObjectSource(env));
-    bucketHandlers = new BucketHandlers(env, region, treeBuckets);
+    audit = new S3ChangeAuditor(env);
+    bucketHandlers = new BucketHandlers(env, region, treeBuckets, audit);
     lifecycleHandlers = new LifecycleHandlers(env);
     versioningHandlers = new VersioningHandlers(env);
     encryptionHandlers = new BucketEncryptionHandlers(env, documents);
@@ -293,8 +296,11 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
                   exchange.addResponseHeader(BucketHandlers.REGION_HEADER, region.reportedTo(head));
                 }
               })
-              .compose(
-                  context -> withBodyMemory(context, operation, () -> route(context, operation)));
+              .compose(context ->
+                  withBodyMemory(
+                      context,
+                      operation,
+                      () -> audit.run(context, operation, () -> route(context, operation))));
         });
   }
 
@@ -305,7 +311,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     var user = authenticated.principal().user();
     exchange.idleTracker().setTenant(user);
     exchange.turns().assign(user, laneOf(exchange, operation));
-    var turn = hasBody(operation) ? Future.succeededFuture() : exchange.turns().acquire();
+    var turn = hasBody(exchange, operation) ? Future.succeededFuture() : exchange.turns().acquire();
     if (turn.isComplete()) {
       return turn.map(authenticated);
     }
@@ -361,7 +367,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     }
     // Other operations discard their body.
     long bodyBytes =
-        hasBody(operation) ? GatewayMemoryLimiter.bufferedBytes(exchange.request()) : 0;
+        hasBody(exchange, operation) ? GatewayMemoryLimiter.bufferedBytes(exchange.request()) : 0;
     return UploadBuffering.runReserved(
         exchange.request(), exchange.idleTracker(), context.caller(), bodyBytes, work);
   }
@@ -378,8 +384,9 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     return loadDocuments(authenticated, operation)
         .compose(bucketDocuments -> {
           var context = new S3RequestContext(exchange, authenticated, bucketDocuments);
-          return accessControl
-              .authorize(context, operation)
+          return Future.succeededFuture()
+              .compose(_ -> accessControl.authorize(context, operation))
+              .onFailure(cause -> audit.recordEnded(context, operation, Future.failedFuture(cause)))
               .compose(_ -> VersionStateHeaders.loadRules(documents, context, operation))
               .map(context);
         });
@@ -412,7 +419,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     var client = context.exchange().client();
     RequestEncryption.validate(
         context.head(), operation, client.secure() || client.isLoopback(), treeBuckets::contains);
-    if (!hasBody(operation)) {
+    if (!hasBody(context.exchange(), operation)) {
       context.exchange().request().resume();
     }
     var bucket = operation.bucket();
@@ -535,26 +542,11 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     };
   }
 
-  private static boolean hasBody(S3Operation operation) {
-    return operation instanceof S3Operation.PutObject
-        || operation instanceof S3Operation.UploadPart
-        || operation instanceof S3Operation.PutBucketPolicy
-        || operation instanceof S3Operation.PutBucketAcl
-        || operation instanceof S3Operation.PutObjectAcl
-        || operation instanceof S3Operation.PutPublicAccessBlock
-        || operation instanceof S3Operation.PutOwnershipControls
-        || operation instanceof S3Operation.PutBucketLifecycle
-        || operation instanceof S3Operation.PutBucketTagging
-        || operation instanceof S3Operation.PutObjectLockConfiguration
-        || operation instanceof S3Operation.PutObjectTagging
-        || operation instanceof S3Operation.PutObjectRetention
-        || operation instanceof S3Operation.PutObjectLegalHold
-        || operation instanceof S3Operation.CreateBucket
-        || operation instanceof S3Operation.PutBucketVersioning
-        || operation instanceof S3Operation.PutBucketEncryption
-        || operation instanceof S3Operation.DeleteObjects
-        || operation instanceof S3Operation.PutBucketCors
-        || operation instanceof S3Operation.PutBucketNotification
-        || operation instanceof S3Operation.CompleteUpload;
+  private static boolean hasBody(S3Exchange exchange, S3Operation operation) {
+    var method = exchange.request().method().name();
+    return (method.equals("PUT") || method.equals("POST"))
+        && !(operation instanceof S3Operation.CopyObject
+            || operation instanceof S3Operation.UploadPartCopy
+            || operation instanceof S3Operation.CreateUpload);
   }
 }

@@ -23,35 +23,15 @@ import java.util.List;
 import java.util.function.Function;
 
 /// Handles the calls that issue, change or revoke credentials.
-final class AccessRequestHandler {
-  private final MessageBus bus;
-  private final UserRepository users;
-  private final IdentityRepository identities;
-  private final CredentialRepository credentials;
-  private final CredentialIssuer issuer;
-  private final KeyWriter writer;
-  private final CredentialResolver resolver;
-  private final TemporaryKeyRevocations revocations;
-
-  AccessRequestHandler(
-      MessageBus bus,
-      UserRepository users,
-      IdentityRepository identities,
-      CredentialRepository credentials,
-      CredentialIssuer issuer,
-      KeyWriter writer,
-      CredentialResolver resolver,
-      TemporaryKeyRevocations revocations) {
-    this.bus = bus;
-    this.users = users;
-    this.identities = identities;
-    this.credentials = credentials;
-    this.issuer = issuer;
-    this.writer = writer;
-    this.resolver = resolver;
-    this.revocations = revocations;
-  }
-
+record AccessRequestHandler(
+    MessageBus bus,
+    UserRepository users,
+    IdentityRepository identities,
+    CredentialRepository credentials,
+    CredentialIssuer issuer,
+    KeyWriter writer,
+    CredentialResolver resolver,
+    TemporaryKeyRevocations revocations) {
   Future<IssuedCredential> createCredential(CreateCredential request) {
     AccessValidator.requireUserName("user", request.user());
     return identities

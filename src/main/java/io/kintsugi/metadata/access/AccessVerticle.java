@@ -9,6 +9,7 @@ import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.common.sql.PgConnectionConfig;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
 import io.kintsugi.contract.access.IamImportContract;
 import io.kintsugi.contract.access.IdentityContract;
@@ -152,6 +153,10 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
               AccessContract.REFRESH_CREDENTIAL_INDEX,
               issued -> index.add(issued).map(new EmptyResponse()));
           bus.handle(AccessContract.LIST_CREDENTIALS, credentials::list);
+          var statuses = new CredentialStatusTracker(env, db, issuer, fencedAccess);
+          var uses = new DelayedBatchWriter<>(env, statuses::storeUses);
+          bus.subscribe(AccessContract.CREDENTIAL_USED, use -> uses.storeLater(() -> use));
+          bus.handle(AccessContract.GET_STATUSES, statuses::describe);
           bus.handle(AccessContract.LIST_OBTAINED, lineage::list);
           bus.handle(AccessContract.SET_GRANTS, journal.journaled(handler::setGrants));
           bus.handle(
@@ -184,11 +189,11 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           var declared = new DeclaredUserWriter(db, issuer, lineage);
           bus.handle(
               IdentityContract.DECLARE_USERS.at(env.node()),
-              request -> declare(request, declared, journal, index, bus));
+              request -> declare(request, declared, journal, index, env));
           handleIdentities(bus, journal, handler, identities, keyWriter);
-          bus.handle(
-              AccessContract.ADMIT_AUDIT_ENTRY, new AuditLimiter(env, audit::replace)::admit);
-          bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
+          var limiter = new AuditLimiter(env, audit::replace);
+          bus.handle(AccessContract.ADMIT_AUDIT_ENTRY, limiter::admit);
+          bus.handle(AccessContract.RECORD_AUDIT_ENTRY, entry -> limiter.record(entry, audit));
           bus.handle(AccessContract.RECORD_FAILED_LOGIN, failedLogins::record);
           bus.handle(AccessContract.LIST_AUDIT_ENTRIES, audit::list);
           bus.handle(
@@ -229,7 +234,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
       DeclaredUserWriter writer,
       JournaledWriter journal,
       CredentialIndex index,
-      MessageBus bus) {
+      RuntimeEnvironment env) {
     return journal
         .requireUnfenced()
         .compose(_ -> writer.apply(request))
@@ -237,7 +242,11 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           if (changes.isEmpty()) {
             return index.refresh();
           }
-          bus.publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
+          env.bus().publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged());
+          for (var change : changes) {
+            var entry = AuditEntry.local(env.clock().instant(), env.node(), "declareUser", change);
+            env.bus().request(AccessContract.RECORD_AUDIT_ENTRY, entry);
+          }
           return index.refreshAllNodes().compose(_ -> journal.awaitJournal()).mapEmpty();
         })
         .map(new EmptyResponse());

@@ -6,42 +6,55 @@ import io.kintsugi.contract.access.AccessContract.AuditPage;
 import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
 import io.kintsugi.contract.access.AuditKind;
 import io.kintsugi.contract.access.Principal;
-import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.retention.RetentionContract.ExpireHistory;
 import io.kintsugi.contract.retention.RetentionContract.ExpiredHistory;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.List;
 
 /// Stores the audit log.
-final class AuditRepository {
+record AuditRepository(FeatureDatabase db) {
   private static final int MAX_PAGE_SIZE = 1_000;
 
   /// A small share of the entries that a backup holds, so that a flood displaces few changes there.
   static final int MAX_FAILED_LOGIN_ENTRIES = 10_000;
+
+  private static final String INSERT =
+      """
+      INSERT INTO audit_entry AS stored (id, time, node, user_name, credential_id, protocol, client,
+                                         action, target, outcome)
+      VALUES (%s, $2, $3, $4, $5, $6, $7, $8, $9, $10)
+      ON CONFLICT (id) DO UPDATE SET time = $2, credential_id = $5, client = $7, outcome = $10,
+      """;
 
   private static final String DELETE_BATCH =
       "DELETE FROM audit_entry WHERE seq = ANY(ARRAY("
           + "SELECT seq FROM audit_entry WHERE time < $1 ORDER BY time LIMIT %s))"
               .formatted(ExpireHistory.BATCH_SIZE);
 
-  private final FeatureDatabase db;
-
-  AuditRepository(FeatureDatabase db) {
-    this.db = db;
+  /// An outcome is final, because the two records of one call can arrive in either order.
+  Future<?> record(AuditEntry entry) {
+    return write(INSERT.formatted("$1") + "target = $9 WHERE stored.outcome IS NULL", entry);
   }
 
-  /// An outcome is final, because the two records of one call can arrive in either order.
-  Future<EmptyResponse> record(AuditEntry entry) {
-    return upsert(entry, false).map(new EmptyResponse());
+  /// Completes an entry, and merges it with an equal one of that day. Returns whether there is one.
+  Future<Boolean> merge(AuditEntry entry) {
+    var sql =
+        "WITH started AS (DELETE FROM audit_entry WHERE id = $1) "
+            + INSERT.formatted("audit_series_id($2, $4, $5, $7, $8, $9, $10)")
+            + "seq = excluded.seq, target = audit_series_prefix(stored.target, stored.time) || $9"
+            + " RETURNING target <> $9";
+    return write(sql, entry).map(rows -> rows.iterator().next().getBoolean(0));
   }
 
   /// Adds the entries, or replaces those with the same id.
   Future<?> replace(List<AuditEntry> entries) {
-    return SequentialFutures.forEach(entries, entry -> upsert(entry, true));
+    var sql = INSERT.formatted("$1") + "target = $9";
+    return SequentialFutures.forEach(entries, entry -> write(sql, entry));
   }
 
   /// Like [#replace]. Beyond their limit, removes the oldest failed logins of the busiest clients.
@@ -58,15 +71,9 @@ final class AuditRepository {
                 (long) MAX_FAILED_LOGIN_ENTRIES));
   }
 
-  private Future<?> upsert(AuditEntry entry, boolean replacesOutcome) {
+  private Future<RowSet<Row>> write(String sql, AuditEntry entry) {
     return db.query(
-        """
-        INSERT INTO audit_entry (id, time, node, user_name, credential_id, protocol, client,
-                                 action, target, outcome)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
-        ON CONFLICT (id) DO UPDATE SET time = $2, client = $7, target = $9, outcome = $10
-        WHERE audit_entry.outcome IS NULL OR $11
-        """,
+        sql,
         entry.id(),
         entry.time().atOffset(ZoneOffset.UTC),
         entry.node(),
@@ -76,8 +83,7 @@ final class AuditRepository {
         entry.client(),
         entry.action(),
         entry.target(),
-        entry.outcome(),
-        replacesOutcome);
+        entry.outcome());
   }
 
   Future<AuditPage> list(ListAuditEntries request) {
@@ -91,20 +97,10 @@ final class AuditRepository {
     if (request.search() != null) {
       AccessValidator.requireShortText("search", request.search());
     }
-    var since = request.since() == null ? Instant.EPOCH : request.since();
     return db.query(
-            """
-            SELECT * FROM audit_entry
-            WHERE seq < $1 AND time >= $2 AND ($3::text IS NULL OR user_name = $3)
-              AND ($5::boolean IS NULL OR (action = 'failedLogin') = $5)
-              AND ($6::text IS NULL
-                   OR strpos(lower(action), lower(replace($6, ' ', ''))) > 0
-                   OR strpos(lower(concat_ws(' ', target, outcome, credential_id, client)),
-                             lower($6)) > 0)
-            ORDER BY seq DESC LIMIT $4
-            """,
+            "SELECT * FROM list_audit_entries($1, $2, $3, $4, $5, $6) ORDER BY seq DESC",
             request.cursor() == null ? Long.MAX_VALUE : request.cursor(),
-            since.atOffset(ZoneOffset.UTC),
+            request.since() == null ? null : request.since().atOffset(ZoneOffset.UTC),
             request.user(),
             limit + 1L,
             request.kind() == null ? null : request.kind() == AuditKind.FAILED_LOGINS,

@@ -33,7 +33,7 @@ final class CredentialIssuer {
   private final SecureRandom random = new SecureRandom();
   private final KeyRing keys;
   private final InstantSource clock;
-  private String configuredKey = "";
+  private volatile String configuredKey = "";
 
   CredentialIssuer(KeyRing keys, InstantSource clock) {
     this.keys = keys;
@@ -137,6 +137,16 @@ final class CredentialIssuer {
     try {
       return stored.credential().kind() == CredentialKind.S3_KEY
           && Digests.constantTimeEquals(decryptS3Secret(stored), secret);
+    } catch (IllegalArgumentException _) {
+      return false;
+    }
+  }
+
+  /// Returns false for an S3 key that the configured one hides, or whose secret is unreadable.
+  boolean isUsable(StoredCredential stored) {
+    try {
+      return stored.credential().kind() == CredentialKind.TOKEN
+          || (!isConfiguredKey(stored.credential().id()) && !decryptS3Secret(stored).isEmpty());
     } catch (IllegalArgumentException _) {
       return false;
     }

@@ -27,7 +27,11 @@ import org.slf4j.LoggerFactory;
 /// keys that its user made are disabled. What an administrator's credential has created stays in
 /// use and is only listed, since ending it would turn each rotation into an outage. A row holds its
 /// whole chain, so removing a link hides nothing.
-final class CredentialLineage {
+record CredentialLineage(
+    FeatureDatabase db,
+    PasswordRepository passwords,
+    BrowserSessionCodec sessions,
+    TemporaryKeyRevocations revocations) {
   private static final Logger LOG = LoggerFactory.getLogger(CredentialLineage.class);
 
   /// A row of 1.0.0-rc.2 has no lineage. It is listed if the user `$2` could have made it.
@@ -42,22 +46,6 @@ final class CredentialLineage {
          AND coalesce($1 = ANY (lineage), user_name = $2)
       ORDER BY 3, 1
       """;
-
-  private final FeatureDatabase db;
-  private final PasswordRepository passwords;
-  private final BrowserSessionCodec sessions;
-  private final TemporaryKeyRevocations revocations;
-
-  CredentialLineage(
-      FeatureDatabase db,
-      PasswordRepository passwords,
-      BrowserSessionCodec sessions,
-      TemporaryKeyRevocations revocations) {
-    this.db = db;
-    this.passwords = passwords;
-    this.sessions = sessions;
-    this.revocations = revocations;
-  }
 
   /// Records who has created these credentials or chosen their secret. Fails with AUTH_ERROR if the
   /// creator has been revoked, so that a request in flight cannot slip past a revocation.

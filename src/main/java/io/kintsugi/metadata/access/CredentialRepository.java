@@ -211,7 +211,10 @@ final class CredentialRepository {
   }
 
   Future<?> removeExpiredBefore(Instant cutoff) {
-    return db.query("DELETE FROM credential WHERE expires < $1", cutoff.atOffset(ZoneOffset.UTC));
+    return db.query(
+        "WITH expired AS (DELETE FROM credential WHERE expires < $1) DELETE FROM credential_use u"
+            + " WHERE used < $1 AND NOT EXISTS (SELECT FROM credential WHERE id = u.id)",
+        cutoff.atOffset(ZoneOffset.UTC));
   }
 
   private static String requireId(CredentialKind kind, String id) {

@@ -23,19 +23,9 @@ import org.slf4j.LoggerFactory;
 /// Other keys, groups and policies stay, as do disabled states and revocations. `declared_user`
 /// remembers the declared policies, so that only these are detached when they leave the
 /// declaration.
-final class DeclaredUserWriter {
+record DeclaredUserWriter(FeatureDatabase db, CredentialIssuer issuer, CredentialLineage lineage) {
   private static final Logger LOG = LoggerFactory.getLogger(DeclaredUserWriter.class);
   private static final String DESCRIPTION = "Declared in the configuration";
-
-  private final FeatureDatabase db;
-  private final CredentialIssuer issuer;
-  private final CredentialLineage lineage;
-
-  DeclaredUserWriter(FeatureDatabase db, CredentialIssuer issuer, CredentialLineage lineage) {
-    this.db = db;
-    this.issuer = issuer;
-    this.lineage = lineage;
-  }
 
   /// Returns what has changed, which is nothing if the same has been declared before.
   Future<List<String>> apply(DeclareUsers request) {

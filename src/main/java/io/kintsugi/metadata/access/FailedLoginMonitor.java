@@ -76,7 +76,7 @@ public final class FailedLoginMonitor {
 
   private final RuntimeEnvironment env;
   private final MeterRegistry meters;
-  private final AuditSeriesWriter writer;
+  private final DelayedBatchWriter<AuditEntry> writer;
   private final TokenRateLimiter limiter;
   private final Map<FailedLogin, Series> window = new HashMap<>();
   private long windowStartNanos;
@@ -86,7 +86,7 @@ public final class FailedLoginMonitor {
       RuntimeEnvironment env, MeterRegistry meters, Function<List<AuditEntry>, Future<?>> store) {
     this.env = env;
     this.meters = meters;
-    writer = new AuditSeriesWriter(env, store);
+    writer = new DelayedBatchWriter<>(env, store);
     limiter = new TokenRateLimiter(env.clock(), env::nanos, MAX_CLIENTS);
     // Prometheus sees an increase only if the series existed before it.
     for (var protocol : List.of("s3", "rest", "grpc")) {

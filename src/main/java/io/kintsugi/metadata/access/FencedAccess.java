@@ -46,7 +46,7 @@ final class FencedAccess {
   }
 
   /// An unfounded store has no journal that could contradict its database.
-  private boolean mayBeOutdated() {
+  boolean mayBeOutdated() {
     return isFenced() && fence != FenceCode.UNFOUNDED;
   }
 

@@ -26,7 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /// Stores groups and access policies, and resolves the rights that they give to a user.
-final class IdentityRepository {
+record IdentityRepository(FeatureDatabase db) {
   /// One statement, so that it sees either all of a change or nothing.
   private static final String SELECT_RIGHTS =
       """
@@ -73,12 +73,6 @@ final class IdentityRepository {
       """
           .formatted(
               namesByItem("identity_user", "policies"), namesByItem("identity_group", "policies"));
-
-  private final FeatureDatabase db;
-
-  IdentityRepository(FeatureDatabase db) {
-    this.db = db;
-  }
 
   /// Inverts an array column in one pass over its table.
   private static String namesByItem(String table, String column) {

@@ -21,27 +21,15 @@ import org.slf4j.LoggerFactory;
 ///
 /// A fenced database may be about to get the store's real credentials from the journal, so nothing
 /// is issued into it. The operator gets a temporary token instead.
-final class InitialCredentialIssuer {
+record InitialCredentialIssuer(
+    CredentialRepository repository,
+    CredentialIssuer issuer,
+    FencedAccess fencedAccess,
+    JournaledWriter journal) {
   private static final Logger LOG = LoggerFactory.getLogger(InitialCredentialIssuer.class);
 
   /// Well below the caller's timeout, after which nobody would see the secrets.
   private static final long JOURNAL_WAIT_SECONDS = 10;
-
-  private final CredentialRepository repository;
-  private final CredentialIssuer issuer;
-  private final FencedAccess fencedAccess;
-  private final JournaledWriter journal;
-
-  InitialCredentialIssuer(
-      CredentialRepository repository,
-      CredentialIssuer issuer,
-      FencedAccess fencedAccess,
-      JournaledWriter journal) {
-    this.repository = repository;
-    this.issuer = issuer;
-    this.fencedAccess = fencedAccess;
-    this.journal = journal;
-  }
 
   /// Returns the secrets even if the journal is unreachable, because they cannot be shown later.
   Future<InitialCredentials> issue(boolean needsToken, boolean needsS3Key) {

@@ -14,24 +14,13 @@ import org.jspecify.annotations.Nullable;
 ///
 /// An external identity has no account. Its name is one that no user can have, and its rights are
 /// those of its groups alone.
-final class LoginResolver {
-  private final PasswordRepository passwords;
-  private final IdentityRepository identities;
-  private final FencedAccess fencedAccess;
-  private final @Nullable String issuer;
-
-  /// The issuer is that of the configured provider, if there is one.
-  LoginResolver(
-      PasswordRepository passwords,
-      IdentityRepository identities,
-      FencedAccess fencedAccess,
-      @Nullable String issuer) {
-    this.passwords = passwords;
-    this.identities = identities;
-    this.fencedAccess = fencedAccess;
-    this.issuer = issuer;
-  }
-
+///
+/// The issuer is that of the configured provider, if there is one.
+record LoginResolver(
+    PasswordRepository passwords,
+    IdentityRepository identities,
+    FencedAccess fencedAccess,
+    @Nullable String issuer) {
   /// Fails with AUTH_ERROR if the password has changed or its user can no longer sign in.
   Future<Principal> find(LoginSubject subject) {
     var password = subject.password();

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
 /// A user from MinIO signs in with the secret of a key. The row then names that key in place of a
 /// hash, so that a secret which is revoked or replaced stops being a password too. A password that
 /// is chosen with that secret stays bound to the key.
-final class PasswordRepository {
+record PasswordRepository(FeatureDatabase db, KeyRing keys, CredentialIssuer issuer) {
   private static final Logger LOG = LoggerFactory.getLogger(PasswordRepository.class);
   private static final String PURPOSE = "password/";
   private static final String KEY_PREFIX = "key:";
@@ -49,16 +49,6 @@ final class PasswordRepository {
     public String toString() {
       return "StoredPassword[" + id + "]";
     }
-  }
-
-  private final FeatureDatabase db;
-  private final KeyRing keys;
-  private final CredentialIssuer issuer;
-
-  PasswordRepository(FeatureDatabase db, KeyRing keys, CredentialIssuer issuer) {
-    this.db = db;
-    this.keys = keys;
-    this.issuer = issuer;
   }
 
   Future<Optional<StoredPassword>> find(String user) {

@@ -16,27 +16,15 @@ import org.jspecify.annotations.Nullable;
 /// A link is its object, its expiry and a reference to its creator's token or login, encrypted with
 /// the cluster key. It needs no storage, so it works on every node. The creator is looked up like
 /// that of a browser session, so whatever ends the token or the login ends the link too.
-final class ShareLinkHandler {
+record ShareLinkHandler(
+    SealedRecords sealed,
+    BrowserSessionCodec sessions,
+    CredentialResolver tokens,
+    LoginResolver logins) {
   private static final String PURPOSE = "share-link";
 
   record Content(
       SharedObject object, @Nullable String tokenSha256, @Nullable LoginSubject subject) {}
-
-  private final SealedRecords sealed;
-  private final BrowserSessionCodec sessions;
-  private final CredentialResolver tokens;
-  private final LoginResolver logins;
-
-  ShareLinkHandler(
-      SealedRecords sealed,
-      BrowserSessionCodec sessions,
-      CredentialResolver tokens,
-      LoginResolver logins) {
-    this.sealed = sealed;
-    this.sessions = sessions;
-    this.tokens = tokens;
-    this.logins = logins;
-  }
 
   Future<ShareLink> issue(IssueShareLink request) {
     var session = request.session() == null ? null : sessions.open(request.session());

@@ -12,24 +12,12 @@ import io.vertx.core.Future;
 /// Issues and opens temporary S3 keys. The session token is the key's secret and scope, encrypted
 /// with the cluster key and bound to the access key. It needs no storage, so it works on every node
 /// and after a restart, and no number of keys can fill the database or the journal.
-final class TemporaryKeyCodec {
+record TemporaryKeyCodec(
+    SealedRecords sealed,
+    CredentialIssuer issuer,
+    TemporaryKeyRevocations revocations,
+    FencedAccess fencedAccess) {
   private static final String PURPOSE = "temporary-key/";
-
-  private final SealedRecords sealed;
-  private final CredentialIssuer issuer;
-  private final TemporaryKeyRevocations revocations;
-  private final FencedAccess fencedAccess;
-
-  TemporaryKeyCodec(
-      SealedRecords sealed,
-      CredentialIssuer issuer,
-      TemporaryKeyRevocations revocations,
-      FencedAccess fencedAccess) {
-    this.sealed = sealed;
-    this.issuer = issuer;
-    this.revocations = revocations;
-    this.fencedAccess = fencedAccess;
-  }
 
   Future<IssuedTemporaryKey> issue(TemporaryKeyScope scope) {
     fencedAccess.requireS3KeysUsable();

@@ -33,6 +33,7 @@ record BackupScope(String feature, TableRule defaultRule, Map<String, TableRule>
                   Map.entry(
                       "user_password",
                       new AddMissing("id NOT IN (SELECT id FROM access.revoked_credential)")),
+                  Map.entry("credential_use", new AddMissing("true")),
                   Map.entry("revoked_credential", new AddMissing("true")),
                   Map.entry("temporary_key_revocation", new AddMissing("true")),
                   Map.entry("identity_user", unlessRemoved("user")),

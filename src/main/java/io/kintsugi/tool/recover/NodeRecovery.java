@@ -164,6 +164,8 @@ final class NodeRecovery {
       out.println("Run the command without --dry-run to recover.");
       return complete ? CommandContext.EXIT_OK : CommandContext.EXIT_DATA_LOSS;
     }
+    var account = System.getProperty("user.name");
+    node.audit("recover", "account=%s complete=%s".formatted(account, complete)).await();
     return finish(node, complete);
   }
 

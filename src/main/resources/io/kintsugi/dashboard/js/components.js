@@ -1,4 +1,4 @@
-import { createStore, html, useEffect, useId, useRef, useState } from './lib.js';
+import { createContext, createStore, html, useContext, useEffect, useId, useRef, useState } from './lib.js';
 import { notifyChange } from './events.js';
 import * as format from './format.js';
 
@@ -147,6 +147,53 @@ export function toast(message, tone = 'success') {
   setTimeout(() => toasts.set(toasts.get().filter((other) => other !== entry)), TOAST_MILLIS);
 }
 
+const InMenu = createContext(false);
+
+function Button({ style, children, ...attributes }) {
+  const look = useContext(InMenu) ? { role: 'menuitem', tabindex: -1 } : { class: `btn ${style}` };
+  return html`<button type="button" ...${look} ...${attributes}>${children}</button>`;
+}
+
+/** A menu of the buttons that act on `subject`. The native popover closes on Escape and on a click elsewhere. */
+export function ActionMenu({ subject, children }) {
+  const id = useId();
+  const opener = useRef();
+  const menu = useRef();
+  const [open, setOpen] = useState(false);
+  function toggle(event) {
+    event.preventDefault();
+    if (!menu.current.togglePopover()) return;
+    const { top, bottom, right } = opener.current.getBoundingClientRect();
+    const { offsetWidth: width, offsetHeight: height, style } = menu.current;
+    style.left = `${window.scrollX + Math.max(0, right - width)}px`;
+    style.top = `${window.scrollY + (bottom + height > window.innerHeight && top > height ? top - height : bottom)}px`;
+    menu.current.firstElementChild.focus();
+  }
+  function close() {
+    menu.current.hidePopover();
+    opener.current.focus();
+  }
+  function moveFocus(event) {
+    if (event.key === 'Tab') close();
+    const items = [...menu.current.children];
+    const index = items.indexOf(event.target);
+    const next = { ArrowDown: (index + 1) % items.length, ArrowUp: index - 1, Home: 0, End: -1 }[event.key];
+    if (next === undefined) return;
+    event.preventDefault();
+    items.at(next).focus();
+  }
+  const label = `Actions for ${subject}`;
+  return html`
+    <button type="button" class="btn btn-sm btn-default" ref=${opener} popovertarget=${id} aria-haspopup="menu" aria-expanded=${open}
+      aria-label=${label} onClick=${toggle} onKeyDown=${(event) => event.key === 'ArrowDown' && toggle(event)}>
+      Actions <${Icon} name="chevron-down" />
+    </button>
+    <div class="action-menu" id=${id} ref=${menu} popover="auto" role="menu" aria-label=${label}
+      onToggle=${(event) => setOpen(event.newState === 'open')} onClick=${close} onKeyDown=${moveFocus}>
+      <${InMenu.Provider} value=${true}>${children}<//>
+    </div>`;
+}
+
 /** Runs an asynchronous action and reports its outcome in a toast. */
 export function ActionButton({ action, done, style = 'btn-sm btn-default', children }) {
   const [busy, setBusy] = useState(false);
@@ -161,7 +208,7 @@ export function ActionButton({ action, done, style = 'btn-sm btn-default', child
     }
     setBusy(false);
   }
-  return html`<button type="button" class="btn ${style}" aria-busy=${busy} onClick=${run}>${children}</button>`;
+  return html`<${Button} style=${style} aria-busy=${busy} onClick=${run}>${children}<//>`;
 }
 
 const dialog = createStore(null);
@@ -182,7 +229,7 @@ export function useCloseGuard(mayClose) {
 
 /** A button that shows its `dialog` element. */
 export const DialogButton = ({ dialog: content, style = 'btn-sm btn-default', label, children }) =>
-  html`<button type="button" class="btn ${style}" aria-label=${label} title=${label} onClick=${() => dialog.set(content)}>${children}</button>`;
+  html`<${Button} style=${style} aria-label=${label} title=${label} onClick=${() => dialog.set(content)}>${children}<//>`;
 
 export function showDialog(content) {
   dialog.set(content);

@@ -12,6 +12,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -173,6 +174,30 @@ class RestAccessControlTest extends RestFixture {
     assertThat(audit.getLast().action()).isEqualTo("createOrigin");
     assertThat(audit.getLast().credentialId()).isEqualTo("id-of-auditor");
     assertThat(audit.getLast().target()).startsWith("/api/v1/origins id=");
+  }
+
+  /// gRPC calls the same operations under the same rules.
+  @Test
+  void everyOperationIsAuditedUnlessItReadsOrOnlyConcernsData() {
+    var data =
+        "(write|delete)(Object|TreeFile)s?|(create|complete|abort)(Tree)?Upload"
+            + "|write(Tree)?UploadPart|(post|put|delete)Block|restoreObjectVersion|putObjectTags"
+            + "|insertMetric(Batch)?|insertValue|receiveRemoteWrite";
+    var withoutEffect = "computeOnWorker|planPool|startOidcLogin|signIn|signOut";
+    var auditedByHandler =
+        "signInWithPassword|changePassword|finishOidcLogin|shareObject|shareTreeFile";
+    for (var operation : ApiContract.load(vertx).await().operations()) {
+      boolean audited =
+          switch (RestAccessRule.of(operation)) {
+            case RestAccessRule.PermissionRequired rule -> rule.audited();
+            case RestAccessRule.Authenticated rule -> rule.audited();
+            default -> RestAccessControl.OBJECT_LOCK_OPERATIONS.contains(operation.id());
+          };
+      boolean exempt =
+          operation.method().equals("GET")
+              || operation.id().matches(String.join("|", data, withoutEffect, auditedByHandler));
+      assertThat(audited).as(operation.id()).isNotEqualTo(exempt);
+    }
   }
 
   @Test

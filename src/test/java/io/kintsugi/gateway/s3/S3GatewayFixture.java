@@ -3,6 +3,10 @@ package io.kintsugi.gateway.s3;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.verticle.FeatureVerticle;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.AuditEntry;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.diagnostics.ProcessMeters;
 import io.kintsugi.gateway.web.HttpServerRegistry;
 import io.kintsugi.testing.TestVerticles;
@@ -13,6 +17,8 @@ import io.vertx.core.json.JsonObject;
 import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
@@ -33,6 +39,9 @@ public final class S3GatewayFixture implements AutoCloseable {
   public final S3FakeStorage storage = new S3FakeStorage();
   public final int port;
 
+  /// The latest state of each audit entry, by its id.
+  final Map<String, AuditEntry> auditEntries = new ConcurrentHashMap<>();
+
   public S3GatewayFixture() {
     this(new JsonObject());
   }
@@ -47,6 +56,13 @@ public final class S3GatewayFixture implements AutoCloseable {
             .put("accessKey", ACCESS_KEY)
             .put("secretKey", overrides.getString("secretKey", SECRET_KEY))
             .put("domain", "s3.test");
+    new VertxMessageBus(vertx)
+        .handle(
+            AccessContract.RECORD_AUDIT_ENTRY,
+            entry -> {
+              auditEntries.put(entry.id(), entry);
+              return Future.succeededFuture(new EmptyResponse());
+            });
     await(vertx.deployVerticle(storage));
     await(
         vertx.deployVerticle(

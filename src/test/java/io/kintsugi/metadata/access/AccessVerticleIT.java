@@ -26,6 +26,9 @@ import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
 import io.kintsugi.contract.access.AccessContract.CreateUser;
 import io.kintsugi.contract.access.AccessContract.Creator;
+import io.kintsugi.contract.access.AccessContract.CredentialState;
+import io.kintsugi.contract.access.AccessContract.CredentialStatus;
+import io.kintsugi.contract.access.AccessContract.CredentialUsed;
 import io.kintsugi.contract.access.AccessContract.FailedLogin;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
 import io.kintsugi.contract.access.AccessContract.FindToken;
@@ -95,6 +98,7 @@ import java.time.Instant;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -923,6 +927,76 @@ class AccessVerticleIT {
     assertThat(
             listAudit(new ListAuditEntries(AuditKind.CHANGES, null, null, null, 2, null)).entries())
         .containsExactly(change);
+  }
+
+  @Test
+  void repeatedS3ChangesShareAnEntryThatHidesNoOtherChange() {
+    int own = AuditLimiter.S3_CHANGES_PER_DAY;
+    for (int i = 0; i < own + 10; i++) {
+      var target = i == own + 5 ? "/payroll" : "/own";
+      var time = Instant.ofEpochSecond(i);
+      var call = new AuditEntry("e" + i, time, "n", "ann", "k", "s3", "::1", "a", target, null);
+      client.request(
+          AccessContract.ADMIT_AUDIT_ENTRY, call.withResult(target, "RATE_LIMIT_EXCEEDED"));
+      client.request(AccessContract.RECORD_AUDIT_ENTRY, call);
+      client.request(AccessContract.RECORD_AUDIT_ENTRY, call.withResult(target, "OK"));
+    }
+
+    assertThat(listAudit(new ListAuditEntries(null, null, null, null, 100, null)).entries())
+        .hasSize(own + 2)
+        .extracting(AuditEntry::target)
+        .startsWith("calls=9 since=1970-01-01T00:00:20Z last: /own", "/payroll", "/own");
+  }
+
+  @Test
+  void oldAuditEntriesAreFoundByWholeNames() throws SQLException {
+    var old =
+        new AuditEntry(
+            "old", Instant.EPOCH, "n", "ann", "KEY", "s3", "::1", "deleteBucket", "/payroll", "OK");
+    client.request(AccessContract.RECORD_AUDIT_ENTRY, old);
+    var longest = new String(new Random(1).ints(1_200, 0x4e00, 0x9000).toArray(), 0, 1_200);
+    client.request(
+        AccessContract.RECORD_AUDIT_ENTRY, auditEntry(1, "bob", null).withResult(longest, "OK"));
+    query(
+        database,
+        """
+        INSERT INTO access.audit_entry
+          (id, time, node, user_name, credential_id, protocol, client, action, target)
+        SELECT n, now(), '', '', '', '', '', '', '' FROM generate_series(0, 50000) n
+        """);
+
+    for (var search : List.of("payroll", "Delete bucket", "key", "pay")) {
+      assertThat(listAudit(new ListAuditEntries(null, null, null, null, 9, search)).entries())
+          .as(search)
+          .isEqualTo(search.equals("pay") ? List.of() : List.of(old));
+    }
+    assertThat(listAudit(new ListAuditEntries(null, "ann", Instant.EPOCH, null, 9, null)).entries())
+        .containsExactly(old);
+  }
+
+  @Test
+  void statusHasTheLatestUseAndSaysWhyAKeyDoesNotWork() throws SQLException {
+    createUser("app");
+    var id = issue(S3_KEY, "app", null).credential().id();
+    assertThat(statusOf(id)).isEqualTo(new CredentialStatus(CredentialState.ACTIVE, null));
+    for (var time : List.of(FAR_EXPIRY, FAR_EXPIRY.minusSeconds(60))) {
+      client.env().bus().publish(AccessContract.CREDENTIAL_USED, new CredentialUsed(id, time));
+    }
+    await().until(() -> FAR_EXPIRY.equals(statusOf(id).lastUsed()));
+
+    query(database, "UPDATE access.credential SET policy = '{}'");
+    assertThat(statusOf(id).state()).isEqualTo(CredentialState.UNUSABLE);
+    query(database, "INSERT INTO access.identity_user VALUES ('app', true, '{}', '{}')");
+    assertThat(statusOf(id).state()).isEqualTo(CredentialState.USER_DISABLED);
+    query(database, "UPDATE access.credential SET disabled = true");
+    assertThat(statusOf(id).state()).isEqualTo(CredentialState.DISABLED);
+    query(database, "UPDATE access.credential SET expires = created");
+    assertThat(statusOf(id).state()).isEqualTo(CredentialState.EXPIRED);
+  }
+
+  private CredentialStatus statusOf(String id) {
+    var ids = new AccessContract.CredentialIds(List.of(id));
+    return requireNonNull(client.request(AccessContract.GET_STATUSES, ids).byId().get(id));
   }
 
   private static AuditEntry auditEntry(int number, String user, @Nullable String outcome) {

@@ -26,7 +26,8 @@ class AuditLimiterTest {
     var now = time.clock().instant();
     return limiter
         .admit(
-            new AuditEntry("id", now, "n", "ann", credential, "rest", "::1", action, "/x", outcome))
+            new AuditEntry(
+                action, now, "n", "ann", credential, "rest", "::1", action, "/x", outcome))
         .succeeded();
   }
 
@@ -37,13 +38,45 @@ class AuditLimiterTest {
     }
     assertThat(admits("b", "createShareLink", "OK")).isTrue();
     assertThat(admits("a", "putBucketPolicy", "RATE_LIMIT_EXCEEDED")).isTrue();
-    time.advance(AuditSeriesWriter.DELAY);
+    time.advance(DelayedBatchWriter.DELAY);
     assertThat(summaries.values())
         .singleElement()
         .matches(e -> e.target().startsWith("calls=5000 "));
 
     time.advance(Duration.ofDays(1));
     assertThat(admits("a", "createShareLink", "OK")).isTrue();
+  }
+
+  private boolean admitsS3(String user, String key, String action, String target, String outcome) {
+    var id = user + key + target;
+    var now = time.clock().instant();
+    return limiter
+        .admit(new AuditEntry(id, now, "n", user, key, "s3", "::1", action, target, outcome))
+        .succeeded();
+  }
+
+  @Test
+  void furtherKeysGiveATenantNoFurtherEntries() {
+    var refusal = "RATE_LIMIT_EXCEEDED";
+    int limit = AuditLimiter.S3_CHANGES_PER_DAY + AuditLimiter.RESERVE_ENTRIES;
+    for (int i = 0; i < limit + 500; i++) {
+      assertThat(admitsS3("ann", "key" + i, "createBucket", "/b", refusal)).isEqualTo(i < limit);
+    }
+    assertThat(admitsS3("ann", "key", "deleteBucket", "/b", refusal)).isTrue();
+    assertThat(admitsS3("bob", "key", "createBucket", "/b", refusal)).isTrue();
+    time.advance(DelayedBatchWriter.DELAY);
+    assertThat(summaries).hasSize(21);
+  }
+
+  @Test
+  void longNamesCostMoreAndAFloodDoesNotHideAnotherBucket() {
+    var flood = "/own/" + "x".repeat(1_000);
+    for (int i = 0; i < ENTRIES_PER_DAY; i++) {
+      assertThat(admitsS3("ann", "key", "putObjectAcl", i == 100 ? "/payroll/a" : flood, "OK"))
+          .isEqualTo(i < ENTRIES_PER_DAY / 4);
+    }
+    time.advance(DelayedBatchWriter.DELAY);
+    assertThat(summaries.values()).hasSize(2).anyMatch(e -> e.target().endsWith("/payroll/a"));
   }
 
   @Test
@@ -54,7 +87,7 @@ class AuditLimiterTest {
     assertThat(admits("a", "createUser", "FORBIDDEN")).isFalse();
     assertThat(admits("a", "deleteBucket", "FORBIDDEN")).isFalse();
     assertThat(admits("a", "deleteBucket", "RATE_LIMIT_EXCEEDED")).isTrue();
-    time.advance(AuditSeriesWriter.DELAY);
+    time.advance(DelayedBatchWriter.DELAY);
     assertThat(summaries.values())
         .extracting(AuditEntry::action)
         .containsExactlyInAnyOrder("createUser", "deleteBucket");

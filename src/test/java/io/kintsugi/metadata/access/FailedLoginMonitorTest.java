@@ -1,6 +1,6 @@
 package io.kintsugi.metadata.access;
 
-import static io.kintsugi.metadata.access.AuditSeriesWriter.DELAY;
+import static io.kintsugi.metadata.access.DelayedBatchWriter.DELAY;
 import static io.kintsugi.metadata.access.FailedLoginMonitor.FAILURES_PER_MINUTE;
 import static io.kintsugi.metadata.access.FailedLoginMonitor.MAX_SERIES;
 import static org.assertj.core.api.Assertions.assertThat;

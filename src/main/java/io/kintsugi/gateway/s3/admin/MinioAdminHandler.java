@@ -152,7 +152,7 @@ public final class MinioAdminHandler {
         caller.isAnonymous() || head.method().equals("GET")
             ? Future.succeededFuture()
             : audit.recordEvent(
-                caller,
+                context.authenticated().accountable(),
                 context.exchange().client(),
                 route.action(),
                 head.path(),

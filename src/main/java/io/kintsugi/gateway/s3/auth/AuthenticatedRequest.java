@@ -48,6 +48,11 @@ public record AuthenticatedRequest(
         credentials);
   }
 
+  /// Returns the caller for the audit log, in which a temporary key acts as its parent.
+  public Principal accountable() {
+    return key == null ? principal : principal.withCredentialId(key.sourceId());
+  }
+
   public AuthenticatedRequest withNormalizedOptions() {
     return new AuthenticatedRequest(
         principal, RequestOptionNormalizer.normalize(head), payload, signer, key);

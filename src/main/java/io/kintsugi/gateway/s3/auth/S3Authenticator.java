@@ -139,6 +139,7 @@ public final class S3Authenticator {
     var resolved = keys.resolve(key).onSuccess(found -> attempt.onClaimed().accept(found.owner()));
     return resolved
         .map(check)
+        .onSuccess(_ -> throttle.onSuccess(resolved.result().sourceId()))
         .recover(cause -> {
           var reason = loginFailureOf(cause);
           if (reason == null) {

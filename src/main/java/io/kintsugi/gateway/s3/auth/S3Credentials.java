@@ -22,6 +22,7 @@ public final class S3Credentials {
 
   private final Principal principal;
   private final String secret;
+  private final String sourceId;
   private final Map<String, byte[]> signingKeys =
       new LinkedHashMap<>() {
         @Override
@@ -36,12 +37,22 @@ public final class S3Credentials {
   }
 
   S3Credentials(Principal principal, String secret) {
+    this(principal, secret, principal.credentialId());
+  }
+
+  S3Credentials(Principal principal, String secret, String sourceId) {
+    this.sourceId = sourceId;
     this.principal = principal;
     this.secret = secret;
   }
 
   String accessKey() {
     return principal.credentialId();
+  }
+
+  /// Returns the access key or, for a temporary key, the key or identity that obtained it.
+  String sourceId() {
+    return sourceId;
   }
 
   /// Returns the owner even if the key has expired, for the audit log.

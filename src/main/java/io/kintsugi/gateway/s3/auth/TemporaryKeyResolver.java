@@ -72,7 +72,8 @@ final class TemporaryKeyResolver {
               .map(owner ->
                   new S3Credentials(
                       owner.withCredentialId(accessKey).narrowedBy(scope.policy()),
-                      key.secretKey()));
+                      key.secretKey(),
+                      owner.credentialId()));
         });
   }
 

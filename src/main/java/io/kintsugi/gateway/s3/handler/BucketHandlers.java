@@ -15,6 +15,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.authorization.AclCodec;
 import io.kintsugi.gateway.s3.http.BufferedRequestBody;
+import io.kintsugi.gateway.s3.http.S3ChangeAuditor;
 import io.kintsugi.gateway.s3.http.S3Exchange;
 import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.protocol.BucketListQuery;
@@ -41,11 +42,14 @@ public final class BucketHandlers {
   private final RuntimeEnvironment env;
   private final S3Region region;
   private final TreeBucketCache treeBuckets;
+  private final S3ChangeAuditor audit;
 
-  public BucketHandlers(RuntimeEnvironment env, S3Region region, TreeBucketCache treeBuckets) {
+  public BucketHandlers(
+      RuntimeEnvironment env, S3Region region, TreeBucketCache treeBuckets, S3ChangeAuditor audit) {
     this.env = env;
     this.region = region;
     this.treeBuckets = treeBuckets;
+    this.audit = audit;
   }
 
   public Future<Void> list(S3RequestContext context) {
@@ -90,6 +94,10 @@ public final class BucketHandlers {
                                 AccessPolicy.quotaOwner(context.authenticated().principal())))))
         .transform(created -> {
           if (created.succeeded()) {
+            if (context.documents().exists()) {
+              // The cache still had a deleted bucket, so this was taken for a repetition.
+              audit.recordEnded(context, create, created);
+            }
             respondCreated(context, create.bucket());
           } else if (isExistingBucket(created.cause())) {
             respondToRepeatedCreate(context, create.bucket(), region);

@@ -3,19 +3,21 @@ package io.kintsugi.gateway.web.auth;
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
+import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.UntrustedText;
+import io.kintsugi.core.diagnostics.LogThrottle;
 import io.kintsugi.gateway.web.RequestClient;
+import io.vertx.core.AsyncResult;
 import io.vertx.core.Future;
-import java.time.Instant;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,29 +33,39 @@ public final class AuditRecorder {
   public static final String OK = "OK";
 
   private static final Logger LOG = LoggerFactory.getLogger(AuditRecorder.class);
-  private static final Pattern CONTROL_CHARACTER = Pattern.compile("\\p{Cc}");
   private static final int MAX_TARGET_LENGTH = 1_200;
 
   private final RuntimeEnvironment env;
   private final String protocol;
+  private final Function<Throwable, String> toOutcome;
+  private final LogThrottle unstoredLog;
+
+  /// Keeps one tenant's entries from occupying the connections that verify all credentials.
+  private final KeyedSerialExecutor writes = new KeyedSerialExecutor();
 
   /// Creates the recorder of one gateway.
   ///
   /// @param protocol `rest`, `grpc` or `s3`
   public AuditRecorder(RuntimeEnvironment env, String protocol) {
-    this.env = env;
-    this.protocol = protocol;
+    this(env, protocol, cause -> KintsugiException.from(cause).code().name());
   }
 
-  /// Records a call that has changed nothing in the store. Never fails.
+  /// For a protocol that has its own error codes.
+  public AuditRecorder(
+      RuntimeEnvironment env, String protocol, Function<Throwable, String> toOutcome) {
+    this.toOutcome = toOutcome;
+    this.env = env;
+    this.protocol = protocol;
+    unstoredLog = new LogThrottle(LOG, env::nanos);
+  }
+
+  /// Records a call that has ended, and that no limit may refuse. Never fails.
   ///
   /// @param outcome [#OK] or the name of a failure code
   public Future<?> recordEvent(
       Principal principal, RequestClient client, String action, String target, String outcome) {
-    var entry = toEntry(newCall(principal, client, action), target, outcome);
-    return admit(entry)
-        .compose(_ -> store(entry).onFailure(cause -> logUnstored(entry, cause)))
-        .otherwiseEmpty();
+    var entry = newEntry(principal, client, action).withResult(sanitize(target), outcome);
+    return admit(entry).compose(_ -> store(principal, entry)).otherwiseEmpty();
   }
 
   /// Runs a change and returns its result once the outcome has been recorded. Fails with
@@ -68,25 +80,31 @@ public final class AuditRecorder {
       String action,
       Supplier<String> target,
       Supplier<Future<T>> change) {
-    return count(principal, client, action, target.get())
-        .compose(_ -> run(newCall(principal, client, action), target, change));
+    var call = newEntry(principal, client, action);
+    return admitChange(principal, call, target.get())
+        .compose(_ -> run(principal, call, target, change));
   }
 
   /// Counts a call towards the limit on changes, without recording it. Fails like [#record].
   public Future<?> count(Principal principal, RequestClient client, String action, String target) {
-    var call = newCall(principal, client, action);
-    return AccessPolicy.allows(principal.withUnconfirmed(false), Permission.ADMIN)
-        ? Future.succeededFuture()
-        : admit(toEntry(call, target, FailureCode.RATE_LIMIT_EXCEEDED.name()));
+    return admitChange(principal, newEntry(principal, client, action), target);
   }
 
-  private Call newCall(Principal principal, RequestClient client, String action) {
-    return new Call(
-        UUID.randomUUID().toString(),
-        env.clock().instant(),
-        principal,
-        client.addressText(),
-        action);
+  public String outcomeOf(AsyncResult<?> result) {
+    return result.succeeded() ? OK : toOutcome.apply(result.cause());
+  }
+
+  private Future<?> admitChange(Principal principal, AuditEntry call, String target) {
+    var refusal = isAdministrator(principal) ? null : FailureCode.RATE_LIMIT_EXCEEDED.name();
+    return admit(call.withResult(sanitize(target), refusal));
+  }
+
+  /// A stored S3 key has no permissions, so the administrator's is recognized by its grant.
+  private static boolean isAdministrator(Principal principal) {
+    return AccessPolicy.allows(principal.withUnconfirmed(false), Permission.ADMIN)
+        || (principal.user().equals(Principal.ADMIN_USER)
+            && !principal.hasPolicies()
+            && principal.grants().get(Principal.ALL_BUCKETS) == GrantLevel.OWNER);
   }
 
   /// Fails only beyond the limit, so that no other failure loses an entry.
@@ -99,53 +117,51 @@ public final class AuditRecorder {
                 : Future.succeededFuture());
   }
 
-  private <T> Future<T> run(Call call, Supplier<String> target, Supplier<Future<T>> change) {
-    return store(toEntry(call, target.get(), null))
-        .transform(started ->
-            Future.succeededFuture()
-                .compose(_ -> change.get())
-                .transform(result -> {
-                  var outcome =
-                      result.succeeded()
-                          ? OK
-                          : KintsugiException.from(result.cause()).code().name();
-                  var entry = toEntry(call, target.get(), outcome);
-                  var stored = store(entry).onFailure(cause -> logUnstored(entry, cause));
-                  // Do not make the caller wait twice for a database that is down.
-                  return (started.succeeded() ? stored : Future.succeededFuture())
-                      .transform(_ ->
-                          result.succeeded()
-                              ? Future.succeededFuture(result.result())
-                              : Future.<T>failedFuture(result.cause()));
-                }));
+  private <T> Future<T> run(
+      Principal principal, AuditEntry call, Supplier<String> target, Supplier<Future<T>> change) {
+    return store(principal, call.withResult(sanitize(target.get()), null))
+        .transform(started -> {
+          var result = Future.succeededFuture().compose(_ -> change.get());
+          return result.transform(_ -> {
+            var entry = call.withResult(sanitize(target.get()), outcomeOf(result));
+            var stored = store(principal, entry);
+            // Do not make the caller wait twice for a database that is down.
+            return started.succeeded() ? stored.transform(_ -> result) : result;
+          });
+        });
   }
 
-  private record Call(String id, Instant time, Principal principal, String client, String action) {}
-
-  private AuditEntry toEntry(Call call, String target, @Nullable String outcome) {
+  private AuditEntry newEntry(Principal principal, RequestClient client, String action) {
     return new AuditEntry(
-        call.id(),
-        call.time(),
+        UUID.randomUUID().toString(),
+        env.clock().instant(),
         env.node(),
-        call.principal().user(),
-        call.principal().credentialId(),
+        principal.user(),
+        principal.credentialId(),
         protocol,
-        call.client(),
-        call.action(),
-        sanitize(target),
-        outcome);
+        client.addressText(),
+        action,
+        "",
+        null);
   }
 
   private static String sanitize(String target) {
-    var text = CONTROL_CHARACTER.matcher(TokenRedactor.redact(target)).replaceAll("?");
+    var text = UntrustedText.printable(TokenRedactor.redact(target));
     return UntrustedText.truncate(text, MAX_TARGET_LENGTH);
   }
 
-  private Future<?> store(AuditEntry entry) {
-    return env.bus().request(AccessContract.RECORD_AUDIT_ENTRY, entry);
+  private Future<?> store(Principal principal, AuditEntry entry) {
+    return writes
+        .submit(
+            isAdministrator(principal) ? entry.id() + entry.outcome() : entry.user(),
+            () -> env.bus().request(AccessContract.RECORD_AUDIT_ENTRY, entry))
+        .onFailure(cause -> logUnstored(entry, cause));
   }
 
-  private static void logUnstored(AuditEntry entry, Throwable cause) {
+  private void logUnstored(AuditEntry entry, Throwable cause) {
+    if (entry.outcome() == null || !unstoredLog.tryAcquire()) {
+      return;
+    }
     LOG.warn(
         "Audit entry was not stored user={} credential={} client={} action={} target=\"{}\""
             + " outcome={} cause=\"{}\"",
@@ -153,7 +169,7 @@ public final class AuditRecorder {
         entry.credentialId(),
         entry.client(),
         entry.action(),
-        entry.target(),
+        entry.target().replace('"', '\''),
         entry.outcome(),
         KintsugiException.from(cause).text());
   }

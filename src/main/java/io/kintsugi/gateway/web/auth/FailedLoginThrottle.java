@@ -11,10 +11,12 @@ import io.kintsugi.gateway.web.RequestClient;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.function.Consumer;
 
-/// Reports the failed logins of a gateway instance, and delays the responses of a client that has
-/// had too many.
+/// Reports the logins of a gateway instance, and delays the responses of a client that has had too
+/// many failures.
 ///
 /// It acts only after a credential has failed, so a valid one is unaffected even if it comes from
 /// the same address. A delayed request occupies a connection and memory that valid ones may need,
@@ -23,6 +25,7 @@ public final class FailedLoginThrottle {
   static final Duration DELAY = Duration.ofSeconds(1);
   static final int MAX_DELAYED = 64;
   static final long MAX_DELAYED_BODY_BYTES = 16 * 1024;
+  private static final long USE_REPORT_NANOS = Duration.ofMinutes(1).toNanos();
 
   /// A request that presents a credential.
   ///
@@ -37,10 +40,25 @@ public final class FailedLoginThrottle {
   }
 
   private final RuntimeEnvironment env;
+  private final Set<String> reportedUses = new HashSet<>();
+  private long reportedSinceNanos;
   private int delayedCount;
 
   public FailedLoginThrottle(RuntimeEnvironment env) {
     this.env = env;
+    reportedSinceNanos = env.nanos();
+  }
+
+  /// Reports the first use in each minute of a credential whose secret was proven.
+  public void onSuccess(String credentialId) {
+    if (env.nanos() - reportedSinceNanos >= USE_REPORT_NANOS) {
+      reportedSinceNanos = env.nanos();
+      reportedUses.clear();
+    }
+    if (reportedUses.add(credentialId)) {
+      var use = new AccessContract.CredentialUsed(credentialId, env.clock().instant());
+      env.bus().publish(AccessContract.CREDENTIAL_USED, use);
+    }
   }
 
   /// Completes when the failure may be sent. Fails with RATE_LIMIT_EXCEEDED if the client is over

@@ -154,7 +154,7 @@ public final class TokenAuthenticator {
       }
       SameOriginPolicy.requireForCookie(request);
       var idAndCookie = session.sessionId() + " " + session.cookie();
-      return () -> sessions.get(idAndCookie).map(this::requireUnexpiredSession);
+      return () -> sessions.get(idAndCookie).map(this::acceptSession);
     } catch (KintsugiException failure) {
       return () -> Future.failedFuture(failure);
     }
@@ -207,7 +207,7 @@ public final class TokenAuthenticator {
           if (creator == null || !env.clock().instant().isBefore(link.object().expires())) {
             throw KintsugiException.of(FailureCode.AUTH_ERROR, "The link has expired");
           }
-          return new OpenedShareLink(link.object(), requireUnexpired(creator));
+          return new OpenedShareLink(link.object(), acceptToken(creator));
         });
   }
 
@@ -250,14 +250,15 @@ public final class TokenAuthenticator {
                 KintsugiException.from(cause).is(FailureCode.AUTH_ERROR)
                     ? tokenFailure(Map.of(TOKEN_STATUS, "invalid"))
                     : cause))
-        .map(this::requireUnexpired);
+        .map(this::acceptToken);
   }
 
-  private Principal requireUnexpired(Principal principal) {
+  private Principal acceptToken(Principal principal) {
     if (principal.hasExpiredAt(env.clock().instant())) {
       var expiresAt = requireNonNull(principal.expires()).truncatedTo(ChronoUnit.SECONDS);
       throw tokenFailure(Map.of(TOKEN_STATUS, "expired", "expires_at", expiresAt.toString()));
     }
+    throttle.onSuccess(principal.credentialId());
     return principal;
   }
 
@@ -267,10 +268,11 @@ public final class TokenAuthenticator {
   }
 
   /// The holder of a session cookie need not hold the token, and so learns nothing about it.
-  private Principal requireUnexpiredSession(Principal principal) {
+  private Principal acceptSession(Principal principal) {
     if (principal.hasExpiredAt(env.clock().instant())) {
       throw KintsugiException.of(FailureCode.AUTH_ERROR, "The session has expired. Sign in again.");
     }
+    throttle.onSuccess(principal.credentialId());
     return principal;
   }
 

@@ -9,12 +9,17 @@ const KINDS = [['', 'Everything'], ['changes', 'Changes and sign-ins'], ['failed
 const PERIODS = [['', 'Any time'], ['1h', 'Last hour'], ['24h', 'Last 24 hours'], ['7d', 'Last 7 days'], ['30d', 'Last 30 days']];
 
 /** Turns an operation id such as `createS3Key` into `Create S3 key`. */
-const actionLabel = (action) => format.words(action.replace('S3', '-S3-')).trim().replace(/\bs3\b/, 'S3').replace(/\b(iam|oidc)\b/, (word) => word.toUpperCase());
+const actionLabel = (action) => format.words(action.replace('S3', '-S3-')).trim().replace(/\bs3\b/, 'S3').replace(/\b(acl|cors|iam|oidc)\b/, (word) => word.toUpperCase());
 
 /** A target is a request path, followed by `name=value` fields of the response. */
-function subjectOf(target) {
+function subjectOf({ target, protocol }) {
   if (!target.startsWith('/')) return target;
-  return target.match(/ (?:name|access_key|id)=(\S+)/)?.[1] ?? target.split(' ')[0].replace(/^\/(api\/v1|admin)\//, '');
+  return target.match(/ (?:name|access_key|id)=(\S+)/)?.[1] ?? target.split(' ')[0].replace(protocol === 'rest' ? /^\/((api\/v1|admin)\/)?/ : /^\//, '');
+}
+
+function callerOf({ user, protocol, action }) {
+  if (user || action === 'failedLogin') return user || format.MISSING;
+  return protocol === 'local' ? '(on the machine)' : '(anonymous)';
 }
 
 function Outcome({ outcome }) {
@@ -26,7 +31,7 @@ const EntryDialog = ({ entry }) => html`
   <${Dialog} title=${actionLabel(entry.action)}>
     <${Facts} items=${[
       ['Time', new Date(entry.time).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'long' })],
-      ['User', entry.user || null],
+      ['User', callerOf(entry)],
       ['Credential', entry.credential || null],
       ['Client', `${entry.client}, over ${entry.protocol.toUpperCase()}`],
       ['Node', entry.node],
@@ -37,9 +42,9 @@ const EntryDialog = ({ entry }) => html`
   <//>`;
 
 const COLUMNS = [
-  ['Action', (entry) => html`<span class="name">${actionLabel(entry.action)}</span><${Detail}>${subjectOf(entry.target)}<//>`, 'subject'],
-  ['User', (entry) => entry.user || format.MISSING, 'text-break'],
-  ['Client', (entry) => entry.client, 'text-break'],
+  ['Action', (entry) => html`<span class="name">${actionLabel(entry.action)}</span><${Detail}>${subjectOf(entry)}<//>`, 'subject'],
+  ['User and key', (entry) => html`${callerOf(entry)}<${Detail}><span class="identifier">${entry.credential}</span><//>`, 'text-break'],
+  ['Client', (entry) => html`<span class="identifier">${entry.client}</span>`],
   ['Time', (entry) => html`<${Time} value=${entry.time} />`],
   ['Outcome', (entry) => html`<${Outcome} outcome=${entry.outcome} />`],
   ['', (entry) => html`<${DialogButton} dialog=${html`<${EntryDialog} entry=${entry} />`}>Details<//>`, 'row-actions'],
@@ -57,12 +62,13 @@ export function AuditPage() {
     setFilters([...new FormData(event.currentTarget)].map(([name, value]) => [name, value.trim()]).filter(([, value]) => value));
     setCursors([]);
   }
-  const empty = html`<${Empty} icon="journal-text" title=${filters.length ? 'No entries match the filters' : 'No entries yet'} />`;
+  const empty = html`<${Empty} icon="journal-text" title=${filters.length ? 'No entries match the filters' : 'No entries yet'}>
+    ${parameters.has('search') && 'In a long log, older entries match only whole names.'}<//>`;
   return html`
     <${PageHeader} title="Audit log" subtitle="Changes, sign-ins, share links and temporary keys, newest first. Reads and writes of objects are not recorded." />
     <${Card} id="audit">
       <form class="list-filters" role="search" onChange=${applyFilters} onSubmit=${applyFilters}>
-        <${Field} name="search" label="Search" placeholder="Action, name or address" maxlength="200" />
+        <${Field} name="search" label="Search" placeholder="Bucket, key, action or address" maxlength="200" />
         <${Field} name="user" label="User" list="audit-users" placeholder="Anyone" autocapitalize="none" />
         <${Field} name="kind" label="Show" options=${KINDS} />
         <${Field} name="period" label="Period" options=${PERIODS} />

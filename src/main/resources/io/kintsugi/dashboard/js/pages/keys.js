@@ -1,7 +1,7 @@
 import { html, useState } from '../lib.js';
 import { request, session, url, useResource } from '../api.js';
 import {
-  ActionButton, Card, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Status, Time, showDialog,
+  ActionButton, ActionMenu, Card, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Status, Time, showDialog,
 } from '../components.js';
 import { FilteredTable, useLongList } from '../filtered-table.js';
 import { GrantList, GrantPicker, toGrants, toRows } from '../access/grants.js';
@@ -139,10 +139,9 @@ function TokenActions({ credential }) {
 
 const Subject = ({ credential }) => html`
   <code>${idOf(credential)}</code>${' '}
-  ${credential.disabled && html`<${Status} value="disabled" tone="warning" />`}
   ${credential.id && isCurrentToken(credential) && html`<${Status} tone="info">This session<//>`}
   <${Detail}>${credential.declared ? 'Declared in the configuration; change or remove it there' : credential.description}<//>
-  ${credential.created_by && html`<${Detail}>${`Created with ${credential.created_by}`}<//>`}`;
+  <${Detail}>Created <${Time} value=${credential.created_at} />${credential.created_by && html` with <span class="identifier">${credential.created_by}</span>`}<//>`;
 
 function Access({ credential: { permissions = [], grants, policy, user } }) {
   const own = permissions.length + Object.keys(grants).length > 0;
@@ -153,16 +152,25 @@ function Access({ credential: { permissions = [], grants, policy, user } }) {
     <${Detail}>${policy && 'Limited by a policy'}<//>`;
 }
 
+const STATE_HINTS = {
+  unusable: "Its secret cannot be decrypted, or the node's configured key has this name",
+  fenced: 'Restricted until the catalog is rebuilt',
+};
+
+const State = ({ state = 'unknown' }) => html`
+  <${Status} value=${state} tone=${state === 'active' ? 'success' : 'warning'} /><${Detail}>${STATE_HINTS[state]}<//>`;
+
 function CredentialTable({ heading, actions, ...table }) {
   const columns = [
     [heading, (row) => html`<${Subject} credential=${row} />`, 'subject', idOf],
-    ['User', (row) => row.user, 'text-break', 'user'],
+    ['User', (row) => html`<span class="identifier">${row.user}</span>`, '', 'user'],
     ['Access', (row) => html`<${Access} credential=${row} />`],
-    ['Created', (row) => html`<${Time} value=${row.created_at} />`, '', 'created_at'],
-    ['Expires', (row) => (row.expired ? html`<${Status} value="expired" tone="danger" />` : html`<${Time} value=${row.expires_at} fallback="Never" />`), '', 'expires_at'],
-    ['', (row) => html`<${actions} credential=${row} />`, 'row-actions'],
+    ['State', (row) => html`<${State} state=${row.state} />`, '', 'state'],
+    ['Last used', (row) => html`<${Time} value=${row.last_used_at} fallback="Not seen" />`, 'text-nowrap', 'last_used_at'],
+    ['Expires', (row) => html`<${Time} value=${row.expires_at} fallback="Never" />`, '', 'expires_at'],
+    ['', (row) => html`<${ActionMenu} subject=${idOf(row)}><${actions} credential=${row} /><//>`, 'row-actions'],
   ];
-  const textOf = (row) => [idOf(row), row.user, row.description, ...Object.keys(row.grants), row.disabled ? 'disabled' : '', row.expired ? 'expired' : ''];
+  const textOf = (row) => [idOf(row), row.user, row.description, ...Object.keys(row.grants), row.state];
   return html`<${FilteredTable} columns=${columns} rowKey=${idOf} textOf=${textOf} ...${table} />`;
 }
 

@@ -1,7 +1,7 @@
 import { html, useRef, useState } from '../lib.js';
 import { request, session, url, useResource } from '../api.js';
 import {
-  ActionButton, Card, Choices, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Status, Tabs,
+  ActionButton, ActionMenu, Card, Choices, ConfirmButton, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Status, Tabs,
   Time, showDialog,
 } from '../components.js';
 import { FilteredTable, LoadingRest, useLongList } from '../filtered-table.js';
@@ -254,7 +254,7 @@ function Users({ directory }) {
   }
   const columns = [
     ['User', (user) => html`
-      <span class="name">${user.name}</span>${' '}
+      <span class="name identifier">${user.name}</span>${' '}
       ${user.disabled && html`<${Status} value="disabled" tone="warning" />`}
       ${isSignedInAs(user.name) && html`<${Status} tone="info">You<//>`}
       <${Detail}>${describeOrigin(user)}<//>`, '', 'name'],
@@ -262,7 +262,7 @@ function Users({ directory }) {
     ['Groups', (user) => format.someOf(user.groups), 'text-break'],
     ['Policies', (user) => format.someOf(user.policies), 'text-break'],
     ['Credentials', credentials],
-    ['', (user) => html`<${UserActions} user=${user} directory=${directory} />`, 'row-actions'],
+    ['', (user) => html`<${ActionMenu} subject=${user.name}><${UserActions} user=${user} directory=${directory} /><//>`, 'row-actions'],
   ];
   return html`
     <${FilteredTable} noun="users" rows=${directory.users} columns=${columns} rowKey=${(user) => user.name}

@@ -249,10 +249,26 @@ public final class AccessResource {
   private Future<RestResponse> list(ListCredentials filter) {
     return env.bus()
         .request(AccessContract.LIST_CREDENTIALS, filter)
-        .map(list ->
-            RestResponse.data(
-                JsonObject.of(
-                    collection(filter.kind()), array(list.credentials(), this::credential))));
+        .compose(list -> withStatuses(list.credentials()))
+        .map(array -> RestResponse.data(JsonObject.of(collection(filter.kind()), array)));
+  }
+
+  /// Leaves out a credential that was removed in the meantime.
+  private Future<JsonArray> withStatuses(List<Credential> credentials) {
+    var ids = new AccessContract.CredentialIds(credentials.stream().map(Credential::id).toList());
+    return env.bus()
+        .request(AccessContract.GET_STATUSES, ids)
+        .map(statuses -> {
+          var array = new JsonArray();
+          for (var each : credentials) {
+            var status = statuses.byId().get(each.id());
+            if (status != null) {
+              var json = credential(each).put("state", status.state().label());
+              array.add(json.put("last_used_at", ResponseEnvelope.timeOrNull(status.lastUsed())));
+            }
+          }
+          return array;
+        });
   }
 
   private Future<RestResponse> create(CredentialKind kind, RestRequest request) {

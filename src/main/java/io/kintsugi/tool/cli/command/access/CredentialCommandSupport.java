@@ -108,14 +108,15 @@ final class CredentialCommandSupport {
     return credential.has("policy") ? text + " (narrowed)" : text.toString();
   }
 
-  static String formatExpiry(JsonNode credential) {
-    if (credential.path("disabled").asBoolean()) {
-      return "disabled";
-    }
-    if (credential.path("expired").asBoolean()) {
-      return "expired";
-    }
-    return credential.hasNonNull("expires_at") ? credential.path("expires_at").asText() : "never";
+  /// Adds the columns that keys and tokens share. Only a list has their state and last use.
+  static TextTable withSharedColumns(TextTable table) {
+    return table
+        .column("GRANTS", CredentialCommandSupport::formatGrants)
+        .column("STATE", row -> row.path("state").asText(formatState(row)))
+        .column("LAST USED", row -> row.path("last_used_at").asText("-"))
+        .column("EXPIRES", row -> row.path("expires_at").asText("never"))
+        .column("CREATED BY", row -> row.path("created_by").asText("-"))
+        .column("DESCRIPTION", "description");
   }
 
   /// Prints what was obtained with a revoked credential, and returns the response.

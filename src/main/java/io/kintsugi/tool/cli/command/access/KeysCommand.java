@@ -109,12 +109,7 @@ public final class KeysCommand extends CollectionCommand {
   }
 
   private static TextTable table(Iterable<JsonNode> keys) {
-    return TextTable.of(keys)
-        .column("ACCESS KEY", "access_key")
-        .column("USER", "user")
-        .column("GRANTS", CredentialCommandSupport::formatGrants)
-        .column("EXPIRES", CredentialCommandSupport::formatExpiry)
-        .column("CREATED BY", row -> row.path("created_by").asText("-"))
-        .column("DESCRIPTION", "description");
+    return CredentialCommandSupport.withSharedColumns(
+        TextTable.of(keys).column("ACCESS KEY", "access_key").column("USER", "user"));
   }
 }

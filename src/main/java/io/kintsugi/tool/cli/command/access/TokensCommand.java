@@ -72,13 +72,10 @@ public final class TokensCommand extends CollectionCommand {
   }
 
   private static TextTable table(Iterable<JsonNode> tokens) {
-    return TextTable.of(tokens)
-        .column("ID", "id")
-        .column("USER", "user")
-        .column("PERMISSIONS", CredentialCommandSupport::formatPermissions)
-        .column("GRANTS", CredentialCommandSupport::formatGrants)
-        .column("EXPIRES", CredentialCommandSupport::formatExpiry)
-        .column("CREATED BY", row -> row.path("created_by").asText("-"))
-        .column("DESCRIPTION", "description");
+    return CredentialCommandSupport.withSharedColumns(
+        TextTable.of(tokens)
+            .column("ID", "id")
+            .column("USER", "user")
+            .column("PERMISSIONS", CredentialCommandSupport::formatPermissions));
   }
 }

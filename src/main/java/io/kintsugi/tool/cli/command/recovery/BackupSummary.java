@@ -40,6 +40,7 @@ final class BackupSummary {
       case "policies.policy" -> "Policies";
       case SAMPLES -> "Samples of user metrics";
       case "access.bootstrap",
+          "access.credential_use",
           "access.ended_session",
           "access.used_user_name",
           "access.identity_user",

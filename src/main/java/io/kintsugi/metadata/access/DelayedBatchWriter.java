@@ -1,6 +1,5 @@
 package io.kintsugi.metadata.access;
 
-import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -10,27 +9,27 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/// Stores audit entries that count a series of events, at most once per [#DELAY] however fast they
-/// change. Keeps them while the database is down. Confined to one event loop.
-final class AuditSeriesWriter {
+/// Stores values in batches, at most once per [#DELAY] however fast they change. Keeps them while
+/// the database is down. Confined to one event loop.
+final class DelayedBatchWriter<T> {
   static final Duration DELAY = Duration.ofSeconds(2);
 
-  private static final int MAX_UNSTORED = 1_000;
+  private static final int MAX_UNSTORED = 10_000;
 
   private final RuntimeEnvironment env;
-  private final Function<List<AuditEntry>, Future<?>> store;
-  private final Set<Supplier<AuditEntry>> unstored = new LinkedHashSet<>();
+  private final Function<List<T>, Future<?>> store;
+  private final Set<Supplier<T>> unstored = new LinkedHashSet<>();
   private boolean storeScheduled;
 
-  /// @param store adds entries, or replaces those with the same id
-  AuditSeriesWriter(RuntimeEnvironment env, Function<List<AuditEntry>, Future<?>> store) {
+  /// @param store adds values, or replaces those with the same id
+  DelayedBatchWriter(RuntimeEnvironment env, Function<List<T>, Future<?>> store) {
     this.env = env;
     this.store = store;
   }
 
-  void storeLater(Supplier<AuditEntry> series) {
+  void storeLater(Supplier<T> value) {
     if (unstored.size() < MAX_UNSTORED) {
-      unstored.add(series);
+      unstored.add(value);
     }
     if (!storeScheduled) {
       storeScheduled = true;
