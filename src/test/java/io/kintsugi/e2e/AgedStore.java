@@ -198,7 +198,7 @@ final class AgedStore implements AutoCloseable {
   /// Returns the size of the tables that have rows for each object, with their indexes.
   long objectTableBytes() throws Exception {
     return queryNumber(
-        "SELECT sum(pg_total_relation_size(t)) FROM unnest('{%s,counted_owner,upload}'::regclass[]) t"
+        "SELECT sum(pg_total_relation_size(t)) FROM unnest('{%s,counted_owner,counted_segment,upload}'::regclass[]) t"
             .formatted(String.join(",", OBJECT_TABLES)));
   }
 
