@@ -15,8 +15,10 @@ import java.util.Random;
 /// Measures what the meters of Vert.x and of the S3 gateway add to the CPU time of a 4 KiB GET.
 ///
 /// Two nodes, one with the meters turned off, take turns in short rounds, so that they see the same
-/// machine load. The time of the JIT compilers, which outlasts the warm-up, is not counted.
+/// machine load. The time of the JIT compilers, which outlasts the warm-up, is not counted. Given the
+/// launcher of another build, it compares with that build instead, and both have their meters.
 public final class MeterOverheadBenchmark {
+  private static final String LAUNCHER = "bin/kintsugi";
   private static final String OBJECT = "/bench/object";
   private static final int OBJECT_BYTES = 4 << 10;
   private static final int CLIENTS = 32;
@@ -33,11 +35,12 @@ public final class MeterOverheadBenchmark {
   public static void main(String[] args) throws Exception {
     int rounds = args.length > 0 ? Integer.parseInt(args[0]) : DEFAULT_ROUNDS;
     int warmUpRounds = args.length > 1 ? Integer.parseInt(args[1]) : DEFAULT_WARM_UP_ROUNDS;
+    boolean otherBuild = args.length > 2;
     var root = Files.createTempDirectory("kintsugi-bench-meters-");
-    try (var off = start(root.resolve("off"), true);
-        var on = start(root.resolve("on"), false)) {
-      if (off.metrics().contains("\nvertx_") || !on.metrics().contains("\nvertx_")) {
-        throw new IllegalStateException("Exactly one node must export the meters of Vert.x");
+    try (var off = start(otherBuild ? args[2] : LAUNCHER, root.resolve("off"), !otherBuild);
+        var on = start(LAUNCHER, root.resolve("on"), false)) {
+      if (off.metrics().contains("\nvertx_") != otherBuild || !on.metrics().contains("\nvertx_")) {
+        throw new IllegalStateException("The meters of Vert.x are not on or off as requested");
       }
       for (int i = 0; i < warmUpRounds; i++) {
         cpuMicrosPerGet(off);
@@ -49,11 +52,11 @@ public final class MeterOverheadBenchmark {
     }
   }
 
-  private static BenchNode start(Path data, boolean disabled) throws Exception {
+  private static BenchNode start(String launcher, Path data, boolean disabled) throws Exception {
     // A compiler thread that exits would take its CPU time out of the sum.
     var options = "-XX:-UseDynamicNumberOfCompilerThreads -Dkintsugi.meters.disabled=" + disabled;
     var environment = Map.of("KINTSUGI_HEAP", "1g", "JAVA_TOOL_OPTIONS", options);
-    var node = BenchNode.start("bin/kintsugi", environment, Files.createDirectory(data));
+    var node = BenchNode.start(launcher, environment, Files.createDirectory(data));
     try {
       var content = new byte[OBJECT_BYTES];
       new Random(1).nextBytes(content);
@@ -84,9 +87,9 @@ public final class MeterOverheadBenchmark {
     System.out.printf(
         Locale.ROOT,
         "CPU time of the node per 4 KiB GET, median of %d rounds with %d clients%n"
-            + "without meters %7.1f us%n"
-            + "with meters    %7.1f us%n"
-            + "overhead       %+7.1f %% (quartiles %+.1f and %+.1f; target: under 5 %%)%n",
+            + "baseline       %7.1f us%n"
+            + "this build     %7.1f us%n"
+            + "overhead       %+7.1f %% (quartiles %+.1f and %+.1f; target for meters: under 5 %%)%n",
         rounds,
         CLIENTS,
         without[rounds / 2],
