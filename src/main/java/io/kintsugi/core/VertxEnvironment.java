@@ -2,6 +2,7 @@ package io.kintsugi.core;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.core.bus.NodeStart;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.stream.StreamMultiplexer;
@@ -19,8 +20,6 @@ import org.jspecify.annotations.Nullable;
 
 /// The production [RuntimeEnvironment]. Each verticle instance creates its own in `start`.
 public final class VertxEnvironment implements RuntimeEnvironment {
-  private static final String NODE_STATE = "kintsugi.node-state";
-
   private record Result<T>(T value) {}
 
   private final Vertx vertx;
@@ -30,6 +29,7 @@ public final class VertxEnvironment implements RuntimeEnvironment {
   private final @Nullable String processId;
   private final WorkerExecutor computePool;
   private final RandomGenerator random = RandomGenerator.of("L64X128MixRandom");
+  private @Nullable Future<Void> nodeStart;
 
   private VertxEnvironment(Vertx vertx, String node, @Nullable String processId) {
     this.vertx = vertx;
@@ -52,18 +52,13 @@ public final class VertxEnvironment implements RuntimeEnvironment {
     return new VertxEnvironment(vertx, process.node(), process.processId());
   }
 
-  /// Holds back or releases the callers of [#awaitNodeStart].
-  public static void setNodeStarting(Vertx vertx, boolean starting) {
-    vertx.sharedData().getLocalMap(NODE_STATE).put("starting", starting);
-  }
-
+  /// Also completes if the start takes too long, or if the verticle runs without a node.
   @Override
   public Future<Void> awaitNodeStart() {
-    var state = vertx.sharedData().<String, Boolean>getLocalMap(NODE_STATE);
-    return SequentialFutures.repeat(() ->
-        state.getOrDefault("starting", false)
-            ? Future.future(again -> after(Duration.ofMillis(250), () -> again.complete(true)))
-            : Future.succeededFuture(false));
+    if (nodeStart == null) {
+      nodeStart = bus.request(NodeStart.AWAIT, new NodeStart()).otherwiseEmpty().mapEmpty();
+    }
+    return nodeStart;
   }
 
   @Override

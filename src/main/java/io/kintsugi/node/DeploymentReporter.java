@@ -1,5 +1,8 @@
 package io.kintsugi.node;
 
+import java.util.concurrent.CompletableFuture;
+import io.vertx.core.Future;
+import io.kintsugi.core.bus.NodeStart;
 import io.kintsugi.common.config.ClusterCertificates;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.StartupException;
@@ -30,6 +33,7 @@ final class DeploymentReporter {
   private final MessageBus bus;
   private final HttpServerRegistry listeners;
   private final List<VerticleState> verticles = new ArrayList<>();
+  private final CompletableFuture<NodeStart> started = new CompletableFuture<>();
   private @Nullable String setupProblem;
   private boolean ready;
   private boolean stopping;
@@ -38,6 +42,7 @@ final class DeploymentReporter {
   DeploymentReporter(Vertx vertx) {
     bus = new VertxMessageBus(vertx);
     listeners = HttpServerRegistry.of(vertx);
+    bus.handle(NodeStart.AWAIT, _ -> Future.fromCompletionStage(started, vertx.getOrCreateContext()));
   }
 
   void recordDeployed(VerticleDeploymentConfig.Entry entry) {
@@ -66,6 +71,7 @@ final class DeploymentReporter {
 
   void reportReady() {
     publish(true, false);
+    started.complete(new NodeStart());
   }
 
   void reportStopping() {

@@ -164,7 +164,6 @@ public final class KintsugiNode {
       node = new KintsugiNode(config, verticles, database, replacer, offline, cancelled);
       node.membership.checkPeers(node.vertx);
       node.enableTls();
-      VertxEnvironment.setNodeStarting(node.vertx, true);
       node.deployVerticles(key);
       node.announceReady();
       node.startBackgroundWork();
@@ -257,7 +256,6 @@ public final class KintsugiNode {
   }
 
   private void startBackgroundWork() {
-    VertxEnvironment.setNodeStarting(vertx, false);
     var server = factory.database().embedded();
     if (factory.replacer() != null && server != null) {
       var started =
