@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.journal.recovery;
 
+import java.util.HashSet;
+import java.util.Set;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
@@ -33,6 +35,7 @@ public final class JournalDivergenceDetector {
 
   private final RuntimeEnvironment env;
   private final JournalRecordReader reader;
+  private final Set<String> reportedOrigins = new HashSet<>();
 
   public JournalDivergenceDetector(RuntimeEnvironment env, KeyRing keys) {
     this.env = env;
@@ -165,7 +168,9 @@ public final class JournalDivergenceDetector {
           if (RetryPolicy.isRetryable(failure)) {
             throw failure;
           }
-          LOG.warn("Failed to read journal record for comparison error={}", failure.text());
+          if (reportedOrigins.add(span.originId())) {
+            LOG.warn("Failed to read journal record for comparison error={}", failure.text());
+          }
           return Optional.empty();
         });
   }
