@@ -211,6 +211,9 @@ class AgedStoreScenario {
     if (result.out().isEmpty() || !result.json().path("durability").has("objects")) {
       miss("status has no durability report: %s".formatted(result));
     }
+    if (result.out().contains("\"input-missing\"")) {
+      miss("the verdict lacks an input: %s".formatted(result.json().findPath("safety")));
+    }
     return new TimedRequest("status", seconds);
   }
 

@@ -35,6 +35,7 @@ final class DashboardRequests {
       all-keys keys
       all-buckets buckets
       audit audit?limit=50 users
+      requests requests
       integrations imports notifications/targets
       system /status/health /admin/logging /admin/verticles /admin/catalog gc cache nodes
       """;
