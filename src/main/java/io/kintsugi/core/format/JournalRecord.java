@@ -6,7 +6,6 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Optional;
-import java.util.zip.CRC32C;
 import java.util.zip.DataFormatException;
 import java.util.zip.Deflater;
 import java.util.zip.Inflater;
@@ -104,7 +103,7 @@ public record JournalRecord(
     out.putInt(entries).putInt(stored.length).putInt(key.keyId());
     out.putInt(compressed == null ? 0 : text.length);
     out.position(HEADER_BYTES).put(stored).position(bytes.length - TRAILER_BYTES);
-    out.putInt(checksum(bytes, 0, out.position()));
+    out.putInt(ShardFooter.checksum(bytes, 0, out.position()));
     out.put(key.mac(Purpose.JOURNAL, bytes, 0, out.position()));
     return bytes;
   }
@@ -183,7 +182,7 @@ public record JournalRecord(
       return new Decoded.Unfinished();
     }
     if (ByteBuffer.wrap(source, offset, bytes).slice().getInt(checksumOffset)
-        != checksum(source, offset, checksumOffset)) {
+        != ShardFooter.checksum(source, offset, checksumOffset)) {
       return new Decoded.Corrupt("checksum mismatch");
     }
     return authenticate(source, offset, bytes, header, keys, maxBytes);
@@ -294,12 +293,6 @@ public record JournalRecord(
       }
     }
     return new Decoded.Unknown("kind " + header.get(KIND_OFFSET));
-  }
-
-  private static int checksum(byte[] source, int offset, int length) {
-    var checksum = new CRC32C();
-    checksum.update(source, offset, length);
-    return (int) checksum.getValue();
   }
 
   @Override

@@ -126,7 +126,7 @@ public final class ShardFooter {
     }
   }
 
-  private static int checksum(byte[] source, int offset, int length) {
+  static int checksum(byte[] source, int offset, int length) {
     var checksum = new CRC32C();
     checksum.update(source, offset, length);
     return (int) checksum.getValue();

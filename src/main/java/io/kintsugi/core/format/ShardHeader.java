@@ -3,7 +3,6 @@ package io.kintsugi.core.format;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
-import java.util.zip.CRC32C;
 
 /// The first 128 bytes of a shard: its identity and the lengths of its blocks and footer.
 public record ShardHeader(
@@ -102,7 +101,7 @@ public record ShardHeader(
         .putInt(StripeLayout.PAYLOAD_BYTES)
         .putInt(blocks)
         .putInt(lastCellBytes);
-    bytes.putInt(footerBytes).putInt(CHECKSUM_OFFSET, checksum(target, 0));
+    bytes.putInt(footerBytes).putInt(CHECKSUM_OFFSET, ShardFooter.checksum(target, 0, CHECKSUM_OFFSET));
     return target;
   }
 
@@ -115,7 +114,7 @@ public record ShardHeader(
       return new Decoded.Invalid(Problem.BAD_MAGIC);
     }
     var bytes = ByteBuffer.wrap(source, offset, BYTES).slice();
-    if (bytes.getInt(CHECKSUM_OFFSET) != checksum(source, offset)) {
+    if (bytes.getInt(CHECKSUM_OFFSET) != ShardFooter.checksum(source, offset, CHECKSUM_OFFSET)) {
       return new Decoded.Invalid(Problem.BAD_CHECKSUM);
     }
     if (bytes.getShort(8) != FORMAT || bytes.get(13) != MATRIX) {
@@ -165,11 +164,5 @@ public record ShardHeader(
 
   private static boolean isFooterLength(int footerBytes) {
     return footerBytes > ShardFooter.TRAILER_BYTES && footerBytes <= ShardFooter.MAX_BYTES;
-  }
-
-  private static int checksum(byte[] source, int offset) {
-    var checksum = new CRC32C();
-    checksum.update(source, offset, CHECKSUM_OFFSET);
-    return (int) checksum.getValue();
   }
 }
