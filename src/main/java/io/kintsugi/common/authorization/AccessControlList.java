@@ -61,6 +61,12 @@ public record AccessControlList(List<Entry> entries) {
             .collect(Collectors.joining(","));
   }
 
+  /// Returns the fields of an audit entry.
+  public String describe(String owner, String bucketOwner) {
+    var access = sharesBeyond(owner, bucketOwner) ? "shared" : "private";
+    return "access=" + (isPublic() ? "public" : access) + " acl=" + encode().replace('=', ':');
+  }
+
   public boolean isPublic() {
     return entries.stream()
         .map(Entry::grantee)

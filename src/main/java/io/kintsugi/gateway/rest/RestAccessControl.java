@@ -1,10 +1,10 @@
 package io.kintsugi.gateway.rest;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.authorization.ConditionValues;
-import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -205,10 +205,14 @@ public final class RestAccessControl {
 
   Future<RestResponse> runAudited(
       RoutingContext context, ApiOperation operation, Supplier<Future<RestResponse>> handler) {
-    if (OBJECT_LOCK_OPERATIONS.contains(operation.id())) {
+    var query = context.queryParams();
+    boolean bypass = Boolean.parseBoolean(query.get("bypass_governance"));
+    if (OBJECT_LOCK_OPERATIONS.contains(operation.id())
+        || (bypass && operation.id().matches("deleteObjects?"))) {
       var caller = callerOf(context);
-      var path = "/" + context.pathParam("name") + "/" + context.queryParams().get("key");
-      var object = new Caller(caller.principal(), caller.client(), SigV4.uriEncode(path, true));
+      var path = "/" + context.pathParam("name") + "/" + requireNonNullElse(query.get("key"), "");
+      var target = AuditRecorder.objectTarget(path, query.get("version_id"), bypass);
+      var object = new Caller(caller.principal(), caller.client(), target);
       return handler.get().andThen(result -> recordEnded(object, operation, result));
     }
     return isAudited(operation) ? runAudited(callerOf(context), operation, handler) : handler.get();

@@ -297,10 +297,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
                 }
               })
               .compose(context ->
-                  withBodyMemory(
-                      context,
-                      operation,
-                      () -> audit.run(context, operation, () -> route(context, operation))));
+                  withBodyMemory(context, operation, () -> route(context, operation)));
         });
   }
 
@@ -415,6 +412,10 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
 
   @Override
   public Future<Void> route(S3RequestContext context, S3Operation operation) {
+    return audit.run(context, operation, () -> runHandler(context, operation));
+  }
+
+  private Future<Void> runHandler(S3RequestContext context, S3Operation operation) {
     context.exchange().requireConnected();
     var client = context.exchange().client();
     RequestEncryption.validate(

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /// Limits the audit entries that one caller can cause on this node.
 ///
@@ -24,7 +25,7 @@ import java.util.function.Supplier;
 /// nothing from other callers or from the flooder's other actions. Further calls are counted in
 /// summaries. S3 clients change buckets in bursts, and some repeat a change before every upload.
 /// They get fewer entries per day and a large reserve, within which a repetition shares the earlier
-/// entry and costs nothing. Confined to one event loop.
+/// entry and costs nothing. Grants and bypasses have their own budgets. Confined to one event loop.
 final class AuditLimiter {
   static final int ENTRIES_PER_DAY = 200;
   static final int S3_CHANGES_PER_DAY = 20;
@@ -90,12 +91,14 @@ final class AuditLimiter {
     boolean hasReserve = s3 && FailureCode.RATE_LIMIT_EXCEEDED.name().equals(entry.outcome());
     boolean denied = FailureCode.FORBIDDEN.name().equals(entry.outcome());
     int limit = hasReserve ? S3_CHANGES_PER_DAY : ENTRIES_PER_DAY;
-    var budget = budgetOf(entry, denied ? "denied" : entry.action(), 1);
+    var fields = Stream.of(" access=public", " access=shared", " bypass_governance=");
+    var purpose = entry.action() + fields.filter(entry.target()::contains).findFirst().orElse("");
+    var budget = budgetOf(entry, denied ? "denied" : purpose, 1);
     var reserve = budgetOf(entry, "reserve", RESERVE_DAYS);
     if (budget.used < limit || (unlimited && !s3)) {
       budget.used += costOf(entry);
     } else if (unlimited || (hasReserve && reserve.used < RESERVE_ENTRIES)) {
-      reserve.used += costOf(entry);
+      reserve.used++;
       charged.put(entry.id(), reserve);
     } else {
       summarize(budget.summaries, entry);
@@ -109,13 +112,13 @@ final class AuditLimiter {
     return Future.succeededFuture(new EmptyResponse());
   }
 
-  /// Stores an entry, and returns its cost to the reserve if it was a repetition.
+  /// Stores an entry, and corrects the one entry that its reserve was charged in advance.
   Future<EmptyResponse> record(AuditEntry entry, AuditRepository repository) {
     var reserve = entry.outcome() == null ? null : charged.remove(entry.id());
     var stored =
         reserve == null
             ? repository.record(entry)
-            : repository.merge(entry).onSuccess(same -> reserve.used -= same ? costOf(entry) : 0);
+            : repository.merge(entry).onSuccess(same -> reserve.used += same ? -1 : costOf(entry) - 1);
     return stored.map(new EmptyResponse());
   }
 

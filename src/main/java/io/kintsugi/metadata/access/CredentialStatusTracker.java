@@ -32,10 +32,11 @@ record CredentialStatusTracker(
     boolean fenced = fence.mayBeOutdated();
     return db.query(
             """
-            SELECT c.*, used, i.disabled IS TRUE AS user_disabled FROM credential c
+            SELECT %s, used, i.disabled IS TRUE AS user_disabled FROM credential c
               LEFT JOIN credential_use u ON u.id = c.id AND used >= created
               LEFT JOIN identity_user i ON name = user_name WHERE c.id = ANY($1)
-            """,
+            """
+                .formatted(CredentialRepository.LIST_COLUMNS),
             (Object) IdentityTransaction.toArray(request.ids()))
         .compose(rows -> env.compute(() -> toStatuses(rows, fenced)));
   }

@@ -2,6 +2,7 @@ package io.kintsugi.gateway.rest;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.AccessContract;
@@ -208,5 +209,26 @@ class RestAccessControlTest extends RestFixture {
     assertThat(client.call("GET", "/admin/scan", null, stored).status()).isEqualTo(503);
     assertThat(client.call("GET", "/livez", null, stored).status()).isEqualTo(200);
     assertThat(client.call("POST", "/admin/system/stop", null).status()).isEqualTo(200);
+  }
+
+  @Test
+  void secretInPlaceOfAnAccessKeyIsNotRecorded() {
+    var caller = header("careless");
+    var generated = "/api/v1/keys/KS" + "A".repeat(18);
+    client.call("DELETE", "/api/v1/keys/my-secret", null, caller);
+    client.call("DELETE", generated, null, caller);
+    assertThat(audit).extracting(AuditEntry::target).containsExactly("/api/v1/keys/***", generated);
+  }
+
+  @Test
+  void deletionIsRecordedOnlyWithABypass() {
+    var path = "/api/v1/buckets/photos/content?key=a%20b";
+    client.call("DELETE", path, null);
+    client.call("DELETE", path + "&bypass_governance=true", null);
+    await()
+        .untilAsserted(() ->
+            assertThat(audit)
+                .extracting(AuditEntry::target)
+                .containsExactly("/photos/a%20b bypass_governance=true"));
   }
 }

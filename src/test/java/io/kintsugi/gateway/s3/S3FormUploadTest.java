@@ -330,4 +330,13 @@ class S3FormUploadTest {
       assertRejected(client.receive(), "InvalidRequest");
     }
   }
+
+  @Test
+  void publicUploadIsAuditedHoweverLongItsName() throws IOException {
+    post(form("audited" + "=".repeat(900), "acl", "public-read"), HELLO);
+    await()
+        .untilAsserted(() ->
+            assertThat(gateway.auditEntries.values())
+                .anyMatch(entry -> entry.target().matches("/b-1/audited%3D.* access=public .*")));
+  }
 }

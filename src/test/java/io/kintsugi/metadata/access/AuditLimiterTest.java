@@ -92,4 +92,13 @@ class AuditLimiterTest {
         .extracting(AuditEntry::action)
         .containsExactlyInAnyOrder("createUser", "deleteBucket");
   }
+
+  @Test
+  void harmlessCallsDoNotHideAGrant() {
+    for (int i = 0; i <= ENTRIES_PER_DAY; i++) {
+      assertThat(admitsS3("ann", "key", "putObjectAcl", "/b/a access=private", "OK"))
+          .isEqualTo(i < ENTRIES_PER_DAY);
+    }
+    assertThat(admitsS3("ann", "key", "putObjectAcl", "/b/secret access=public", "OK")).isTrue();
+  }
 }

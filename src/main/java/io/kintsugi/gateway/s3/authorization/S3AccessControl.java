@@ -189,6 +189,9 @@ public final class S3AccessControl {
       throw S3GatewayException.of(S3ErrorCode.ACL_NOT_SUPPORTED);
     }
     var acl = requested == null ? AccessControlList.ownerOnly(owner) : requested;
+    if (requested != null && acl.sharesBeyond(owner, rules.owner())) {
+      context.exchange().describeChange(acl.describe(owner, rules.owner()));
+    }
     access.requireWithAcl(acl, owner);
     if (isTree.test(bucket)) {
       AclValidator.requireDefaultForTree(rules, acl, owner);

@@ -8,6 +8,7 @@ import io.kintsugi.common.authorization.BucketAcl;
 import io.kintsugi.common.authorization.BucketPolicyValidator;
 import io.kintsugi.common.authorization.ObjectOwnership;
 import io.kintsugi.common.authorization.PublicAccessBlock;
+import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.s3.authorization.AclCodec;
@@ -59,7 +60,7 @@ public final class BucketAccessHandlers {
               .compose(body ->
                   documents
                       .loader()
-                      .compute(rules.owner(), () -> validatePolicy(bucket, body, rules)))
+                      .compute(rules.owner(), () -> validatePolicy(context, bucket, body)))
               .compose(text ->
                   text.isEmpty()
                       ? documents.remove(bucket, BucketDocumentKind.POLICY)
@@ -79,6 +80,7 @@ public final class BucketAccessHandlers {
       case S3Operation.PutPublicAccessBlock _ ->
           BufferedRequestBody.readXml(env, context, BLOCK_ROOT)
               .map(root -> parseBlock(root).encode())
+              .onSuccess(text -> context.exchange().describeChange("block=" + text))
               .compose(text -> put(context, bucket, BucketDocumentKind.PUBLIC_ACCESS_BLOCK, text));
       case S3Operation.DeletePublicAccessBlock _ ->
           documents
@@ -94,6 +96,7 @@ public final class BucketAccessHandlers {
       case S3Operation.PutOwnershipControls _ ->
           BufferedRequestBody.readXml(env, context, OWNERSHIP_ROOT)
               .map(root -> parseOwnership(root, rules).wireName())
+              .onSuccess(text -> context.exchange().describeChange("ownership=" + text))
               .compose(text -> put(context, bucket, BucketDocumentKind.OWNERSHIP, text));
       case S3Operation.DeleteOwnershipControls _ ->
           remove(context, bucket, BucketDocumentKind.OWNERSHIP);
@@ -106,6 +109,7 @@ public final class BucketAccessHandlers {
     var owner = context.authenticated().principal().user();
     var requested = AclCodec.fromHeaders(context.head(), owner, owner);
     var acl = requested == null ? AccessControlList.ownerOnly(owner) : requested;
+    context.exchange().describeChange(acl.describe(owner, owner));
     var bucketAcl = new BucketAcl(owner, acl);
     var initial = new EnumMap<BucketDocumentKind, String>(BucketDocumentKind.class);
     initial.put(BucketDocumentKind.ACL, bucketAcl.encode());
@@ -129,10 +133,14 @@ public final class BucketAccessHandlers {
   }
 
   /// Returns the empty string if the policy is to be removed.
-  private static String validatePolicy(String bucket, byte[] body, BucketAccessRules rules) {
+  private static String validatePolicy(S3RequestContext context, String bucket, byte[] body) {
     var text = new String(body, UTF_8);
     try {
-      return BucketPolicyValidator.validate(bucket, text, rules) == null ? "" : text;
+      var exchange = context.exchange();
+      var policy = BucketPolicyValidator.validate(bucket, text, exchange.access().rules());
+      boolean isPublic = policy != null && policy.isPublic();
+      exchange.describeChange("public=" + isPublic + " sha256=" + Digests.sha256Hex(text));
+      return policy == null ? "" : text;
     } catch (IllegalArgumentException e) {
       throw S3GatewayException.of(S3ErrorCode.MALFORMED_POLICY, e.getMessage() + ".");
     }

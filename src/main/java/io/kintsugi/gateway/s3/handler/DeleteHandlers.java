@@ -3,6 +3,7 @@ package io.kintsugi.gateway.s3.handler;
 import io.kintsugi.common.authorization.AccessDecision;
 import io.kintsugi.common.authorization.RequestedAction;
 import io.kintsugi.common.authorization.S3Action;
+import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.FailureCode;
@@ -77,7 +78,7 @@ public final class DeleteHandlers {
     return readDeleteRequest(env, context)
         .compose(document ->
             delete(bucket, distinct(document.keys()))
-                .onSuccess(deleted -> respond(context.exchange(), document, deleted)))
+                .onSuccess(deleted -> respond(context, document, deleted)))
         .mapEmpty();
   }
 
@@ -111,7 +112,13 @@ public final class DeleteHandlers {
   }
 
   private static void respond(
-      S3Exchange exchange, DeleteRequest document, CatalogContract.DeleteResult deleted) {
+      S3RequestContext context, DeleteRequest document, CatalogContract.DeleteResult deleted) {
+    var exchange = context.exchange();
+    if (context.asksForBypass()) {
+      var gone = deleted.keys().stream().filter(key -> key.failedCode() == null).toList();
+      var names = gone.stream().limit(10).map(key -> SigV4.uriEncode(key.key(), true)).toList();
+      exchange.describeChange("deleted=" + gone.size() + " keys=" + String.join(",", names));
+    }
     var xml = XmlWriter.document("DeleteResult");
     for (var outcome : deleted.keys()) {
       var code = outcome.failedCode();

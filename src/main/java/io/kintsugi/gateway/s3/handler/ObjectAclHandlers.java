@@ -102,6 +102,7 @@ public final class ObjectAclHandlers {
           S3ErrorCode.UNEXPECTED_CONTENT, "Specify an ACL either in headers or in the body.");
     }
     var acl = fromHeaders == null ? AclCodec.fromXml(body, owner) : fromHeaders;
+    context.exchange().describeChange(acl.describe(owner, rules.owner()));
     context.exchange().access().requireWithAcl(acl, owner);
     return new AclValidator(env, context.authenticated().principal())
         .validate(rules, acl, owner)

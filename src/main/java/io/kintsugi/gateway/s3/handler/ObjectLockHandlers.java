@@ -113,6 +113,7 @@ public final class ObjectLockHandlers {
     requireEnabled(context);
     return BufferedRequestBody.readXml(env, context, "LegalHold")
         .map(ObjectLockFormat::parseLegalHold)
+        .onSuccess(status -> context.exchange().describeChange("status=" + status))
         .compose(status -> {
           var access = context.exchange().access();
           access.requireWithBody(Map.of(VersionAttributes.LEGAL_HOLD, status));
@@ -129,7 +130,7 @@ public final class ObjectLockHandlers {
 
   /// Returns whether the request asks to bypass governance retention and is allowed to.
   static boolean bypassesGovernance(S3RequestContext context, RequestedAction action) {
-    return "true".equalsIgnoreCase(context.head().header("x-amz-bypass-governance-retention"))
+    return context.asksForBypass()
         && context
             .exchange()
             .access()

@@ -37,6 +37,7 @@ public final class VersioningHandlers {
     }
     return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
         .map(XmlRequestParser::parseVersioning)
+        .onSuccess(status -> context.exchange().describeChange("status=" + status))
         .compose(status ->
             env.bus()
                 .request(

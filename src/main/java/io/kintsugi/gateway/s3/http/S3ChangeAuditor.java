@@ -1,6 +1,5 @@
 package io.kintsugi.gateway.s3.http;
 
-import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -14,8 +13,8 @@ import java.util.function.Supplier;
 
 /// Records the S3 operations that change configuration or access in the audit log.
 ///
-/// Every write to a bucket's own path is such a change, so a new operation is covered. The ACL and
-/// the locks of an object can change as often as data, so they neither wait nor are refused.
+/// Every write to a bucket's own path is such a change, so a new operation is covered. Grants, locks
+/// and bypasses on objects can be as frequent as uploads, so they neither wait nor are refused.
 public final class S3ChangeAuditor {
   private final AuditRecorder audit;
 
@@ -31,7 +30,7 @@ public final class S3ChangeAuditor {
         || (operation instanceof S3Operation.CreateBucket && context.documents().exists())) {
       return handler.get();
     }
-    if (operation.key() != null) {
+    if (operation.key() != null || operation instanceof S3Operation.DeleteObjects) {
       return Future.succeededFuture()
           .compose(_ -> handler.get())
           .andThen(result -> recordEnded(context, operation, result));
@@ -59,6 +58,8 @@ public final class S3ChangeAuditor {
   private static boolean isChange(S3RequestContext context, S3Operation operation) {
     var method = context.head().method();
     return (operation.key() == null && (method.equals("PUT") || method.equals("DELETE")))
+        || (context.asksForBypass() && actionOf(operation).matches("deleteObjects?"))
+        || !context.exchange().change.isEmpty()
         || operation instanceof S3Operation.PutObjectAcl
         || operation instanceof S3Operation.PutObjectRetention
         || operation instanceof S3Operation.PutObjectLegalHold;
@@ -69,12 +70,12 @@ public final class S3ChangeAuditor {
     return Character.toLowerCase(name.charAt(0)) + name.substring(1);
   }
 
-  /// The path is encoded, so that an object's name cannot pose as a further field.
   private static String targetOf(S3RequestContext context, S3Operation operation) {
     var path = "/" + operation.bucket() + (operation.key() == null ? "" : "/" + operation.key());
     var id = context.authenticated().principal().credentialId();
-    return SigV4.uriEncode(path, true)
-        + (AccessSyntax.isTemporaryAccessKey(id) ? " temporary_key=" + id : "");
+    return AuditRecorder.objectTarget(path, operation.versionId(), context.asksForBypass())
+        + (AccessSyntax.isTemporaryAccessKey(id) ? " temporary_key=" + id : "")
+        + context.exchange().change;
   }
 
   private static String toOutcome(Throwable cause) {

@@ -81,6 +81,9 @@ public final class S3Exchange {
   /// Also read by the compute pool.
   private volatile boolean disconnected;
 
+  /// What the request sets, for [S3ChangeAuditor]. Also written by the compute pool.
+  volatile String change = "";
+
   /// The status for metrics if the response failed after its headers were sent, otherwise 0.
   private int lateErrorStatus;
 
@@ -180,6 +183,11 @@ public final class S3Exchange {
 
   Duration idleTimeout() {
     return idleTimeout;
+  }
+
+  /// Adds `name=value` fields to the audit entry. An upload has an entry only if it has these.
+  public void describeChange(String fields) {
+    change = " " + fields;
   }
 
   public void setOperation(S3Operation parsed) {

@@ -37,6 +37,10 @@ public record S3RequestContext(
     return head().header("x-amz-copy-source") == null ? BucketEventType.PUT : BucketEventType.COPY;
   }
 
+  public boolean asksForBypass() {
+    return "true".equalsIgnoreCase(head().header("x-amz-bypass-governance-retention"));
+  }
+
   /// Returns the URL of the request without its query, in the client's addressing style.
   public String url() {
     var host = head().headers().getOrDefault("host", "");

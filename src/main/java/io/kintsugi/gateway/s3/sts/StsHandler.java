@@ -35,10 +35,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-// port.
-
-
-/// Handles AssumeRole and AssumeRoleWithWebIdentity, which are form posts to the root of the S3
+/// Handles AssumeRole and AssumeRoleWithWebIdentity: form posts to the root of the S3 port.
 public final class StsHandler {
   private static final String NAMESPACE = "https://sts.amazonaws.com/doc/2011-06-15/";
   private static final int MAX_BODY_BYTES = 32 * 1024;

@@ -1,6 +1,7 @@
 package io.kintsugi.gateway.web.auth;
 
 import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.GrantLevel;
@@ -18,6 +19,7 @@ import io.vertx.core.Future;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,6 +36,11 @@ public final class AuditRecorder {
 
   private static final Logger LOG = LoggerFactory.getLogger(AuditRecorder.class);
   private static final int MAX_TARGET_LENGTH = 1_200;
+  private static final int MAX_PATH_LENGTH = 900;
+
+  /// Until a call has succeeded, an id that was not generated may be a secret pasted by mistake.
+  private static final String UNCONFIRMED_ID =
+      "^(/api/v1/(session/)?(keys|tokens)/)(?!KS[A-Z0-9]{18}\\b|token-[a-z0-9]{12}\\b).+";
 
   private final RuntimeEnvironment env;
   private final String protocol;
@@ -64,7 +71,7 @@ public final class AuditRecorder {
   /// @param outcome [#OK] or the name of a failure code
   public Future<?> recordEvent(
       Principal principal, RequestClient client, String action, String target, String outcome) {
-    var entry = newEntry(principal, client, action).withResult(sanitize(target), outcome);
+    var entry = withResult(newEntry(principal, client, action), target, outcome);
     return admit(entry).compose(_ -> store(principal, entry)).otherwiseEmpty();
   }
 
@@ -90,13 +97,20 @@ public final class AuditRecorder {
     return admitChange(principal, newEntry(principal, client, action), target);
   }
 
+  /// Encodes and shortens an object's name, so that it can neither forge nor displace a field.
+  public static String objectTarget(String path, @Nullable String versionId, boolean bypass) {
+    return UntrustedText.truncate(SigV4.uriEncode(path, true), MAX_PATH_LENGTH)
+        + (bypass ? " bypass_governance=true" : "")
+        + (versionId == null ? "" : " version_id=" + SigV4.uriEncode(versionId, true));
+  }
+
   public String outcomeOf(AsyncResult<?> result) {
     return result.succeeded() ? OK : toOutcome.apply(result.cause());
   }
 
   private Future<?> admitChange(Principal principal, AuditEntry call, String target) {
     var refusal = isAdministrator(principal) ? null : FailureCode.RATE_LIMIT_EXCEEDED.name();
-    return admit(call.withResult(sanitize(target), refusal));
+    return admit(withResult(call, target, refusal));
   }
 
   /// A stored S3 key has no permissions, so the administrator's is recognized by its grant.
@@ -119,11 +133,11 @@ public final class AuditRecorder {
 
   private <T> Future<T> run(
       Principal principal, AuditEntry call, Supplier<String> target, Supplier<Future<T>> change) {
-    return store(principal, call.withResult(sanitize(target.get()), null))
+    return store(principal, withResult(call, target.get(), null))
         .transform(started -> {
           var result = Future.succeededFuture().compose(_ -> change.get());
           return result.transform(_ -> {
-            var entry = call.withResult(sanitize(target.get()), outcomeOf(result));
+            var entry = withResult(call, target.get(), outcomeOf(result));
             var stored = store(principal, entry);
             // Do not make the caller wait twice for a database that is down.
             return started.succeeded() ? stored.transform(_ -> result) : result;
@@ -145,9 +159,10 @@ public final class AuditRecorder {
         null);
   }
 
-  private static String sanitize(String target) {
+  private static AuditEntry withResult(AuditEntry call, String target, @Nullable String outcome) {
     var text = UntrustedText.printable(TokenRedactor.redact(target));
-    return UntrustedText.truncate(text, MAX_TARGET_LENGTH);
+    var safe = OK.equals(outcome) ? text : text.replaceFirst(UNCONFIRMED_ID, "$1***");
+    return call.withResult(UntrustedText.truncate(safe, MAX_TARGET_LENGTH), outcome);
   }
 
   private Future<?> store(Principal principal, AuditEntry entry) {

@@ -14,7 +14,9 @@ const actionLabel = (action) => format.words(action.replace('S3', '-S3-')).trim(
 /** A target is a request path, followed by `name=value` fields of the response. */
 function subjectOf({ target, protocol }) {
   if (!target.startsWith('/')) return target;
-  return target.match(/ (?:name|access_key|id)=(\S+)/)?.[1] ?? target.split(' ')[0].replace(protocol === 'rest' ? /^\/((api\/v1|admin)\/)?/ : /^\//, '');
+  const field = protocol === 's3' ? / (?:accessKey|targetUser|user|userOrGroup|bucket|group|name)="?([^\s"]+)/ : / (?:name|access_key|id)=(\S+)/;
+  const subject = target.match(field)?.[1] ?? target.split(' ')[0].replace(protocol === 'rest' ? /^\/((api\/v1|admin)\/)?/ : /^\//, '');
+  return subject + (target.match(/ (?:access|public|status|bypass_governance)=\S+/g) ?? []).join('').replaceAll('"', '');
 }
 
 function callerOf({ user, protocol, action }) {
@@ -65,7 +67,7 @@ export function AuditPage() {
   const empty = html`<${Empty} icon="journal-text" title=${filters.length ? 'No entries match the filters' : 'No entries yet'}>
     ${parameters.has('search') && 'In a long log, older entries match only whole names.'}<//>`;
   return html`
-    <${PageHeader} title="Audit log" subtitle="Changes, sign-ins, share links and temporary keys, newest first. Reads and writes of objects are not recorded." />
+    <${PageHeader} title="Audit log" subtitle="Changes, sign-ins, share links and temporary keys, newest first. Ordinary reads and writes of objects are not recorded." />
     <${Card} id="audit">
       <form class="list-filters" role="search" onChange=${applyFilters} onSubmit=${applyFilters}>
         <${Field} name="search" label="Search" placeholder="Bucket, key, action or address" maxlength="200" />

@@ -112,8 +112,8 @@ public final class ShareLinkResource {
   private Future<RestResponse> issue(RestRequest request, SharedObject object) {
     var creator = requireNonNull(request.principal());
     var expiresAt = ResponseEnvelope.time(object.expires());
-    var version = object.versionId() == null ? "" : " version_id=" + object.versionId();
-    var target = object.bucket() + "/" + object.key() + version + " expires_at=" + expiresAt;
+    var path = object.bucket() + "/" + object.key();
+    var target = AuditRecorder.objectTarget(path, object.versionId(), false) + " expires_at=" + expiresAt;
     var client = authenticator.proxies().clientOf(request.http());
     return authenticator
         .issueShareLink(request.http(), creator, object)
