@@ -463,6 +463,7 @@ class ArchitectureTest {
             "ClusterRouter",
             "HttpServerRegistry",
             "QuotaReservations",
+            "SafetySurvey",
             "SpoolSpace",
             "TenantScheduler");
   }

@@ -8,10 +8,10 @@ import org.jspecify.annotations.Nullable;
 public final class UntrustedText {
   private static final int MAX_CHARS = 500;
 
-  /// Control characters, unpaired surrogates, line separators and the overrides of the writing
+  /// Control characters, unpaired surrogates, line separators and the controls of the writing
   /// direction.
   private static final Pattern UNPRINTABLE =
-      Pattern.compile("[\\p{Cc}\\p{Cs}\\u2028-\\u202E\\u2066-\\u2069]");
+      Pattern.compile("[\\p{Cc}\\p{Cs}\\u061C\\u200E\\u200F\\u2028-\\u202E\\u2066-\\u2069]");
 
   private UntrustedText() {}
 

@@ -200,10 +200,12 @@ public final class HealthSurvey {
 
   /// The components of `/api/v1/health`, and the optional hardware that the host does not have.
   public record ComponentReport(List<ComponentHealth> components, List<String> absent) {
-    /// The worst condition, where unknown counts as degraded.
-    public Condition overall() {
+    /// The worst condition, where unknown, and data that is critical or lost, count as degraded.
+    public Condition overall(SafetyFinding.Level safety) {
       var worst = Collections.max(components.stream().map(ComponentHealth::condition).toList());
-      return worst == Condition.UNKNOWN ? Condition.DEGRADED : worst;
+      boolean unsafe = safety.compareTo(SafetyFinding.Level.CRITICAL) >= 0;
+      boolean degraded = worst == Condition.UNKNOWN || (unsafe && worst == Condition.HEALTHY);
+      return degraded ? Condition.DEGRADED : worst;
     }
   }
 
@@ -250,7 +252,8 @@ public final class HealthSurvey {
     return ComponentHealth.services(services, missingNodes, env.clock().instant());
   }
 
-  private Future<List<String>> listMissingNodes() {
+  /// Returns the members of the cluster that do not answer heartbeats.
+  public Future<List<String>> listMissingNodes() {
     if (!env.bus().isClustered()) {
       return Future.succeededFuture(List.of());
     }

@@ -46,7 +46,7 @@ public final class SafetyAssessment {
 
   private final List<SafetyFinding> findings = new ArrayList<>();
 
-  /// The components whose degradation another finding describes better.
+  /// The components and alert rules whose problem another finding describes better.
   private final Set<String> explained = new HashSet<>();
 
   private String lead = EMPTY;
@@ -58,6 +58,17 @@ public final class SafetyAssessment {
     if (!subjects.isEmpty()) {
       findings.add(SafetyFinding.of(code, subjects, value));
     }
+  }
+
+  /// Applies a rule, and returns the losses that it has found.
+  public List<SafetyFinding> collectLosses(Runnable rule) {
+    int before = findings.size();
+    rule.run();
+    return findings.stream().skip(before).filter(each -> each.severity() == Level.LOST).toList();
+  }
+
+  public void addAll(List<SafetyFinding> earlier) {
+    findings.addAll(earlier);
   }
 
   public void addBuckets(DurabilityReport report) {
@@ -145,17 +156,19 @@ public final class SafetyAssessment {
     double used = ratios.map(ratio -> Double.isNaN(ratio) ? 1 : ratio).max().orElse(0);
     if (used >= 0.8) {
       add(used >= 0.95 ? "pool-full" : "pool-filling", List.of("pool"), used);
+      explained.add("StorageCapacityWarning");
+      explained.addAll(used >= 0.95 ? Set.of("StorageCapacityCritical") : Set.of());
     }
     var advisor = new LayoutAdvisor(pool, buckets, false);
     var weak = buckets.stream().filter(bucket -> advisor.findSafer(bucket) != null);
     add("buckets-underprotected", weak.map(Bucket::name).toList(), "");
   }
 
-  /// Acknowledged and silenced alerts count, because their cause remains.
+  /// Adds alerts, after the pool. Acknowledged and silenced ones count: their cause remains.
   public void addAlerts(List<Alert> firing) {
     for (var severity : List.of(AlertSeverity.CRITICAL, AlertSeverity.WARNING)) {
       var open = firing.stream().filter(a -> a.severity() == severity && a.clearSince() == null);
-      var titles = open.map(Alert::title).toList();
+      var titles = open.filter(a -> !explained.contains(a.rule())).map(Alert::title).toList();
       add("alerts-" + severity.label(), titles, titles.isEmpty() ? "" : titles.getFirst());
     }
   }

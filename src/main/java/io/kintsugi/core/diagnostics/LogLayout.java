@@ -30,7 +30,7 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
       Set.of("time", "level", "node", "feature", "trace", "message", "stack");
 
   private static final Pattern CONTROL_CHARACTERS =
-      Pattern.compile("[\\p{Cc}\\u2028-\\u202E\\u2066-\\u2069]+");
+      Pattern.compile("[\\p{Cc}\\u061C\\u200E\\u200F\\u2028-\\u202E\\u2066-\\u2069]+");
 
   private final String node;
   private final boolean json;

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.requests;
 
+import io.kintsugi.common.health.HealthSurvey;
 import io.kintsugi.contract.node.RequestTraceContract;
 import io.kintsugi.contract.node.RequestTraceContract.ReadRequests;
 import io.kintsugi.contract.node.RequestTraceContract.RequestBatch;
@@ -12,6 +13,7 @@ import io.kintsugi.core.diagnostics.TraceContext;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -38,7 +40,11 @@ public record RequestFeed(RuntimeEnvironment env, Map<String, String> filter) {
     boolean starts = NEW_WATCH.equals(watch);
     var query = new ReadRequests(filter, starts ? TraceContext.newId() : watch, !starts);
     var nodes = Stream.concat(Stream.of(env.node()), env.bus().reachablePeers().stream());
-    return Future.all(nodes.map(node -> readNode(node, query)).toList())
+    var reads = new ArrayList<>(nodes.map(node -> readNode(node, query)).toList());
+    if (starts || watch == null) {
+      reads.add(warnOfUnreachableNodes());
+    }
+    return Future.all(reads)
         .map(all -> {
           List<RequestBatch> batches = all.list();
           var requests = batches.stream().flatMap(batch -> batch.requests().stream());
@@ -47,6 +53,14 @@ public record RequestFeed(RuntimeEnvironment env, Map<String, String> filter) {
               batches.stream().flatMap(batch -> batch.warnings().stream()).toList(),
               query.watch());
         });
+  }
+
+  private Future<RequestBatch> warnOfUnreachableNodes() {
+    return new HealthSurvey(env)
+        .listMissingNodes()
+        .map(all -> all.stream().map("Requests of %s are missing: unreachable"::formatted).toList())
+        .otherwise(List.of("Requests may be missing: the list of nodes is unknown"))
+        .map(warnings -> new RequestBatch(List.of(), warnings, null));
   }
 
   private Future<RequestBatch> readNode(String node, ReadRequests query) {

@@ -9,6 +9,8 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.ResourceBundle;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /// Compiles the filters of a viewer, all of which a request must match.
@@ -19,6 +21,15 @@ public final class RequestFilter {
               .split(" ", -1));
 
   private RequestFilter() {}
+
+  /// Returns the filter. Throws INVALID_REQUEST if no operation of S3 or REST could match it.
+  public static Map<String, String> checkOperation(Map<String, String> filter, Set<String> ofRest) {
+    var ofS3 = ResourceBundle.getBundle("traced-operations").getString("names");
+    var part = filter.getOrDefault("operation", "").toLowerCase(Locale.ROOT);
+    boolean known = part.matches("\\w*") && (ofS3 + ofRest).toLowerCase(Locale.ROOT).contains(part);
+    require(known, "operation", "a part of an operationId in /openapi.json, or of: " + ofS3);
+    return filter;
+  }
 
   /// Throws INVALID_REQUEST, with what is valid, for an unknown name or a bad value.
   static Predicate<RequestRecord> compile(Map<String, String> filter, Instant now) {

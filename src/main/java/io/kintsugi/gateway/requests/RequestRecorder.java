@@ -2,6 +2,7 @@ package io.kintsugi.gateway.requests;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.node.RequestTraceContract;
 import io.kintsugi.contract.node.RequestTraceContract.RequestRecord;
@@ -18,6 +19,7 @@ import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -80,7 +82,7 @@ public final class RequestRecorder {
   }
 
   private static String clean(@Nullable String text) {
-    return UntrustedText.printable(LogThrottle.truncate(TokenRedactor.redact(text)));
+    return UntrustedText.printable(LogThrottle.truncate(TokenRedactor.redactPath(text)));
   }
 
   /// What a gateway has learned about one request.
@@ -95,6 +97,7 @@ public final class RequestRecorder {
     private @Nullable String bucket;
     private @Nullable String object;
     private @Nullable String reason;
+    private boolean asksWhetherSignedIn;
 
     private Trace(String id, HttpServerRequest request, RequestClient client) {
       this.id = id;
@@ -122,7 +125,18 @@ public final class RequestRecorder {
         var cause = failure.getCause() instanceof KintsugiException inner ? " " + inner.text() : "";
         boolean lacksGrant = failure.detail("required_grant") != null && !caller.isAnonymous();
         var grants = lacksGrant ? " (grants of this credential: " + caller.grants() + ")" : "";
-        reason = code + ": " + failure.text() + cause + grants;
+        // These errors repeat a part of the path, where a secret is no longer recognizable.
+        boolean repeatsSecret =
+            code.matches("NOT_FOUND|INVALID_REQUEST|VALIDATION_ERROR")
+                && clean(request.path()).contains("/keys/***");
+        reason = repeatsSecret ? code : code + ": " + failure.text() + cause + grants;
+        asksWhetherSignedIn =
+            "getSession".equals(operation) && "missing".equals(failure.detail("token_status"));
+        var refused = RefusedCredential.findIn(failure);
+        if (refused != null) {
+          caller = new Principal(refused.user(), refused.id(), List.of(), Map.of(), null);
+          reason = code + ": " + refused.state();
+        }
       }
     }
 
@@ -145,10 +159,11 @@ public final class RequestRecorder {
           .addKeyValue("object", object == null ? null : clean(object))
           .addKeyValue("code", code)
           .log(
-              "Request failed method={} path={} status={} error={}",
+              "Request failed method={} path={} status={} client={} error={}",
               clean(request.method().name()),
               clean(request.path()),
               status,
+              client.addressText(),
               clean(reason));
     }
 
@@ -191,7 +206,7 @@ public final class RequestRecorder {
               slow,
               failed ? clean(requireNonNullElse(reason, fallback)) : "",
               waits.longestMillis());
-      if (failed || !routine) {
+      if ((failed || !routine) && !asksWhetherSignedIn) {
         env.bus().publish(RequestTraceContract.REQUEST_ENDED, record);
       }
       if (LOG.isDebugEnabled()) {

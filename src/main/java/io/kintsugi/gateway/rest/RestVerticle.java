@@ -130,13 +130,13 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
   private List<RestRoute> routes(RuntimeEnvironment env, StaticPageResource pages) {
     var routes = new ArrayList<RestRoute>();
     routes.addAll(new SystemResource(env.bus()).routes());
-    routes.addAll(new HealthResource(env, BuildVersion.TEXT).routes());
+    routes.addAll(new HealthResource(vertx, env, BuildVersion.TEXT).routes());
     routes.addAll(new ScanResource(env).routes());
     routes.addAll(new HealResource(env.bus()).routes());
     routes.addAll(new PolicyResource(env.bus()).routes());
     routes.addAll(new RetentionResource(env).routes());
     routes.addAll(new ImportResource(env).routes());
-    routes.addAll(new MetricsResource(env).routes());
+    routes.addAll(new MetricsResource(vertx, env).routes());
     routes.addAll(new BucketResource(env).routes());
     routes.addAll(new BucketSettingsResource(env).routes());
     routes.addAll(new CapacityResource(env.bus()).routes());

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.access;
 
+import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
@@ -112,7 +113,9 @@ final class CredentialResolver {
         .rightsOf(credential.user(), List.of())
         .map(rights -> {
           if (credential.disabled() || !rights.maySignIn()) {
-            throw unknown();
+            var state = (credential.disabled() ? "The key" : "The user") + " is disabled.";
+            throw new RefusedCredential(credential.user(), credential.id(), state)
+                .attachTo(unknown());
           }
           return rights.applyTo(credential.toPrincipal());
         });

@@ -4,6 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.SafetyFinding.Level;
+import io.kintsugi.contract.alert.Alert;
+import io.kintsugi.contract.alert.AlertSeverity;
+import io.kintsugi.contract.alert.AlertSource;
+import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
@@ -162,5 +166,13 @@ public class SafetyAssessmentTest {
           .filteredOn(row -> row.startsWith("| `" + finding.severity().label()))
           .anyMatch(row -> row.contains("`" + code + "`"));
     }
+  }
+
+  @Test
+  void fullPoolIsNotRepeatedAsAnAlert() {
+    var alert = new Alert("1", "StorageCapacityCritical", AlertState.FIRING, AlertSeverity.CRITICAL, AlertSource.STORAGE, "Full", "", "", null, null, Map.of(), null, false, null, null, AT, AT, null, null, null, null, null);
+    assessment.addPool(TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
+    assessment.addAlerts(List.of(alert));
+    assertThat(codes()).containsExactly("pool-full");
   }
 }

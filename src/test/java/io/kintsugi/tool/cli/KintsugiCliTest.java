@@ -1,6 +1,7 @@
 package io.kintsugi.tool.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertTimeout;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.sun.net.httpserver.HttpServer;
@@ -18,6 +19,7 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +36,7 @@ import picocli.CommandLine;
 
 /// Tests the CLI's help, error messages and exit codes (F8).
 class KintsugiCliTest {
+  private static final Response NO_RESPONSE = new Response(0, "");
   private record Response(int status, String body) {}
 
   private static CliResult run(String... args) {
@@ -201,8 +204,11 @@ class KintsugiCliTest {
     node.createContext(
         "/",
         exchange -> {
+          var next = responses.get(Math.min(requests.getAndIncrement(), responses.size() - 1));
+          if (next.equals(NO_RESPONSE)) {
+            return;
+          }
           try (exchange) {
-            var next = responses.get(Math.min(requests.getAndIncrement(), responses.size() - 1));
             var response = next.body().getBytes(StandardCharsets.UTF_8);
             exchange.sendResponseHeaders(next.status(), response.length);
             exchange.getResponseBody().write(response);
@@ -742,5 +748,17 @@ class KintsugiCliTest {
     assertThat(unknown.code()).isNotZero();
     assertThat(unknown.err()).contains("Task nope does not exist");
     assertThat(runWithData(tasks, "tasks", "cancel", "gc").err()).contains("Cannot cancel task gc");
+  }
+
+  @Test
+  void verdictLeadsHealthAndDoesNotWaitForAFrozenCatalog() throws Exception {
+    var health =
+        """
+        {"safety": {"level": "lost", "summary": "Lost.", "findings": [{"code": "component-failed"}]}}
+        """;
+    assertThat(runWithData(health, "system", "health").out()).startsWith("Lost.");
+    var responses = List.of(new Response(200, health), NO_RESPONSE, new Response(200, "{}"));
+    assertThat(assertTimeout(Duration.ofSeconds(30), () -> runWithResponses(responses, "status")).out())
+        .contains("timed out", "Lost.");
   }
 }

@@ -290,7 +290,7 @@ final class PgCluster {
             Code.INIT_FAILED, "initdb failed with exit code " + result.exitCode(), result.output());
       }
       OwnerOnlyFiles.renameDurably(tempDir, home.databaseDir());
-      LOG.info("Database initialized directory={} account={}", home.databaseDir(), tools.account());
+      LOG.info("Database initialized directory={}", home.databaseDir());
     } finally {
       Files.deleteIfExists(passwordFile);
       OwnerOnlyFiles.deleteRecursively(tempDir);

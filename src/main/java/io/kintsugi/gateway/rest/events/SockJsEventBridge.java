@@ -5,6 +5,8 @@ import static java.util.Objects.requireNonNull;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.requests.RequestFeed;
+import io.kintsugi.gateway.requests.RequestFilter;
+import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.web.auth.RateLimitClass;
 import io.kintsugi.gateway.web.auth.TokenAuthenticator;
@@ -150,7 +152,7 @@ final class SockJsEventBridge {
     }
     var message = JsonObject.of("type", "rec", "address", REQUESTS);
     client.watchRequests(
-        () -> new RequestFeed(env, filter),
+        () -> new RequestFeed(env, RequestFilter.checkOperation(filter, ApiContract.operationIds())),
         body -> env.compute(() -> message.put("body", body).encode()));
   }
 

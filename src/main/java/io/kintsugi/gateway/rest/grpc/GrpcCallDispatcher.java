@@ -36,6 +36,7 @@ import io.kintsugi.gateway.web.connection.MonitoredRequest;
 import io.vertx.core.Future;
 import io.vertx.core.MultiMap;
 import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import io.vertx.grpc.common.GrpcMessageDecoder;
@@ -73,6 +74,7 @@ final class GrpcCallDispatcher {
   private final TenantScheduler scheduler;
 
   GrpcCallDispatcher(
+      Vertx vertx,
       RuntimeEnvironment env,
       TenantScheduler scheduler,
       TokenAuthenticator authenticator,
@@ -94,8 +96,8 @@ final class GrpcCallDispatcher {
                 new HealResource(env.bus()).routes(),
                 new PolicyResource(env.bus()).routes(),
                 new RetentionResource(env).routes(),
-                new HealthResource(env, BuildVersion.TEXT).routes(),
-                new MetricsResource(env).routes())
+                new HealthResource(vertx, env, BuildVersion.TEXT).routes(),
+                new MetricsResource(vertx, env).routes())
             .flatMap(List::stream)
             .toList();
   }

@@ -115,7 +115,7 @@ public final class GrpcVerticle extends FeatureVerticle<ApiSettings> {
     var created = GrpcServer.server(vertx, options);
     var file = AdminProto.getDescriptor();
     var dispatcher =
-        new GrpcCallDispatcher(env, TenantScheduler.of(vertx), authenticator, contract);
+        new GrpcCallDispatcher(vertx, env, TenantScheduler.of(vertx), authenticator, contract);
     dispatcher.register(created, file);
     new GrpcReflectionHandler(file).register(created, dispatcher);
     return created;

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.json;
 
+import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
@@ -129,6 +130,7 @@ public record ErrorResponse(
   private static JsonObject detailsOf(KintsugiException failure) {
     var details = new JsonObject();
     new TreeMap<>(failure.details()).forEach(details::put);
+    details.remove(RefusedCredential.DETAIL);
     return details;
   }
 

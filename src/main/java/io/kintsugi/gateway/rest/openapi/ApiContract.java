@@ -14,6 +14,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -84,5 +85,9 @@ public final class ApiContract {
 
   public Collection<ApiOperation> operations() {
     return Collections.unmodifiableCollection(operations.values());
+  }
+
+  public static Set<String> operationIds() {
+    return Set.copyOf(loadOnce().operations.keySet());
   }
 }

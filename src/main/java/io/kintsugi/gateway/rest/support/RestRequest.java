@@ -260,7 +260,11 @@ public final class RestRequest {
 
   /// Gives the trace a refusal that the handler answers by itself.
   public void explain(KintsugiException refusal) {
-    traceOf(requireNonNull(context)).explain(refusal.code().name(), refusal);
+    trace().explain(refusal.code().name(), refusal);
+  }
+
+  public RequestRecorder.Trace trace() {
+    return traceOf(requireNonNull(context));
   }
 
   public static RequestRecorder.Trace traceOf(RoutingContext context) {

@@ -51,7 +51,7 @@ public final class S3KeyResolver {
         .recover(cause ->
             Future.failedFuture(
                 KintsugiException.from(cause).is(FailureCode.AUTH_ERROR)
-                    ? AuthenticatedRequest.invalidAccessKey(accessKey)
+                    ? AuthenticatedRequest.invalidAccessKey(accessKey).because(cause)
                     : cause));
   }
 }

@@ -2,6 +2,8 @@ package io.kintsugi.gateway.s3.auth;
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.sigv4.SigV4;
+import io.kintsugi.common.units.DurationFormat;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.gateway.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
@@ -272,13 +274,18 @@ public record SigV4Signature(
   }
 
   static void checkClockSkew(Instant signedAt, String timestamp, Instant now) {
-    if (Duration.between(signedAt, now).abs().compareTo(MAX_CLOCK_SKEW) > 0) {
+    var skew = Duration.between(signedAt, now).abs();
+    if (skew.compareTo(MAX_CLOCK_SKEW) > 0) {
+      var amount = DurationFormat.format(skew.withNanos(0).toMillis());
+      var direction = signedAt.isBefore(now) ? " behind" : " ahead of";
+      var reason = "The client's clock is " + amount + direction + " this node's.";
       throw S3GatewayException.of(
           S3ErrorCode.REQUEST_TIME_TOO_SKEWED,
           Map.of(
               "RequestTime", timestamp,
               "ServerTime", now.toString(),
-              "MaxAllowedSkewMilliseconds", Long.toString(MAX_CLOCK_SKEW.toMillis())));
+              "MaxAllowedSkewMilliseconds", Long.toString(MAX_CLOCK_SKEW.toMillis())))
+          .because(KintsugiException.invalid(reason));
     }
   }
 

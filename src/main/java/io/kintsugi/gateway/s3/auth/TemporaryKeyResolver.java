@@ -96,7 +96,7 @@ final class TemporaryKeyResolver {
     var code = S3GatewayException.from(cause).code();
     return Future.failedFuture(
         code == S3ErrorCode.ACCESS_DENIED || code == S3ErrorCode.INVALID_ACCESS_KEY_ID
-            ? S3GatewayException.of(S3ErrorCode.INVALID_TOKEN, message)
+            ? S3GatewayException.of(S3ErrorCode.INVALID_TOKEN, message).because(cause)
             : cause);
   }
 }

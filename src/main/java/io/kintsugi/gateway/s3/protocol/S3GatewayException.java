@@ -2,6 +2,8 @@ package io.kintsugi.gateway.s3.protocol;
 
 import static io.kintsugi.core.UntrustedText.truncate;
 
+import io.kintsugi.common.authorization.RefusedCredential;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import java.time.Instant;
@@ -21,6 +23,7 @@ public final class S3GatewayException extends RuntimeException {
 
   private final S3ErrorCode code;
   private final transient Map<String, String> elements;
+  private @Nullable Throwable hiddenCause;
 
   public S3GatewayException(S3ErrorCode code, String message, Map<String, String> elements) {
     super(message, null, false, false);
@@ -59,21 +62,30 @@ public final class S3GatewayException extends RuntimeException {
     return elements;
   }
 
+  /// Adds a cause that only [#explain] reveals.
+  public S3GatewayException because(Throwable cause) {
+    hiddenCause = cause instanceof S3GatewayException error ? error.hiddenCause : cause;
+    return this;
+  }
+
   /// Says for administrators why `cause` led to this error. Names only elements that hold no
   /// secret; an unknown access key may be one that was entered in the wrong field.
   public KintsugiException explain(Throwable cause) {
     if (code == S3ErrorCode.ACCESS_DENIED && from(cause).code != code) {
       return KintsugiException.forbidden("The object is missing, and the caller may not list it.");
     }
+    if (hiddenCause instanceof KintsugiException hidden
+        && (!hidden.is(FailureCode.AUTH_ERROR) || RefusedCredential.findIn(hidden) != null)) {
+      return hidden;
+    }
     var key = elements.getOrDefault("AWSAccessKeyId", "");
     var shown = new TreeMap<>(elements);
-    shown.keySet().retainAll(Set.of("RequestTime", "ServerTime", "Expires", "HeadersNotSigned"));
+    shown.keySet().retainAll(Set.of("ServerTime", "Expires", "HeadersNotSigned"));
     var text =
         switch (code) {
           case SIGNATURE_DOES_NOT_MATCH -> "The secret is wrong, or a proxy changed the request.";
-          case REQUEST_TIME_TOO_SKEWED -> "The clock of the client or of this node is wrong.";
           case INVALID_ACCESS_KEY_ID ->
-              "The key %s is unknown, revoked or disabled."
+              "The key %s is unknown or revoked."
                   .formatted(key.matches("[A-Z0-9]{20}") ? key : truncate(key, 4) + "...");
           default -> text();
         };

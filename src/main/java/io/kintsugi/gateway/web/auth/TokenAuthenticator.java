@@ -130,7 +130,8 @@ public final class TokenAuthenticator {
                     : new KintsugiException(
                         FailureCode.RATE_LIMIT_EXCEEDED,
                         failure.text() + ", and too many failed logins from this address",
-                        KintsugiException.from(result.cause()).details())));
+                        KintsugiException.from(result.cause()).details())
+                        .withCause(cause)));
   }
 
   /// Captures the credential of a request, so that a long-lived connection can authenticate again.
@@ -248,7 +249,7 @@ public final class TokenAuthenticator {
         .recover(cause ->
             Future.failedFuture(
                 KintsugiException.from(cause).is(FailureCode.AUTH_ERROR)
-                    ? tokenFailure(Map.of(TOKEN_STATUS, "invalid"))
+                    ? tokenFailure(Map.of(TOKEN_STATUS, "invalid")).withCause(cause)
                     : cause))
         .map(this::acceptToken);
   }

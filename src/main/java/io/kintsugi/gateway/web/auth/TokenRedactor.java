@@ -10,7 +10,18 @@ public final class TokenRedactor {
   private static final Pattern TOKEN =
       Pattern.compile(AccessContract.TOKEN_PREFIX + "[A-Za-z0-9]{20,}");
 
+  /// A query whose `?` was escaped, or what may be an S3 secret in place of its access key.
+  private static final Pattern IN_PATH =
+      Pattern.compile(
+          "((?i:(?:signature|security-token|link)(?:=|%(?:25){0,3}3D))"
+              + "|/v1/(?:session/)?keys/(?![A-Z0-9]{20}(?:/[a-z-]+)?$))\\S+");
+
   private TokenRedactor() {}
+
+  /// Also hides the other secrets that end up in a request's path by mistake.
+  public static String redactPath(@Nullable String text) {
+    return IN_PATH.matcher(redact(text)).replaceAll("$1***");
+  }
 
   public static String redact(@Nullable String text) {
     if (text == null) {

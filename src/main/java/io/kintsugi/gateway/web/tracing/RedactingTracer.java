@@ -164,7 +164,7 @@ final class RedactingTracer<I, O> implements VertxTracer<I, O> {
           subject,
           (name, value) -> {
             if (value != null && ALLOWED_ATTRIBUTES.contains(name)) {
-              allowed.add(Map.entry(name, TokenRedactor.redact(value)));
+              allowed.add(Map.entry(name, TokenRedactor.redactPath(value)));
             }
           });
       if (isServer && subject instanceof HttpRequest request) {

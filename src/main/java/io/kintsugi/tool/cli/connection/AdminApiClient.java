@@ -85,6 +85,11 @@ public final class AdminApiClient {
     return data(send("GET", path, null, null));
   }
 
+  public JsonNode get(String path, Duration timeout) {
+    var request = HttpRequest.newBuilder(request("GET", path, null, null), (_, _) -> true);
+    return data(successfulBody("GET " + path, exchange(request.timeout(timeout).build())));
+  }
+
   /// Returns a response body that is not JSON.
   public String getText(String path) {
     return send("GET", path, null, null);

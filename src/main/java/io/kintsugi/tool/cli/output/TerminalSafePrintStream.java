@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 /// Only [#write(int)] passes a control character through.
 public final class TerminalSafePrintStream extends PrintStream {
   private static final Pattern CONTROL_CHARACTER =
-      Pattern.compile("[\\p{Cc}\\u2028-\\u202E\\u2066-\\u2069&&[^\\t\\n]]");
+      Pattern.compile("[\\p{Cc}\\u061C\\u200E\\u200F\\u2028-\\u202E\\u2066-\\u2069&&[^\\t\\n]]");
 
   public TerminalSafePrintStream(OutputStream target) {
     super(target, true, UTF_8);

@@ -40,7 +40,7 @@ const Result = ({ request }) => html`
 
 const COLUMNS = [
   ['Request', (request) => html`<span class="name">${request.operation}</span><${Detail}>${targetOf(request)}<//>`, 'subject'],
-  ['Caller', (request) => html`${request.user || 'Anonymous'}<${Detail}>${request.key}<//><${Detail}>${request.client}<//>`],
+  ['Caller', (request) => html`${request.user || 'Anonymous'}<${Detail}>${request.key && html`<span class="identifier">${request.key}</span>`}<//><${Detail}>${request.client}<//>`],
   ['Result', (request) => html`<${Result} request=${request} />`, 'text-break'],
   ['Duration', (request) => millis(request.duration_ms), 'text-nowrap', 'duration_ms'],
   ['Time', ({ time }) => html`${new Date(time).toLocaleTimeString()}<${Detail}>${new Date(time).toLocaleDateString()}<//>`, 'text-nowrap'],

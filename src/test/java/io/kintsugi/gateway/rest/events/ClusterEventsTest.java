@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.contract.maintenance.GcContract.SafeModeState;
 import io.kintsugi.contract.node.RequestTraceContract;
@@ -20,6 +21,7 @@ import io.vertx.core.Vertx;
 import io.vertx.core.http.WebSocketClient;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -76,10 +78,12 @@ class ClusterEventsTest {
       try (var client = new RestTestClient(deploy(other))) {
         client.get("/absent");
       }
+      var gone = new CatalogNodeContract.NodeRow("n3", "host", "", Instant.EPOCH, Instant.EPOCH, false, List.of(), 1, null);
+      viewer.bus().handle(CatalogNodeContract.LIST_NODE_ROWS, _ -> Future.succeededFuture(new CatalogNodeContract.NodeRows(List.of(gone))));
       var feed = new RequestFeed(viewer, Map.of("status", "404"));
       var batch = await().atMost(TIMEOUT).until(() -> feed.read(null).await(), read -> !read.requests().isEmpty());
       assertThat(batch.requests().getFirst().path()).isEqualTo("/absent");
-      assertThat(batch.warnings()).singleElement().asString().startsWith("Requests of n1");
+      assertThat(batch.warnings()).hasSize(2).contains("Requests of n3 are missing: unreachable").anyMatch(each -> each.startsWith("Requests of n1"));
     }
   }
 

@@ -14,6 +14,7 @@ import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
+import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -21,17 +22,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for node health, liveness and readiness.
-public final class HealthResource {
-  private final RuntimeEnvironment env;
-  private final String version;
-  private final HealthSurvey survey;
-
-  public HealthResource(RuntimeEnvironment env, String version) {
-    this.env = env;
-    this.version = version;
-    survey = new HealthSurvey(env);
-  }
-
+public record HealthResource(Vertx vertx, RuntimeEnvironment env, String version) {
   public List<RestRoute> routes() {
     var readiness = new ReadinessCheck(env);
     var alive = new RestResponse.RawJson(RestResponse.OK, JsonObject.of("status", "alive"));
@@ -53,13 +44,11 @@ public final class HealthResource {
   }
 
   private Future<RestResponse> status() {
-    var checked = survey.check();
-    return assess(checked)
+    var checked = new HealthSurvey(env).check();
+    return new SafetySurvey(vertx, env)
+        .assess(checked)
+        .map(JsonObject::mapFrom)
         .map(safety -> RestResponse.data(status(checked.result()).put("safety", safety)));
-  }
-
-  private Future<JsonObject> assess(Future<HealthSnapshot> checked) {
-    return new SafetySurvey(env).assess(checked).map(JsonObject::mapFrom);
   }
 
   private JsonObject status(HealthSnapshot snapshot) {
@@ -94,13 +83,14 @@ public final class HealthResource {
   private Future<RestResponse> components(RestRequest httpRequest) {
     var caller = httpRequest.principal();
     boolean detailed = caller != null && AccessPolicy.allows(caller, Permission.MONITORING_READ);
+    var survey = new HealthSurvey(env);
     var checked = survey.check();
     var report = survey.addHardware(checked);
-    var safety = detailed ? assess(checked) : Future.succeededFuture();
+    var safety = new SafetySurvey(vertx, env).assess(checked);
     return Future.all(report, safety)
         .map(_ -> {
           var snapshot = report.result();
-          var overall = snapshot.overall();
+          var overall = snapshot.overall(safety.result().level());
           var body =
               new JsonObject()
                   .put("status", overall.label())
@@ -109,7 +99,7 @@ public final class HealthResource {
             body.put("version", version)
                 .put("components", components(snapshot))
                 .put("machine_loss", toJson(checked.result().verdict()))
-                .put("safety", safety.result())
+                .put("safety", JsonObject.mapFrom(safety.result()))
                 .put("absent", new JsonArray(snapshot.absent()));
           }
           boolean up = overall != ComponentHealth.Condition.UNHEALTHY;

@@ -24,6 +24,7 @@ import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
 import io.kintsugi.gateway.rest.support.SnapshotJson;
 import io.vertx.core.Future;
+import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
@@ -37,11 +38,13 @@ public final class MetricsResource {
   private static final String CSV = "text/csv; charset=utf-8";
   private static final long HOUR_MILLIS = Duration.ofHours(1).toMillis();
 
+  private final Vertx vertx;
   private final RuntimeEnvironment env;
 
   private record MetricsQuery(QueryMetrics query, String format) {}
 
-  public MetricsResource(RuntimeEnvironment env) {
+  public MetricsResource(Vertx vertx, RuntimeEnvironment env) {
+    this.vertx = vertx;
     this.env = env;
   }
 
@@ -148,7 +151,7 @@ public final class MetricsResource {
             .compose(request -> env.bus().request(MetricsContract.SCRAPE, request))
             .map(MetricsContract.ScrapeResult::text)
             .recover(this::exportFailedServices)
-            .compose(own -> new SafetySurvey(env).assess(checked).map(v -> own + export(v)));
+            .compose(own -> new SafetySurvey(vertx, env).assess(checked).map(v -> own + export(v)));
     return withAnalytics(env, text);
   }
 

@@ -3,6 +3,7 @@ package io.kintsugi.gateway.rest.resource.monitoring;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.requests.RequestFeed;
 import io.kintsugi.gateway.requests.RequestFilter;
+import io.kintsugi.gateway.rest.openapi.ApiContract;
 import io.kintsugi.gateway.rest.support.RestRequest;
 import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
@@ -22,7 +23,8 @@ public record RequestResource(RuntimeEnvironment env) {
     return request
         .query(query -> {
           RequestFilter.NAMES.forEach(name -> filter.computeIfAbsent(name, query::text));
-          return new RequestFeed(env, filter).read(query.text("watch"));
+          var checked = RequestFilter.checkOperation(filter, ApiContract.operationIds());
+          return new RequestFeed(env, checked).read(query.text("watch"));
         })
         .compose(batch -> env.compute(() -> RestResponse.data(JsonObject.mapFrom(batch))));
   }

@@ -6,6 +6,7 @@ import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.health.HealthSurvey.HealthSnapshot;
 import io.kintsugi.common.health.SafetyAssessment;
 import io.kintsugi.common.health.SafetyAssessment.SafetyVerdict;
+import io.kintsugi.common.health.SafetyFinding;
 import io.kintsugi.contract.alert.AlertContract;
 import io.kintsugi.contract.alert.AlertContract.ListAlerts;
 import io.kintsugi.contract.alert.AlertState;
@@ -24,8 +25,11 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.gateway.rest.resource.maintenance.TaskCollector;
 import io.kintsugi.gateway.rest.resource.tree.TreeMaintenanceResource;
 import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.shareddata.Shareable;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -40,8 +44,14 @@ final class SafetySurvey {
   private final SafetyAssessment assessment = new SafetyAssessment();
   private final List<String> missing = new ArrayList<>();
 
-  SafetySurvey(RuntimeEnvironment env) {
+  /// What each input last reported as lost, to any instance of the verticle.
+  private final Map<String, Losses> knownLosses;
+
+  private record Losses(List<SafetyFinding> findings) implements Shareable {}
+
+  SafetySurvey(Vertx vertx, RuntimeEnvironment env) {
     this.env = env;
+    knownLosses = vertx.sharedData().getLocalMap("kintsugi.known-losses");
   }
 
   Future<SafetyVerdict> assess(Future<HealthSnapshot> health) {
@@ -65,8 +75,8 @@ final class SafetySurvey {
           use("the heal queue", queue, assessment::addHealQueue);
           assessment.addOrigins(snapshot.origins(), requireNonNullElse(down.result(), List.of()));
           assessment.addHealth(snapshot);
-          use("alerts", alerts, page -> assessment.addAlerts(page.alerts()));
           use("free space", pool, found -> assessment.addPool(found, layouts.result().buckets()));
+          use("alerts", alerts, page -> assessment.addAlerts(page.alerts()));
           use("tasks", tasks, assessment::addTasks);
           use("outages", down, _ -> {});
           assessment.add("input-missing", missing, "");
@@ -76,9 +86,11 @@ final class SafetySurvey {
 
   private <T> void use(String name, Future<T> input, Consumer<T> rule) {
     if (input.succeeded()) {
-      rule.accept(input.result());
+      var losses = assessment.collectLosses(() -> rule.accept(input.result()));
+      knownLosses.put(name, new Losses(losses));
     } else {
       missing.add(name);
+      assessment.addAll(knownLosses.getOrDefault(name, new Losses(List.of())).findings());
     }
   }
 

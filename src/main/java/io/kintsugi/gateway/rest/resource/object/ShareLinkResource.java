@@ -136,6 +136,8 @@ public final class ShareLinkResource {
 
   private Future<RestResponse> download(
       RestRequest request, SharedObject object, Principal creator) {
+    request.trace().identify(creator);
+    request.trace().describe("readSharedObject", object.bucket(), object.key());
     AccessPolicy.requireConfirmed(creator);
     boolean isTree = object.contentId() == null;
     return accessLoader

@@ -52,10 +52,11 @@ public final class SystemCommand extends Subcommand {
           component.getKey(), health.path("status").asText(), health.path("message").asText("-"));
     }
     data.path("absent").forEach(name -> table.row(name.asText(), "absent", "-"));
-    printTable(data, table);
     if (!root().json()) {
       StatusCommand.printSafety(out(), data);
+      out().println();
     }
+    printTable(data, table);
     int outcome = exitCodeFor(status.equals("healthy") || status.equals("degraded"));
     return exitCodeFor(outcome, StatusCommand.isDataLost(data));
   }

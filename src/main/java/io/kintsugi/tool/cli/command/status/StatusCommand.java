@@ -12,6 +12,7 @@ import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
@@ -27,9 +28,11 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
   public Integer call() {
     var api = api();
     var status = (ObjectNode) api.get("/status/health");
-    status.set("capacity", fetchSection(() -> api.get("/api/v1/pool/capacity")));
-    status.set("durability", fetchSection(() -> api.get(DURABILITY_PATH)));
-    status.set("cluster_key", fetchSection(() -> api.get(ClusterKeyCommand.PATH)));
+    boolean failed = status.path("safety").findValuesAsText("code").contains("component-failed");
+    var timeout = Duration.ofSeconds(failed ? 1 : 5);
+    status.set("capacity", fetchSection(() -> api.get("/api/v1/pool/capacity", timeout)));
+    status.set("durability", fetchSection(() -> api.get(DURABILITY_PATH, timeout)));
+    status.set("cluster_key", fetchSection(() -> api.get(ClusterKeyCommand.PATH, timeout)));
     printResult(status, () -> print(status));
     var durability = status.path("durability");
     return exitCodeFor(
@@ -43,7 +46,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
 
   /// Prints the verdict of a health response, and each finding with its remedy.
   public static void printSafety(PrintStream out, JsonNode health) {
-    out.printf("%n%s%n", health.at("/safety/summary").asText("The node gave no safety verdict."));
+    out.println(health.at("/safety/summary").asText("The node gave no safety verdict."));
     for (var finding : health.at("/safety/findings")) {
       var severity = finding.path("severity").asText().toUpperCase(Locale.ROOT);
       out.printf("  %-11s %s%n", severity, finding.path("message").asText());
@@ -51,7 +54,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     }
   }
 
-  /// The health must still be shown when the catalog is fenced or down.
+  /// The health must still be shown when the catalog is fenced, down or frozen.
   private static JsonNode fetchSection(Supplier<JsonNode> request) {
     try {
       return request.get();
@@ -97,6 +100,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
               : state.path("error_message").asText("-"));
     }
     table.print(out(), "  ");
+    out().println();
     printSafety(out(), status);
   }
 

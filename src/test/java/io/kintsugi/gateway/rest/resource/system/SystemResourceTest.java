@@ -54,11 +54,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 /// Tests the start, stop, health and logging endpoints (A1, A2, D5).
 class SystemResourceTest extends RestFixture {
+  /// The default stubs describe a damaged tree and too small a pool, either of which degrades health.
+  @BeforeEach
+  void leaveOutCriticalFindings() {
+    stubs.respondWith(TreeContract.LIST_TREES, new TreeContract.Trees(List.of()));
+    stubs.fail(OriginCapacityContract.GET_POOL_SPACE, KintsugiException.unavailable("gone"));
+  }
+
   @Test
   @DisplayName("A1: system/start matches the specified format")
   void startsSystem() {
@@ -173,7 +181,7 @@ class SystemResourceTest extends RestFixture {
         .forEach(call -> stubs.fail(call, KintsugiException.unavailable("gone")));
 
     assertThat(client.get("/status/health").data().getJsonObject("safety").encode())
-        .contains("input-missing", "[\"buckets\",\"trees\"", "\"free space\",\"tasks\",\"outages\"]");
+        .contains("input-missing", "[\"buckets\",\"trees\"", "\"free space\",\"alerts\",\"tasks\",\"outages\"]");
   }
 
   @Test
@@ -426,5 +434,19 @@ class SystemResourceTest extends RestFixture {
     stubs.fail(MemberContract.GET_NODE, gone);
     assertThat(client.get("/api/v1/health").json().getJsonObject("components").fieldNames())
         .contains("trees", "metrics");
+  }
+
+  @Test
+  void lossDegradesHealthAndOutlastsItsInput() {
+    var lost = List.of(SafetyAssessmentTest.bucket("photos", -1));
+    stubs.respondWith(CatalogContract.GET_DURABILITY, new DurabilityReport(lost, 9, 9, Instant.EPOCH));
+    assertThat(client.get("/api/v1/health").json().getString("status")).isEqualTo("degraded");
+
+    stubs.fail(CatalogContract.GET_DURABILITY, KintsugiException.unavailable("gone"));
+    assertThat(client.get("/status/health").data().encode()).contains("objects-unreadable");
+
+    stubs.recover(CatalogContract.GET_DURABILITY);
+    stubs.respondWith(CatalogContract.GET_DURABILITY, new DurabilityReport(List.of(), 0, 0, Instant.EPOCH));
+    assertThat(client.get("/status/health").data().encode()).doesNotContain("objects-unreadable");
   }
 }
