@@ -29,15 +29,9 @@ import java.util.Base64;
 import java.util.List;
 
 /// Manages groups and access policies, and imports those of MinIO.
-public final class IdentityResource {
+public record IdentityResource(MessageBus bus) {
   private static final String GROUPS = "/api/v1/groups";
   private static final String POLICIES = "/api/v1/access-policies";
-
-  private final MessageBus bus;
-
-  public IdentityResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

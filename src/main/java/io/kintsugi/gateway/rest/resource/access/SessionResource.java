@@ -22,18 +22,8 @@ import java.util.List;
 import java.util.Map;
 
 /// REST endpoints with which a browser exchanges a token for a session, and ends it.
-public final class SessionResource {
+public record SessionResource(TokenAuthenticator authenticator, AuditRecorder audit, String version) {
   private static final String PATH = "/api/v1/session";
-
-  private final TokenAuthenticator authenticator;
-  private final AuditRecorder audit;
-  private final String version;
-
-  public SessionResource(TokenAuthenticator authenticator, AuditRecorder audit, String version) {
-    this.authenticator = authenticator;
-    this.audit = audit;
-    this.version = version;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

@@ -60,8 +60,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for bucket settings, quotas and the durability report.
-public final class BucketResource {
-
+public record BucketResource(RuntimeEnvironment env) {
   private static final int NO_LIMIT = Integer.MAX_VALUE;
 
   /// Of two buckets that survive as many losses, the one with more parity has lost some.
@@ -69,12 +68,6 @@ public final class BucketResource {
       Comparator.<BucketDurability, Boolean>comparing(bucket -> bucket.objects() == 0)
           .thenComparingInt(BucketDurability::survivesLosses)
           .thenComparingInt(bucket -> -bucket.layout().m());
-
-  private final RuntimeEnvironment env;
-
-  public BucketResource(RuntimeEnvironment env) {
-    this.env = env;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

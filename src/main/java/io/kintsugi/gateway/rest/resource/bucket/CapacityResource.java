@@ -31,17 +31,11 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for the usable capacity of the pool, as it is and as it would be after a change.
-public final class CapacityResource {
+public record CapacityResource(MessageBus bus) {
   /// Keeps the sum of all planned disks far from overflowing.
   private static final long MAX_DISK_BYTES = 1L << 53;
 
   private record LayoutQuery(@Nullable String bucket, @Nullable ErasureLayout layout) {}
-
-  private final MessageBus bus;
-
-  public CapacityResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

@@ -38,15 +38,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for imports from other S3 servers. No response contains the source's credentials.
-public final class ImportResource {
+public record ImportResource(RuntimeEnvironment env) {
   private static final String IMPORTS = "/api/v1/imports";
   private static final String IMPORT = IMPORTS + "/{id}";
-
-  private final RuntimeEnvironment env;
-
-  public ImportResource(RuntimeEnvironment env) {
-    this.env = env;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

@@ -15,13 +15,7 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 
 /// REST endpoints to inspect and trigger garbage collection.
-public final class GcResource {
-  private final MessageBus bus;
-
-  public GcResource(MessageBus bus) {
-    this.bus = bus;
-  }
-
+public record GcResource(MessageBus bus) {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/api/v1/gc", _ -> get()), RestRoute.post("/api/v1/gc/run", this::run));

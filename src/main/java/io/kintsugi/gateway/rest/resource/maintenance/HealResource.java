@@ -35,15 +35,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to submit, inspect and cancel heal requests, and to list heal tasks.
-public final class HealResource {
-
+public record HealResource(MessageBus bus) {
   private static final int DEFAULT_RETRIES = 3;
-
-  private final MessageBus bus;
-
-  public HealResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

@@ -27,19 +27,13 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for the scan and heal policies. PUT changes only the fields it contains, and
 /// accepts the body that GET returns.
-public final class PolicyResource {
+public record PolicyResource(MessageBus bus) {
   private static final List<String> BUCKET_CLASS_FIELDS =
       List.of("critical_buckets", "important_buckets", "standard_buckets");
   private static final long MILLIS_PER_SECOND = 1_000;
   private static final String REBUILD_AFTER = "rebuild_after";
   private static final String MAX_VERIFICATION_AGE = "max_verification_age";
   private static final String NEVER = "never";
-
-  private final MessageBus bus;
-
-  public PolicyResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

@@ -39,14 +39,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to start, inspect, pause, resume and cancel scans.
-public final class ScanResource {
+public record ScanResource(RuntimeEnvironment env) {
   private static final int ISSUES_PER_PAGE = 1_000;
-
-  private final RuntimeEnvironment env;
-
-  public ScanResource(RuntimeEnvironment env) {
-    this.env = env;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

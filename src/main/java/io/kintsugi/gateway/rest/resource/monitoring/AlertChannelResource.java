@@ -20,14 +20,8 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 
 /// REST endpoints for notification channels.
-public final class AlertChannelResource {
+public record AlertChannelResource(MessageBus bus) {
   private static final String CHANNELS = "/api/v1/monitoring/channels";
-
-  private final MessageBus bus;
-
-  public AlertChannelResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

@@ -33,15 +33,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for alerts and silences.
-public final class AlertResource {
+public record AlertResource(MessageBus bus) {
   private static final String ALERTS = "/api/v1/monitoring/alerts";
   private static final String SILENCES = "/api/v1/monitoring/silences";
-
-  private final MessageBus bus;
-
-  public AlertResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

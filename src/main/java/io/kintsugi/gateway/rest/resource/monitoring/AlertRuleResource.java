@@ -24,14 +24,8 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 
 /// REST endpoints for alert rules.
-public final class AlertRuleResource {
+public record AlertRuleResource(MessageBus bus) {
   private static final String RULES = "/api/v1/monitoring/rules";
-
-  private final MessageBus bus;
-
-  public AlertRuleResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

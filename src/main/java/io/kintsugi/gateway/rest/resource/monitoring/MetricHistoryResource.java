@@ -21,16 +21,10 @@ import java.time.Instant;
 import java.util.List;
 
 /// The REST endpoint for the history of the built-in metrics of all nodes.
-public final class MetricHistoryResource {
+public record MetricHistoryResource(RuntimeEnvironment env) {
   private static final Duration DEFAULT_PERIOD = Duration.ofHours(1);
   private static final Duration MAX_PERIOD = Duration.ofDays(400);
   private static final Instant LATEST_END = Instant.parse("9999-01-01T00:00:00Z");
-
-  private final RuntimeEnvironment env;
-
-  public MetricHistoryResource(RuntimeEnvironment env) {
-    this.env = env;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

@@ -33,20 +33,12 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /// REST endpoints that export metrics as JSON, CSV or Prometheus text.
-public final class MetricsResource {
+public record MetricsResource(Vertx vertx, RuntimeEnvironment env) {
   public static final String PROMETHEUS = "text/plain; version=0.0.4; charset=utf-8";
   private static final String CSV = "text/csv; charset=utf-8";
   private static final long HOUR_MILLIS = Duration.ofHours(1).toMillis();
 
-  private final Vertx vertx;
-  private final RuntimeEnvironment env;
-
   private record MetricsQuery(QueryMetrics query, String format) {}
-
-  public MetricsResource(Vertx vertx, RuntimeEnvironment env) {
-    this.vertx = vertx;
-    this.env = env;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

@@ -30,15 +30,9 @@ import java.util.List;
 import java.util.Optional;
 
 /// REST endpoints for the targets and rules of bucket notifications.
-public final class NotificationResource {
+public record NotificationResource(MessageBus bus) {
   private static final String TARGETS = "/api/v1/notifications/targets";
   private static final String RULES = "/api/v1/notifications/buckets/{name}";
-
-  private final MessageBus bus;
-
-  public NotificationResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

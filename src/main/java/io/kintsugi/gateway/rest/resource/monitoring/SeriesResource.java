@@ -20,13 +20,7 @@ import java.util.List;
 import java.util.Map;
 
 /// REST endpoints for the recent history of any exported metric.
-public final class SeriesResource {
-  private final MessageBus bus;
-
-  public SeriesResource(MessageBus bus) {
-    this.bus = bus;
-  }
-
+public record SeriesResource(MessageBus bus) {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/api/v1/monitoring/series", this::series)

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints that delete several objects or tree files. As in S3, each key is authorized by
 /// itself, and one that is refused does not stop the others.
-public final class ObjectDeletionResource {
+public record ObjectDeletionResource(MessageBus bus) {
   private record Target(String key, @Nullable String versionId) {
     JsonObject toRefusal(FailureCode code, String message) {
       var error = ErrorResponse.of(KintsugiException.of(code, message));
@@ -42,12 +42,6 @@ public final class ObjectDeletionResource {
           .put("code", error.code().name())
           .put("message", error.message());
     }
-  }
-
-  private final MessageBus bus;
-
-  public ObjectDeletionResource(MessageBus bus) {
-    this.bus = bus;
   }
 
   public List<RestRoute> routes() {

@@ -47,19 +47,13 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to list, download, upload and delete objects, and to show the state of their
 /// shards.
-public final class ObjectResource {
+public record ObjectResource(RuntimeEnvironment env) {
   private static final String CONTENT = "/api/v1/buckets/{name}/content";
   private static final int MAX_KEY_BYTES = 1_024;
   private static final int SEGMENTS_PER_PAGE = 8;
 
   /// The shard map reads objects up to this size completely, and otherwise headers and footers.
   private static final long DEEP_CHECK_MAX_BYTES = 32_000_000;
-
-  private final RuntimeEnvironment env;
-
-  public ObjectResource(RuntimeEnvironment env) {
-    this.env = env;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

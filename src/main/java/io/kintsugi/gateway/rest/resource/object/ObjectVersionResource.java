@@ -45,17 +45,11 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to list and restore object versions, and for their metadata, tags and locks. The
 /// catalog enforces the locks.
-public final class ObjectVersionResource {
+public record ObjectVersionResource(RuntimeEnvironment env) {
   private static final String OBJECT = "/api/v1/buckets/{name}/object";
 
   /// Bounds the queries that fill one page of latest versions.
   private static final int MAX_QUERIES_PER_PAGE = 20;
-
-  private final RuntimeEnvironment env;
-
-  public ObjectVersionResource(RuntimeEnvironment env) {
-    this.env = env;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

@@ -34,13 +34,7 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to download, upload and delete files in trees, and to list changes that have not
 /// reached every origin.
-public final class TreeContentResource {
-  private final RuntimeEnvironment env;
-
-  public TreeContentResource(RuntimeEnvironment env) {
-    this.env = env;
-  }
-
+public record TreeContentResource(RuntimeEnvironment env) {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/api/v1/trees/{name}/content", this::get).withStreamingBody(),

@@ -45,14 +45,7 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to add, update, drain, rebalance and remove origins at runtime, and to configure
 /// the pool. Credentials are write-only.
-public final class OriginRegistryResource {
-
-  private final RuntimeEnvironment env;
-
-  public OriginRegistryResource(RuntimeEnvironment env) {
-    this.env = env;
-  }
-
+public record OriginRegistryResource(RuntimeEnvironment env) {
   public List<RestRoute> routes() {
     return OriginNotFoundExplainer.wrapAll(
         env,

@@ -29,14 +29,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to create and restore a backup, and to copy and rotate the cluster key.
-public final class BackupResource {
+public record BackupResource(MessageBus bus) {
   private static final Pattern CURSOR = Pattern.compile("([0-3])-([0-2])-(\\d{1,18})-(\\d{1,15})");
-
-  private final MessageBus bus;
-
-  public BackupResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

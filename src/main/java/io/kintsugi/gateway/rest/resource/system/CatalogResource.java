@@ -34,14 +34,8 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to found a store, inspect the catalog's journal and rebuild the catalog from the
 /// origins.
-public final class CatalogResource {
+public record CatalogResource(RuntimeEnvironment env) {
   private static final long FOUNDING_RETRY_MILLIS = 180_000;
-
-  private final RuntimeEnvironment env;
-
-  public CatalogResource(RuntimeEnvironment env) {
-    this.env = env;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

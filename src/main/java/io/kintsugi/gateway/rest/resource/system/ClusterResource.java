@@ -23,13 +23,7 @@ import java.util.List;
 import java.util.Objects;
 
 /// REST endpoints that list, drain and remove the nodes of a cluster.
-public final class ClusterResource {
-  private final MessageBus bus;
-
-  public ClusterResource(MessageBus bus) {
-    this.bus = bus;
-  }
-
+public record ClusterResource(MessageBus bus) {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/api/v1/nodes", _ -> list()),

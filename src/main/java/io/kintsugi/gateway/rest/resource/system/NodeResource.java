@@ -20,14 +20,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 
 /// REST endpoints for this node's verticles, cache statistics and log levels.
-public final class NodeResource {
-
-  private final MessageBus bus;
-
-  public NodeResource(MessageBus bus) {
-    this.bus = bus;
-  }
-
+public record NodeResource(MessageBus bus) {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/admin/verticles", _ -> verticles()),

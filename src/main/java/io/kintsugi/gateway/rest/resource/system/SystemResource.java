@@ -20,18 +20,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to start and stop scanning and healing.
-public final class SystemResource {
+public record SystemResource(MessageBus bus) {
   /// Maps policy field names in validation errors to the names used in the start request.
   private static final Map<String, String> REQUEST_FIELD_NAMES =
       Map.of(
           "default_scan_mode", "scanner.default_scan_mode",
           "default_scan_interval", "scanner.scan_interval");
-
-  private final MessageBus bus;
-
-  public SystemResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

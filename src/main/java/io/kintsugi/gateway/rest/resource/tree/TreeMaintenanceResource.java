@@ -36,16 +36,10 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to start and cancel the verification of a tree, and to report the state of its
 /// replicas and its maintenance.
-public final class TreeMaintenanceResource {
+public record TreeMaintenanceResource(MessageBus bus) {
   private static final String OFF = "off";
 
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
-
-  private final MessageBus bus;
-
-  public TreeMaintenanceResource(MessageBus bus) {
-    this.bus = bus;
-  }
 
   public List<RestRoute> routes() {
     return List.of(

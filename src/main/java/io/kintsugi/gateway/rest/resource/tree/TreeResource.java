@@ -31,15 +31,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to manage trees and to list their files and replicas.
-public final class TreeResource {
-
+public record TreeResource(RuntimeEnvironment env) {
   private static final int DEFAULT_PRIORITY = 100;
-
-  private final RuntimeEnvironment env;
-
-  public TreeResource(RuntimeEnvironment env) {
-    this.env = env;
-  }
 
   public List<RestRoute> routes() {
     return List.of(
