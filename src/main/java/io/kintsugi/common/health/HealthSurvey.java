@@ -158,7 +158,8 @@ public final class HealthSurvey {
           var known = Stream.of(shards, files).filter(Future::succeeded);
           return new HealthSnapshot(
               components
-                  .filter(each -> each != null && !isLeftOut(each, survey.result(), missingNodes))
+                  .<ComponentHealth>flatMap(Stream::ofNullable)
+.filter(each -> !isLeftOut(each, survey.result(), missingNodes))
                   .toList(),
               List.of(
                   checkCritical("database", cluster).withWarning(blocked),

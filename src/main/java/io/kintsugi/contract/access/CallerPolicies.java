@@ -7,7 +7,6 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param attached those of the user and of the user's groups, which allow and deny
 /// @param narrowing those of the credential, each of which must also allow a request
-
 /// @param names those of the first attached policies; the rest are of disabled or missing groups
 public record CallerPolicies(
     List<String> attached, List<String> narrowing, @Nullable List<String> names) {
