@@ -15,8 +15,8 @@ import java.util.Random;
 /// Measures what the meters of Vert.x and of the S3 gateway add to the CPU time of a 4 KiB GET.
 ///
 /// Two nodes, one with the meters turned off, take turns in short rounds, so that they see the same
-/// machine load. The time of the JIT compilers, which outlasts the warm-up, is not counted. Given the
-/// launcher of another build, it compares with that build instead, and both have their meters.
+/// machine load. The time of the JIT compilers, which outlasts the warm-up, is not counted. Given
+/// the launcher of another build, it compares with that build instead, and both have their meters.
 public final class MeterOverheadBenchmark {
   private static final String LAUNCHER = "bin/kintsugi";
   private static final String OBJECT = "/bench/object";

@@ -2,8 +2,8 @@ package io.kintsugi.core;
 
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.core.bus.NodeStart;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.NodeStart;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.stream.StreamMultiplexer;
 import io.kintsugi.core.stream.StreamTransport;

@@ -1,8 +1,5 @@
 package io.kintsugi.node;
 
-import java.util.concurrent.CompletableFuture;
-import io.vertx.core.Future;
-import io.kintsugi.core.bus.NodeStart;
 import io.kintsugi.common.config.ClusterCertificates;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.StartupException;
@@ -15,12 +12,15 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.UntrustedText;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.NodeStart;
 import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.gateway.web.HttpServerRegistry;
+import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +42,8 @@ final class DeploymentReporter {
   DeploymentReporter(Vertx vertx) {
     bus = new VertxMessageBus(vertx);
     listeners = HttpServerRegistry.of(vertx);
-    bus.handle(NodeStart.AWAIT, _ -> Future.fromCompletionStage(started, vertx.getOrCreateContext()));
+    bus.handle(
+        NodeStart.AWAIT, _ -> Future.fromCompletionStage(started, vertx.getOrCreateContext()));
   }
 
   void recordDeployed(VerticleDeploymentConfig.Entry entry) {

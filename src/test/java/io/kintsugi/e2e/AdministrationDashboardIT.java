@@ -125,7 +125,11 @@ class AdministrationDashboardIT extends DashboardFixture {
 
   @Test
   void requestsPageShowsRefusalsAfterwardsAndSuccessesLive() {
-    call("wrong", "GET", "/api/v1/buckets/photos/content?key=" + URLEncoder.encode(MARKUP, UTF_8), null);
+    call(
+        "wrong",
+        "GET",
+        "/api/v1/buckets/photos/content?key=" + URLEncoder.encode(MARKUP, UTF_8),
+        null);
     open("requests");
     browser.awaitText("#requests tbody", "photos/" + MARKUP);
     browser.awaitText("#requests tbody", "Invalid or expired authentication token");

@@ -8,8 +8,8 @@ import java.util.stream.Stream;
 
 /// The requests that the dashboard's pages send when they are opened on an [AgedStore].
 final class DashboardRequests {
-  /// Each line has a page and some of its paths. Relative ones are under `/api/v1`. A filter
-  /// loads the whole list, which the lines `all-` stand for.
+  /// Each line has a page and some of its paths. Relative ones are under `/api/v1`. A filter loads
+  /// the whole list, which the lines `all-` stand for.
   private static final String PAGES =
       """
       overview session durability?order=risk&limit=200 durability/trees health origins pool/capacity

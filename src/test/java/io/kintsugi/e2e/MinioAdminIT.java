@@ -151,7 +151,8 @@ class MinioAdminIT {
         kill $viewer; cat trace.txt
         """;
     assertThat(mc(script))
-        .contains("GET /uploads/seen", "403 Forbidden", "requires the grant read", "200 OK", "catalog=");
+        .contains(
+            "GET /uploads/seen", "403 Forbidden", "requires the grant read", "200 OK", "catalog=");
     // For this call, mc discards the body of a refusal.
     assertThat(refusal("app", "timeout 20 mc admin trace s")).contains("Unable to listen");
     assertThat(RunningMinio.cli(node, "trace --recent user=app operation=listRequests").out())

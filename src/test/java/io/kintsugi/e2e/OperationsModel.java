@@ -507,7 +507,9 @@ final class OperationsModel implements AutoCloseable {
     }
     for (var fault : faults) {
       var words = fault.split(" ", -1);
-      assertThat(verdict.path("level").asText()).as("%s: %s", fault, verdict).isNotIn("safe", "info");
+      assertThat(verdict.path("level").asText())
+          .as("%s: %s", fault, verdict)
+          .isNotIn("safe", "info");
       assertThat(admitted).as("%s: %s", fault, verdict).containsAnyOf(words[0], words[1]);
     }
   }

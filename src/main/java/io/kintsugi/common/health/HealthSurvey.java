@@ -153,13 +153,15 @@ public final class HealthSurvey {
                   origins.result(),
                   checkServices(survey.result(), missingNodes, policies.succeeded())
                       .withWarning(
-                          listedNodes.failed() ? unknownWarning("the list of nodes", catalog) : null),
+                          listedNodes.failed()
+                              ? unknownWarning("the list of nodes", catalog)
+                              : null),
                   ComponentHealth.cluster(verdict.result(), now));
           var known = Stream.of(shards, files).filter(Future::succeeded);
           return new HealthSnapshot(
               components
                   .<ComponentHealth>flatMap(Stream::ofNullable)
-.filter(each -> !isLeftOut(each, survey.result(), missingNodes))
+                  .filter(each -> !isLeftOut(each, survey.result(), missingNodes))
                   .toList(),
               List.of(
                   checkCritical("database", cluster).withWarning(blocked),

@@ -101,7 +101,9 @@ public record ShardHeader(
         .putInt(StripeLayout.PAYLOAD_BYTES)
         .putInt(blocks)
         .putInt(lastCellBytes);
-    bytes.putInt(footerBytes).putInt(CHECKSUM_OFFSET, ShardFooter.checksum(target, 0, CHECKSUM_OFFSET));
+    bytes
+        .putInt(footerBytes)
+        .putInt(CHECKSUM_OFFSET, ShardFooter.checksum(target, 0, CHECKSUM_OFFSET));
     return target;
   }
 

@@ -296,8 +296,8 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
                   exchange.addResponseHeader(BucketHandlers.REGION_HEADER, region.reportedTo(head));
                 }
               })
-              .compose(context ->
-                  withBodyMemory(context, operation, () -> route(context, operation)));
+              .compose(
+                  context -> withBodyMemory(context, operation, () -> route(context, operation)));
         });
   }
 

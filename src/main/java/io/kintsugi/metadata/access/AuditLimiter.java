@@ -118,7 +118,9 @@ final class AuditLimiter {
     var stored =
         reserve == null
             ? repository.record(entry)
-            : repository.merge(entry).onSuccess(same -> reserve.used += same ? -1 : costOf(entry) - 1);
+            : repository
+                .merge(entry)
+                .onSuccess(same -> reserve.used += same ? -1 : costOf(entry) - 1);
     return stored.map(new EmptyResponse());
   }
 

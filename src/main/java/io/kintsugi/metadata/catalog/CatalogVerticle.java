@@ -325,7 +325,8 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     }
     // On a busy machine, loading the code above can outlast the timeout of the first connection.
     return RetryPolicy.run(env, RetryPolicy.DELAYS, origins::initializeCluster)
-        .onSuccess(_ -> env.awaitNodeStart().onSuccess(_ -> ExtraEntryRecount.start(databases, env)))
+        .onSuccess(
+            _ -> env.awaitNodeStart().onSuccess(_ -> ExtraEntryRecount.start(databases, env)))
         .compose(_ -> startUpkeep(db, integrity))
         .compose(_ -> env.bus().registered());
   }

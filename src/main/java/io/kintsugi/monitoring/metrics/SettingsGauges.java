@@ -57,7 +57,8 @@ final class SettingsGauges {
   private Future<?> countExpiring(CredentialKind kind) {
     var horizon = env.clock().instant().plus(EXPIRY_NOTICE);
     return env.bus()
-        .request(AccessContract.LIST_CREDENTIALS, new ListCredentials(kind, null, horizon, null, null))
+        .request(
+            AccessContract.LIST_CREDENTIALS, new ListCredentials(kind, null, horizon, null, null))
         .map(list -> list.credentials().stream().filter(this::isExpiring).count())
         .onComplete(count -> expiring.put(kind, count), _ -> expiring.remove(kind));
   }

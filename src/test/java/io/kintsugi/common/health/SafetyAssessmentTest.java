@@ -152,7 +152,11 @@ public class SafetyAssessmentTest {
         TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
     assertThat(codes())
         .containsExactly(
-            "pool-full", "healing-stopped", "component-degraded", "tasks-paused", "database-unchecked");
+            "pool-full",
+            "healing-stopped",
+            "component-degraded",
+            "tasks-paused",
+            "database-unchecked");
   }
 
   @Test
@@ -170,8 +174,32 @@ public class SafetyAssessmentTest {
 
   @Test
   void fullPoolIsNotRepeatedAsAnAlert() {
-    var alert = new Alert("1", "StorageCapacityCritical", AlertState.FIRING, AlertSeverity.CRITICAL, AlertSource.STORAGE, "Full", "", "", null, null, Map.of(), null, false, null, null, AT, AT, null, null, null, null, null);
-    assessment.addPool(TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
+    var alert =
+        new Alert(
+            "1",
+            "StorageCapacityCritical",
+            AlertState.FIRING,
+            AlertSeverity.CRITICAL,
+            AlertSource.STORAGE,
+            "Full",
+            "",
+            "",
+            null,
+            null,
+            Map.of(),
+            null,
+            false,
+            null,
+            null,
+            AT,
+            AT,
+            null,
+            null,
+            null,
+            null,
+            null);
+    assessment.addPool(
+        TestPools.of(TestPools.disk("a", 100, 99), TestPools.disk("b", 100, 99)), List.of());
     assessment.addAlerts(List.of(alert));
     assertThat(codes()).containsExactly("pool-full");
   }

@@ -32,7 +32,27 @@ class RequestHistoryTest {
   }
 
   private void add(int count, String user, int status, String reason) {
-    var request = new RequestRecord(time.clock().instant(), "AB", "node-1", "s3", "0:0:0:0:0:0:0:1", user, "KEY", "GET", "/b/a/k", "GetObject", "b", "a/k", status, 0, 2_000, 5, false, reason, Map.of());
+    var request =
+        new RequestRecord(
+            time.clock().instant(),
+            "AB",
+            "node-1",
+            "s3",
+            "0:0:0:0:0:0:0:1",
+            user,
+            "KEY",
+            "GET",
+            "/b/a/k",
+            "GetObject",
+            "b",
+            "a/k",
+            status,
+            0,
+            2_000,
+            5,
+            false,
+            reason,
+            Map.of());
     IntStream.range(0, count).forEach(_ -> history.add(request));
   }
 
@@ -76,7 +96,23 @@ class RequestHistoryTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"id,ab,cd", "node,node-1,node", "protocol,S3,rest", "client,::1,10.0.0.1", "user,ann,an", "key,KEY,K", "operation,get,put", "bucket,b,c", "object,a/,k", "status,4xx,404", "errors,true,false", "slow,false,true", "min_duration,5ms,6ms", "min_bytes,1kB,1MB", "period,2m,30s"})
+  @CsvSource({
+    "id,ab,cd",
+    "node,node-1,node",
+    "protocol,S3,rest",
+    "client,::1,10.0.0.1",
+    "user,ann,an",
+    "key,KEY,K",
+    "operation,get,put",
+    "bucket,b,c",
+    "object,a/,k",
+    "status,4xx,404",
+    "errors,true,false",
+    "slow,false,true",
+    "min_duration,5ms,6ms",
+    "min_bytes,1kB,1MB",
+    "period,2m,30s"
+  })
   void filterSelects(String name, String matching, String other) {
     add(1, "ann", 403, "AccessDenied: no");
     time.advance(Duration.ofMinutes(1));

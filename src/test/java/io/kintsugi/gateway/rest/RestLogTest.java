@@ -111,19 +111,26 @@ class RestLogTest extends RestFixture {
     var seen = new CopyOnWriteArrayList<RequestRecord>();
     bus.subscribe(RequestTraceContract.REQUEST_ENDED, seen::add);
     var id = client.call(method, path, null, headers).header("X-Request-Id");
-    return await().until(() -> seen.stream().filter(each -> each.id().equals(id)).findAny(), Optional::isPresent).orElseThrow();
+    return await()
+        .until(
+            () -> seen.stream().filter(each -> each.id().equals(id)).findAny(), Optional::isPresent)
+        .orElseThrow();
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"keys/hush-hush", "keys/a/b/hush", "session/keys/a%2Bhush", "shared%3Flink=hush"})
+  @ValueSource(
+      strings = {"keys/hush-hush", "keys/a/b/hush", "session/keys/a%2Bhush", "shared%3Flink=hush"})
   void secretInThePathIsNotTraced(String path) {
-    assertThat(recordOf("DELETE", "/api/v1/" + path).toString()).contains("***").doesNotContain("hush");
+    assertThat(recordOf("DELETE", "/api/v1/" + path).toString())
+        .contains("***")
+        .doesNotContain("hush");
   }
 
   @Test
   void onlyTheTraceLearnsThatTheUserOfATokenIsDisabled() {
     var unknown = KintsugiException.of(FailureCode.AUTH_ERROR, "Not valid");
-    var disabled = new RefusedCredential("annika", "t-1", "The user is disabled.").attachTo(unknown);
+    var disabled =
+        new RefusedCredential("annika", "t-1", "The user is disabled.").attachTo(unknown);
     var bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
     bus.handle(AccessContract.FIND_TOKEN, _ -> Future.failedFuture(disabled));
     assertThat(recordOf("GET", "/api/v1/buckets", "Authorization", "Bearer off").toString())
@@ -133,17 +140,22 @@ class RestLogTest extends RestFixture {
 
   @Test
   void downloadWithAShareLinkIsTracedWithItsCreatorAndObject() {
-    var object = new ShareLinkContract.SharedObject("photos", "a.jpg", null, null, "e", Instant.parse("2999-01-01T00:00:00Z"));
+    var object =
+        new ShareLinkContract.SharedObject(
+            "photos", "a.jpg", null, null, "e", Instant.parse("2999-01-01T00:00:00Z"));
     var creator = Principal.administrator("t-2").withUnconfirmed(true);
     var bus = VertxEnvironment.of(vertx, TestVerticles.PROCESS).bus();
-    bus.handle(ShareLinkContract.OPEN_SHARE_LINK, _ -> Future.succeededFuture(new ShareLinkContract.OpenedShareLink(object, creator)));
+    bus.handle(
+        ShareLinkContract.OPEN_SHARE_LINK,
+        _ -> Future.succeededFuture(new ShareLinkContract.OpenedShareLink(object, creator)));
     assertThat(recordOf("GET", "/api/v1/shared?link=abc").toString())
         .contains("user=admin", "key=t-2", "bucket=photos", "object=a.jpg");
   }
 
   @Test
   void filterForAnUnknownOperationIsRefusedWithTheValidOnes() {
-    assertThat(client.get("/api/v1/requests?operation=nonsense").json().encode()).contains("INVALID_REQUEST", "PutObject");
+    assertThat(client.get("/api/v1/requests?operation=nonsense").json().encode())
+        .contains("INVALID_REQUEST", "PutObject");
     assertThat(client.get("/api/v1/requests?operation=listrequests").status()).isEqualTo(200);
   }
 }

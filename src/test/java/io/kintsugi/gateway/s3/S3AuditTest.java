@@ -75,9 +75,11 @@ class S3AuditTest {
     var logDelivery = "uri=\"http://acs.amazonaws.com/groups/s3/LogDelivery\"";
     s3.createMultipartUpload(b -> b.bucket("b-1").key("a b").grantRead(logDelivery));
     s3.deleteObject(b -> b.bucket("b-1").key("plain"));
-    s3.deleteObject(b -> b.bucket("b-1").key("a").versionId("null").bypassGovernanceRetention(true));
+    s3.deleteObject(
+        b -> b.bucket("b-1").key("a").versionId("null").bypassGovernanceRetention(true));
     var key = ObjectIdentifier.builder().key("c d").build();
-    s3.deleteObjects(b -> b.bucket("b-1").delete(d -> d.objects(key)).bypassGovernanceRetention(true));
+    s3.deleteObjects(
+        b -> b.bucket("b-1").delete(d -> d.objects(key)).bypassGovernanceRetention(true));
 
     awaitEntries(
         "createBucket /b-1 access=private",

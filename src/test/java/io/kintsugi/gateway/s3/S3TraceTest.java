@@ -39,7 +39,9 @@ class S3TraceTest {
     bus.subscribe(RequestTraceContract.REQUEST_ENDED, records::add);
     var unknown = KintsugiException.of(FailureCode.AUTH_ERROR, "Unknown key");
     var disabled = new RefusedCredential("annika", "OFF", "The key is disabled.").attachTo(unknown);
-    bus.handle(AccessContract.FIND_S3_KEY, key -> Future.failedFuture(key.accessKey().equals("OFF") ? disabled : unknown));
+    bus.handle(
+        AccessContract.FIND_S3_KEY,
+        key -> Future.failedFuture(key.accessKey().equals("OFF") ? disabled : unknown));
   }
 
   @AfterEach
@@ -51,7 +53,9 @@ class S3TraceTest {
     client.send(request);
     var id = client.receive().headers().get("x-amz-request-id");
     return await()
-        .until(() -> records.stream().filter(each -> each.id().equals(id)).toList(), found -> !found.isEmpty())
+        .until(
+            () -> records.stream().filter(each -> each.id().equals(id)).toList(),
+            found -> !found.isEmpty())
         .getFirst();
   }
 
@@ -67,7 +71,9 @@ class S3TraceTest {
           .matches(".*: The client's clock is \\d+d\\w* behind this node's.");
       assertThat(refusalOf(client, head.replace("=kintsugi/", "=swapped-secret/")).reason())
           .contains("swap...");
-      assertThat(records.toString()).doesNotContain("swapped").doesNotContainPattern("[0-9a-f]{64}");
+      assertThat(records.toString())
+          .doesNotContain("swapped")
+          .doesNotContainPattern("[0-9a-f]{64}");
     }
   }
 
@@ -88,7 +94,10 @@ class S3TraceTest {
     LoggingConfigurator.setLevel("requests", "debug");
     try (var log = LogCapture.of(RequestRecorder.class);
         var client = new RawS3Client(gateway.port)) {
-      var refusal = refusalOf(client, "GET /b-1/a%0Ab%1B%C2%9B%E2%80%AEc%E2%80%8E%E2%80%8F%D8%9Cd HTTP/1.1\r\nHost: localhost\r\n\r\n");
+      var refusal =
+          refusalOf(
+              client,
+              "GET /b-1/a%0Ab%1B%C2%9B%E2%80%AEc%E2%80%8E%E2%80%8F%D8%9Cd HTTP/1.1\r\nHost: localhost\r\n\r\n");
       assertThat(refusal.object()).isEqualTo("a b   c   d");
       await().until(() -> !log.all().isEmpty());
       var logged = log.only("Request completed").getJsonObject("access");

@@ -589,7 +589,8 @@ class HealOutageTest {
   @Test
   void mappingChangeReprioritizesQueue() {
     var mapping = Map.of("standard_buckets", Priority.HIGH);
-    services.policy.heal = new HealPolicy(99, 8, 300_000, true, true, mapping, 8, 100, 0L, null, null);
+    services.policy.heal =
+        new HealPolicy(99, 8, 300_000, true, true, mapping, 8, 100, 0L, null, null);
     services.policy.publish(services.env());
 
     var expected = new RemapPriorities(Priority.EMERGENCY, Priority.HIGH, Priority.HIGH);

@@ -208,7 +208,9 @@ class CatalogCompactionIT {
     catalog.call(CatalogContract.GET_DURABILITY, new CatalogContract.GetDurability());
     assertThat(
             catalog
-                .call(CatalogContract.SAMPLE_VERIFICATION, new CatalogContract.SampleVerification(null))
+                .call(
+                    CatalogContract.SAMPLE_VERIFICATION,
+                    new CatalogContract.SampleVerification(null))
                 .byBucket()
                 .get(bucket))
         .isEqualTo(new CatalogContract.VerificationSample(2, 1));

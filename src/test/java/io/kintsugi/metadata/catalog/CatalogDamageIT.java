@@ -204,7 +204,8 @@ class CatalogDamageIT {
   /// Makes the database look large, and starts a catalog whose first check waits for `blocker`.
   private static CatalogFixture startUnchecked(CatalogFixture first, Connection blocker)
       throws Exception {
-    first.adminSql("ALTER DATABASE %s SET enable_seqscan = off".formatted(first.address.database()));
+    first.adminSql(
+        "ALTER DATABASE %s SET enable_seqscan = off".formatted(first.address.database()));
     blocker.setAutoCommit(false);
     try (var statement = blocker.createStatement()) {
       statement.execute("LOCK tree_file");
@@ -431,7 +432,8 @@ class CatalogDamageIT {
           statement.executeQuery(
               "SELECT current_setting('data_directory'), pg_relation_filepath('" + table + "')");
       file.next();
-      Files.write(Path.of(file.getString(1), file.getString(2)), new byte[8192], StandardOpenOption.WRITE);
+      Files.write(
+          Path.of(file.getString(1), file.getString(2)), new byte[8192], StandardOpenOption.WRITE);
     }
     // The server has no page of the copy in its cache.
     original.adminSql(

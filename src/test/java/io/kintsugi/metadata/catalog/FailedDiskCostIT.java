@@ -61,10 +61,10 @@ class FailedDiskCostIT {
 
   private static String damage(int part) {
     return """
-        WITH t AS (INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
-                   VALUES (md5('%d')::uuid, 'scan', 1, 'Background', 0) RETURNING *)
-        INSERT INTO heal_damage SELECT task_id, 0, write_id, 'o0', 'MISSING', false, '', 0 FROM t
-        """
+    WITH t AS (INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
+               VALUES (md5('%d')::uuid, 'scan', 1, 'Background', 0) RETURNING *)
+    INSERT INTO heal_damage SELECT task_id, 0, write_id, 'o0', 'MISSING', false, '', 0 FROM t
+    """
         .formatted(part);
   }
 
@@ -124,7 +124,8 @@ class FailedDiskCostIT {
     refused.run();
     count();
 
-    assertReadsFewLocations(() -> catalog.call(CatalogOriginContract.SAVE_ORIGIN_ROW, replace("o0")));
+    assertReadsFewLocations(
+        () -> catalog.call(CatalogOriginContract.SAVE_ORIGIN_ROW, replace("o0")));
     assertThat(catalog.expectFailure(CatalogOriginContract.SAVE_ORIGIN_ROW, replace("o1")))
         .hasMessageContaining("1000 segments would be lost");
   }

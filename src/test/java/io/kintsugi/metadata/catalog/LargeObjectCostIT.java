@@ -84,7 +84,9 @@ class LargeObjectCostIT {
 
   @Test
   void reportsReadFewParts() {
-    assertThat(catalog.rowsRead("location", () -> assertThat(durability().objects()).isEqualTo(OBJECTS)))
+    assertThat(
+            catalog.rowsRead(
+                "location", () -> assertThat(durability().objects()).isEqualTo(OBJECTS)))
         .as("the first count reads each object once")
         .isLessThan(3L * OBJECTS * PARTS);
     catalog.sql("SELECT 1 FROM queue_recount(ARRAY(SELECT version_id FROM version))");
@@ -97,7 +99,8 @@ class LargeObjectCostIT {
     Runnable report =
         () -> {
           durability();
-          var samples = catalog.call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification(null));
+          var samples =
+              catalog.call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification(null));
           assertThat(samples.byBucket())
               .containsEntry("backups", new VerificationSample(OBJECTS, OBJECTS));
         };
@@ -113,7 +116,8 @@ class LargeObjectCostIT {
           .containsExactly(part, part + 1);
     }
     assertThat(ordinals("backups", 0, Long.MAX_VALUE)).hasSize(PARTS);
-    assertThat(catalog.rowsRead("segment", () -> ordinals("backups", 1L << 32, 1L << 32))).isLessThan(100);
+    assertThat(catalog.rowsRead("segment", () -> ordinals("backups", 1L << 32, 1L << 32)))
+        .isLessThan(100);
   }
 
   @Test
@@ -214,7 +218,8 @@ class LargeObjectCostIT {
 
     for (var delimiter : List.of("", "/")) {
       var request = new ListObjects("listed", "", delimiter, null, 1_000);
-      assertThat(catalog.rowsRead("object", () -> catalog.call(CatalogContract.LIST_OBJECTS, request)))
+      assertThat(
+              catalog.rowsRead("object", () -> catalog.call(CatalogContract.LIST_OBJECTS, request)))
           .isLessThan(100);
     }
   }

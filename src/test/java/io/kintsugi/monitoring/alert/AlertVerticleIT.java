@@ -588,7 +588,8 @@ class AlertVerticleIT {
               statusFailures.getAndDecrement() > 0
                   ? Future.failedFuture("no status")
                   : Future.succeededFuture(
-                      new DatabaseReport(new DatabaseStatus(mode.get(), null, List.of(), null), null)));
+                      new DatabaseReport(
+                          new DatabaseStatus(mode.get(), null, List.of(), null), null)));
       return bus;
     });
     updateRule("{'name':'DatabaseCommitsBlocked','forMillis':0}");

@@ -540,7 +540,12 @@ class MetricsVerticleTest {
     var request = new AggregateSeries(List.of(selector));
     Supplier<List<Double>> up =
         () ->
-            bus.request(MetricsContract.AGGREGATE_SERIES, request).await().values().getFirst().stream()
+            bus
+                .request(MetricsContract.AGGREGATE_SERIES, request)
+                .await()
+                .values()
+                .getFirst()
+                .stream()
                 .map(series -> series.value())
                 .toList();
     assertThat(pollUntil(up, List.of(0.0)::equals)).containsExactly(0.0);

@@ -45,7 +45,9 @@ class OriginWaitTest extends ObjectTestBase {
   void writeNamesTheOriginThatDoesNotFlush() {
     var slow = firstOrigin();
     slow.fault = Fault.FLUSH_HANGS;
-    assertThat(slowestOriginOf(() -> fixture.putAsync("k", body, body.length(), WritePrecondition.NONE)))
+    assertThat(
+            slowestOriginOf(
+                () -> fixture.putAsync("k", body, body.length(), WritePrecondition.NONE)))
         .isEqualTo("origin " + slow.id);
   }
 

@@ -1,8 +1,8 @@
 package io.kintsugi.tool.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assertions.assertTimeout;
 import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.junit.jupiter.api.Assertions.assertTimeout;
 
 import com.sun.net.httpserver.HttpServer;
 import io.kintsugi.common.config.NodeCommands;
@@ -37,6 +37,7 @@ import picocli.CommandLine;
 /// Tests the CLI's help, error messages and exit codes (F8).
 class KintsugiCliTest {
   private static final Response NO_RESPONSE = new Response(0, "");
+
   private record Response(int status, String body) {}
 
   private static CliResult run(String... args) {
@@ -758,7 +759,9 @@ class KintsugiCliTest {
         """;
     assertThat(runWithData(health, "system", "health").out()).startsWith("Lost.");
     var responses = List.of(new Response(200, health), NO_RESPONSE, new Response(200, "{}"));
-    assertThat(assertTimeout(Duration.ofSeconds(30), () -> runWithResponses(responses, "status")).out())
+    assertThat(
+            assertTimeout(Duration.ofSeconds(30), () -> runWithResponses(responses, "status"))
+                .out())
         .contains("timed out", "Lost.");
   }
 }

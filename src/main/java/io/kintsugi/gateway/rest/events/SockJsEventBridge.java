@@ -152,7 +152,8 @@ final class SockJsEventBridge {
     }
     var message = JsonObject.of("type", "rec", "address", REQUESTS);
     client.watchRequests(
-        () -> new RequestFeed(env, RequestFilter.checkOperation(filter, ApiContract.operationIds())),
+        () ->
+            new RequestFeed(env, RequestFilter.checkOperation(filter, ApiContract.operationIds())),
         body -> env.compute(() -> message.put("body", body).encode()));
   }
 

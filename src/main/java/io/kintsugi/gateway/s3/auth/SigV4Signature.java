@@ -280,11 +280,11 @@ public record SigV4Signature(
       var direction = signedAt.isBefore(now) ? " behind" : " ahead of";
       var reason = "The client's clock is " + amount + direction + " this node's.";
       throw S3GatewayException.of(
-          S3ErrorCode.REQUEST_TIME_TOO_SKEWED,
-          Map.of(
-              "RequestTime", timestamp,
-              "ServerTime", now.toString(),
-              "MaxAllowedSkewMilliseconds", Long.toString(MAX_CLOCK_SKEW.toMillis())))
+              S3ErrorCode.REQUEST_TIME_TOO_SKEWED,
+              Map.of(
+                  "RequestTime", timestamp,
+                  "ServerTime", now.toString(),
+                  "MaxAllowedSkewMilliseconds", Long.toString(MAX_CLOCK_SKEW.toMillis())))
           .because(KintsugiException.invalid(reason));
     }
   }

@@ -13,8 +13,9 @@ import java.util.function.Supplier;
 
 /// Records the S3 operations that change configuration or access in the audit log.
 ///
-/// Every write to a bucket's own path is such a change, so a new operation is covered. Grants, locks
-/// and bypasses on objects can be as frequent as uploads, so they neither wait nor are refused.
+/// Every write to a bucket's own path is such a change, so a new operation is covered. Grants,
+/// locks and bypasses on objects can be as frequent as uploads, so they neither wait nor are
+/// refused.
 public final class S3ChangeAuditor {
   private final AuditRecorder audit;
 

@@ -128,9 +128,9 @@ public final class TokenAuthenticator {
                 result.succeeded() || status == null
                     ? cause
                     : new KintsugiException(
-                        FailureCode.RATE_LIMIT_EXCEEDED,
-                        failure.text() + ", and too many failed logins from this address",
-                        KintsugiException.from(result.cause()).details())
+                            FailureCode.RATE_LIMIT_EXCEEDED,
+                            failure.text() + ", and too many failed logins from this address",
+                            KintsugiException.from(result.cause()).details())
                         .withCause(cause)));
   }
 

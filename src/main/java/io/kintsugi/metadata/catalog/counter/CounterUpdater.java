@@ -98,13 +98,14 @@ public final class CounterUpdater {
   public void start(RuntimeEnvironment env, Duration pause, BooleanSupplier isUnfenced) {
     var pacer = new IdlePacer(env);
     SequentialFutures.repeat(() ->
-        Future.<Void>future(elapsed -> {
-              if (bucketsToRefresh.isEmpty()) {
-                pacer.after(pause, elapsed::complete);
-              } else {
-                env.after(PAUSE_WHILE_REFRESHING, elapsed::complete);
-              }
-            })
+        Future.<Void>future(
+                elapsed -> {
+                  if (bucketsToRefresh.isEmpty()) {
+                    pacer.after(pause, elapsed::complete);
+                  } else {
+                    env.after(PAUSE_WHILE_REFRESHING, elapsed::complete);
+                  }
+                })
             .compose(_ -> env.awaitNodeStart())
             .compose(_ -> isUnfenced.getAsBoolean() ? runInBackground() : Future.succeededFuture())
             .recover(_ -> Future.future(done -> env.after(PAUSE_AFTER_FAILURE, done::complete)))

@@ -64,8 +64,9 @@ public final class VerificationRefresh {
             AND t.cause IN ('scan', 'read') OFFSET 0)
       """;
 
-  /// Updates the `$2` lowest times in 500 of the buckets `$1`, as far as about 5,000 segments allow.
-  /// Returns the others, and those in which all that were updated have overtaken the next one.
+  /// Updates the `$2` lowest times in 500 of the buckets `$1`, as far as about 5,000 segments
+  /// allow. Returns the others, and those in which all that were updated have overtaken the next
+  /// one.
   private static final String SQL =
       """
       WITH wanted AS (

@@ -55,8 +55,8 @@ public final class DrainRepository {
                                    AND d.attempt_id = x.attempt_id))
           """;
 
-  /// Counts an origin's sole copies before it is removed, if the counters are unavailable.
-  /// Copies on origins that are merely down do not count here either.
+  /// Counts an origin's sole copies before it is removed, if the counters are unavailable. Copies
+  /// on origins that are merely down do not count here either.
   static final String COUNT_REMAINING =
       "SELECT count(*) FROM location l"
           + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "

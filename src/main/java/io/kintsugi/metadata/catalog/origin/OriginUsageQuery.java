@@ -18,8 +18,8 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 
-/// Computes what each origin holds from the counts of segments by placement. Counting fails
-/// with UNAVAILABLE while the counters are far behind.
+/// Computes what each origin holds from the counts of segments by placement. Counting fails with
+/// UNAVAILABLE while the counters are far behind.
 final class OriginUsageQuery {
   private static final long PAGE_SIZE = 2_000;
 

@@ -90,12 +90,13 @@ final class SnapshotCursor {
     id = env.random().nextLong();
     // A second attempt would see a later state, so it gets the first one's outcome.
     transaction =
-        db.inTransactionAtMostOnce(tx -> {
-              connection.tryComplete(tx);
-              return work.future();
-            })
+        db.inTransactionAtMostOnce(
+                tx -> {
+                  connection.tryComplete(tx);
+                  return work.future();
+                })
             .onFailure(connection::tryFail)
-.eventually(() -> db.query("SELECT discard_snapshot_changes()"));
+            .eventually(() -> db.query("SELECT discard_snapshot_changes()"));
   }
 
   long id() {
@@ -106,13 +107,13 @@ final class SnapshotCursor {
   Future<SnapshotCreated> open() {
     return serve(
         execute(BEGIN)
-.compose(_ -> execute(READ_POSITION))
-.compose(rows -> {
-var row = rows.iterator().next();
-visibility = row.getString(1);
-rangeBlocks = row.getLong(2);
-return declareCursor().map(new SnapshotCreated(id, row.getLong(0)));
-}));
+            .compose(_ -> execute(READ_POSITION))
+            .compose(rows -> {
+              var row = rows.iterator().next();
+              visibility = row.getString(1);
+              rangeBlocks = row.getLong(2);
+              return declareCursor().map(new SnapshotCreated(id, row.getLong(0)));
+            }));
   }
 
   /// Returns the next page. The transaction ends before the last one is returned.
@@ -178,7 +179,8 @@ return declareCursor().map(new SnapshotCreated(id, row.getLong(0)));
   /// Reads the table in physical order, which needs no index and no random I/O.
   private Future<?> declareCursor() {
     var table = unreadTables.element();
-    var filter = table.equals("tree_write_intent") ? "(row_json::json ->> 'journaled')::bool" : "true";
+    var filter =
+        table.equals("tree_write_intent") ? "(row_json::json ->> 'journaled')::bool" : "true";
     var sql =
         """
         SELECT pg_relation_size('%1$s') / current_setting('block_size')::int;
@@ -195,11 +197,12 @@ return declareCursor().map(new SnapshotCreated(id, row.getLong(0)));
          WHERE %5$s
         """
             .formatted(table, nextBlock, nextBlock + rangeBlocks, visibility, filter);
-    return execute(sql).map(rows -> {
-      tableBlocks = nextBlock == 0 ? rows.iterator().next().getLong(0) : tableBlocks;
-      nextBlock += rangeBlocks;
-      return rows;
-    });
+    return execute(sql)
+        .map(rows -> {
+          tableBlocks = nextBlock == 0 ? rows.iterator().next().getLong(0) : tableBlocks;
+          nextBlock += rangeBlocks;
+          return rows;
+        });
   }
 
   /// Returns whether the page may need more rows.

@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
 /// Creates consistent snapshots of the journaled tables, and loads them during a rebuild.
 public final class SnapshotRepository {
   /// Tables whose contents can be rediscovered (scans, damage, coverage) are not included. The
-  /// journaled rows include the trees, and so precede the tables that refer to those. Each needs the trigger `record_for_snapshot`.
+  /// journaled rows include the trees, and so precede the tables that refer to those. Each needs
+  /// the trigger `record_for_snapshot`.
   static final List<String> TABLES =
       List.of(
           "bucket",

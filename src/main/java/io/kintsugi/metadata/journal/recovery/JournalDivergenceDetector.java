@@ -1,7 +1,5 @@
 package io.kintsugi.metadata.journal.recovery;
 
-import java.util.HashSet;
-import java.util.Set;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
@@ -19,8 +17,10 @@ import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordSpan;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;

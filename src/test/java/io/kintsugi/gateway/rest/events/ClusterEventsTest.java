@@ -74,16 +74,31 @@ class ClusterEventsTest {
       var env = VertxEnvironment.of(other, new ProcessIdentity("n2", null));
       var history = new RequestHistory(env);
       env.bus().subscribe(RequestTraceContract.REQUEST_ENDED, history::add);
-      env.bus().handle(RequestTraceContract.READ_REQUESTS, query -> Future.succeededFuture(history.read(query)));
+      env.bus()
+          .handle(
+              RequestTraceContract.READ_REQUESTS,
+              query -> Future.succeededFuture(history.read(query)));
       try (var client = new RestTestClient(deploy(other))) {
         client.get("/absent");
       }
-      var gone = new CatalogNodeContract.NodeRow("n3", "host", "", Instant.EPOCH, Instant.EPOCH, false, List.of(), 1, null);
-      viewer.bus().handle(CatalogNodeContract.LIST_NODE_ROWS, _ -> Future.succeededFuture(new CatalogNodeContract.NodeRows(List.of(gone))));
+      var gone =
+          new CatalogNodeContract.NodeRow(
+              "n3", "host", "", Instant.EPOCH, Instant.EPOCH, false, List.of(), 1, null);
+      viewer
+          .bus()
+          .handle(
+              CatalogNodeContract.LIST_NODE_ROWS,
+              _ -> Future.succeededFuture(new CatalogNodeContract.NodeRows(List.of(gone))));
       var feed = new RequestFeed(viewer, Map.of("status", "404"));
-      var batch = await().atMost(TIMEOUT).until(() -> feed.read(null).await(), read -> !read.requests().isEmpty());
+      var batch =
+          await()
+              .atMost(TIMEOUT)
+              .until(() -> feed.read(null).await(), read -> !read.requests().isEmpty());
       assertThat(batch.requests().getFirst().path()).isEqualTo("/absent");
-      assertThat(batch.warnings()).hasSize(2).contains("Requests of n3 are missing: unreachable").anyMatch(each -> each.startsWith("Requests of n1"));
+      assertThat(batch.warnings())
+          .hasSize(2)
+          .contains("Requests of n3 are missing: unreachable")
+          .anyMatch(each -> each.startsWith("Requests of n1"));
     }
   }
 

@@ -45,7 +45,8 @@ class LayoutFollowerTest {
       var bus = client.env().bus();
       bus.handle(OriginCapacityContract.GET_POOL_SPACE, _ -> Future.succeededFuture(pool.space()));
       bus.handle(
-          CatalogContract.LIST_BUCKETS, _ -> Future.succeededFuture(new BucketList(BUCKETS, Map.of())));
+          CatalogContract.LIST_BUCKETS,
+          _ -> Future.succeededFuture(new BucketList(BUCKETS, Map.of())));
       bus.handle(
           CatalogContract.UPDATE_BUCKET,
           update -> {

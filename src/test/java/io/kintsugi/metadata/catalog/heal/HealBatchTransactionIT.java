@@ -83,7 +83,8 @@ class HealBatchTransactionIT {
   void smallObjectThatIsHealedDuringItsFirstScanCountsAsVerified() {
     putDamaged("k", true);
 
-    catalog.call(COMPLETE_HEALS, new CompleteHeals(session, List.of(healed(claim(1, 0).getFirst()))));
+    catalog.call(
+        COMPLETE_HEALS, new CompleteHeals(session, List.of(healed(claim(1, 0).getFirst()))));
 
     assertThat(catalog.freshDurability().objects()).isPositive();
     var samples = catalog.call(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification(null));

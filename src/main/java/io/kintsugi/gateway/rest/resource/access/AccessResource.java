@@ -100,7 +100,8 @@ public final class AccessResource {
     for (var kind : CredentialKind.values()) {
       var path = "/api/v1/" + collection(kind);
       Function<JsonFieldReader, ListCredentials> filter =
-          query -> new ListCredentials(kind, query.text("user"), null, null, query.intValue("limit"));
+          query ->
+              new ListCredentials(kind, query.text("user"), null, null, query.intValue("limit"));
       routes.add(RestRoute.get(path, request -> list(request.query(filter))));
       routes.add(
           RestRoute.post(path, request -> create(kind, request))

@@ -22,7 +22,8 @@ import java.util.List;
 import java.util.Map;
 
 /// REST endpoints with which a browser exchanges a token for a session, and ends it.
-public record SessionResource(TokenAuthenticator authenticator, AuditRecorder audit, String version) {
+public record SessionResource(
+    TokenAuthenticator authenticator, AuditRecorder audit, String version) {
   private static final String PATH = "/api/v1/session";
 
   public List<RestRoute> routes() {

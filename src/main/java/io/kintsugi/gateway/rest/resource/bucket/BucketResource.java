@@ -248,7 +248,8 @@ public record BucketResource(RuntimeEnvironment env) {
     var bus = env.bus();
     var names = all ? List.of("*") : reports.stream().map(BucketDurability::bucket).toList();
     var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var own = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, names, null));
+    var own =
+        bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, names, null));
     var totals = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
     var outlook = Future.all(space, own, totals);
     var samples =

@@ -167,7 +167,9 @@ public record CapacityResource(MessageBus bus) {
         buckets == null
             ? List.of()
             : pool.layouts(buckets.buckets()).stream().map(one -> toJson(one, buckets)).toList();
-    return describePool(pool).put("free_bytes", pool.rawSpace().freeBytes()).put("layouts", layouts);
+    return describePool(pool)
+        .put("free_bytes", pool.rawSpace().freeBytes())
+        .put("layouts", layouts);
   }
 
   private static JsonObject toJson(LayoutCapacity capacity, BucketList all) {

@@ -113,7 +113,8 @@ public final class ShareLinkResource {
     var creator = requireNonNull(request.principal());
     var expiresAt = ResponseEnvelope.time(object.expires());
     var path = object.bucket() + "/" + object.key();
-    var target = AuditRecorder.objectTarget(path, object.versionId(), false) + " expires_at=" + expiresAt;
+    var target =
+        AuditRecorder.objectTarget(path, object.versionId(), false) + " expires_at=" + expiresAt;
     var client = authenticator.proxies().clientOf(request.http());
     return authenticator
         .issueShareLink(request.http(), creator, object)

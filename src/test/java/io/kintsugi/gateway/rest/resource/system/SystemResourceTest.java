@@ -60,7 +60,8 @@ import org.junit.jupiter.api.Test;
 
 /// Tests the start, stop, health and logging endpoints (A1, A2, D5).
 class SystemResourceTest extends RestFixture {
-  /// The default stubs describe a damaged tree and too small a pool, either of which degrades health.
+  /// The default stubs describe a damaged tree and too small a pool, either of which degrades
+  /// health.
   @BeforeEach
   void leaveOutCriticalFindings() {
     stubs.respondWith(TreeContract.LIST_TREES, new TreeContract.Trees(List.of()));
@@ -181,7 +182,10 @@ class SystemResourceTest extends RestFixture {
         .forEach(call -> stubs.fail(call, KintsugiException.unavailable("gone")));
 
     assertThat(client.get("/status/health").data().getJsonObject("safety").encode())
-        .contains("input-missing", "[\"buckets\",\"trees\"", "\"free space\",\"alerts\",\"tasks\",\"outages\"]");
+        .contains(
+            "input-missing",
+            "[\"buckets\",\"trees\"",
+            "\"free space\",\"alerts\",\"tasks\",\"outages\"]");
   }
 
   @Test
@@ -439,14 +443,16 @@ class SystemResourceTest extends RestFixture {
   @Test
   void lossDegradesHealthAndOutlastsItsInput() {
     var lost = List.of(SafetyAssessmentTest.bucket("photos", -1));
-    stubs.respondWith(CatalogContract.GET_DURABILITY, new DurabilityReport(lost, 9, 9, Instant.EPOCH));
+    stubs.respondWith(
+        CatalogContract.GET_DURABILITY, new DurabilityReport(lost, 9, 9, Instant.EPOCH));
     assertThat(client.get("/api/v1/health").json().getString("status")).isEqualTo("degraded");
 
     stubs.fail(CatalogContract.GET_DURABILITY, KintsugiException.unavailable("gone"));
     assertThat(client.get("/status/health").data().encode()).contains("objects-unreadable");
 
     stubs.recover(CatalogContract.GET_DURABILITY);
-    stubs.respondWith(CatalogContract.GET_DURABILITY, new DurabilityReport(List.of(), 0, 0, Instant.EPOCH));
+    stubs.respondWith(
+        CatalogContract.GET_DURABILITY, new DurabilityReport(List.of(), 0, 0, Instant.EPOCH));
     assertThat(client.get("/status/health").data().encode()).doesNotContain("objects-unreadable");
   }
 }
