@@ -462,6 +462,7 @@ class ArchitectureTest {
         .containsExactlyInAnyOrder(
             "ClusterRouter",
             "HttpServerRegistry",
+            "KnownLosses",
             "QuotaReservations",
             "SafetySurvey",
             "SpoolSpace",

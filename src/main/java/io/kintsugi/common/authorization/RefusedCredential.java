@@ -14,10 +14,12 @@ public record RefusedCredential(String user, String id, String state) {
   }
 
   public static @Nullable RefusedCredential findIn(Throwable cause) {
-    if (cause instanceof KintsugiException known && known.detail(DETAIL) instanceof String text) {
+    var text = cause instanceof KintsugiException known ? known.detail(DETAIL) : null;
+    if (text != null) {
       var parts = text.split("\n", 3);
       return new RefusedCredential(parts[0], parts[1], parts[2]);
     }
-    return cause.getCause() instanceof Throwable inner ? findIn(inner) : null;
+    var inner = cause.getCause();
+    return inner == null ? null : findIn(inner);
   }
 }

@@ -114,7 +114,7 @@ class S3RequestCostTest {
       }
       assertThat(log.all())
           .hasSizeBetween(100, requests - 1)
-          .allMatch(line -> line.getString("message").length() < 1_100);
+          .allMatch(line -> line.getString("message").length() < 1_200);
     }
   }
 

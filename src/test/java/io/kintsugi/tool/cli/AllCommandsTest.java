@@ -71,7 +71,7 @@ class AllCommandsTest {
               + "|/admin/heal/backlog");
 
   private static final String RESPONSE =
-      "{\"data\": {\"status\": \"healthy\", \"content\": \"x\", \"verification\": {}}}";
+      "{\"data\": {\"status\": \"healthy\", \"content\": \"x\", \"verification\": {}, \"requests\": [{}]}}";
 
   @TempDir private static Path directory;
   private static final Map<String, CliResult> results = new LinkedHashMap<>();

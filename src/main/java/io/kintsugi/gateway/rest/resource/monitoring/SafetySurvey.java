@@ -45,9 +45,9 @@ final class SafetySurvey {
   private final List<String> missing = new ArrayList<>();
 
   /// What each input last reported as lost, to any instance of the verticle.
-  private final Map<String, Losses> knownLosses;
+  private final Map<String, KnownLosses> knownLosses;
 
-  private record Losses(List<SafetyFinding> findings) implements Shareable {}
+  private record KnownLosses(List<SafetyFinding> findings) implements Shareable {}
 
   SafetySurvey(Vertx vertx, RuntimeEnvironment env) {
     this.env = env;
@@ -87,10 +87,10 @@ final class SafetySurvey {
   private <T> void use(String name, Future<T> input, Consumer<T> rule) {
     if (input.succeeded()) {
       var losses = assessment.collectLosses(() -> rule.accept(input.result()));
-      knownLosses.put(name, new Losses(losses));
+      knownLosses.put(name, new KnownLosses(losses));
     } else {
       missing.add(name);
-      assessment.addAll(knownLosses.getOrDefault(name, new Losses(List.of())).findings());
+      assessment.addAll(knownLosses.getOrDefault(name, new KnownLosses(List.of())).findings());
     }
   }
 
