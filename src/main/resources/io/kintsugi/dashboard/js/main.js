@@ -1,4 +1,4 @@
-import { html, render, useEffect, useErrorBoundary, useRef, useState } from './lib.js';
+import { createStore, html, render, useEffect, useErrorBoundary, useRef, useState } from './lib.js';
 import { can, onSignedIn, send, session, sessionExpired, useResource } from './api.js';
 import { connect, connection, notifyChange, recentEvents } from './events.js';
 import { forgetKeys } from './session-keys.js';
@@ -78,7 +78,11 @@ function ThemeButton() {
     </button>`;
 }
 
+/** Calls that fail meanwhile must not ask for a new sign-in. */
+const signingOut = createStore(false);
+
 async function signOut() {
+  signingOut.set(true);
   try {
     await send('DELETE', '/api/v1/session');
   } catch (error) {
@@ -86,6 +90,7 @@ async function signOut() {
   }
   forgetKeys();
   session.set(null);
+  signingOut.set(false);
 }
 
 function Navigation({ route }) {
@@ -190,7 +195,8 @@ function Shell({ user, expired }) {
 
 function App() {
   const user = session.use();
-  const expired = sessionExpired.use();
+  const leaving = signingOut.use();
+  const expired = sessionExpired.use() && !leaving;
   const [error, setError] = useState();
   const [loginError, setLoginError] = useState();
   useEffect(() => {
