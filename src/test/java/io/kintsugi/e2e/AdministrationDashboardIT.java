@@ -405,8 +405,9 @@ class AdministrationDashboardIT extends DashboardFixture {
   }
 
   private void chooseInMenu(String name, String label) {
-    clickInRow(name, "Actions");
-    clickInRow(name, label);
+    var labelled = "[@aria-label='Actions for " + name + "']";
+    click("//button" + labelled);
+    click("//div" + labelled + "/button[normalize-space()='" + label + "']");
   }
 
   /// Presses keys, and returns the name of the control that has the focus afterwards.
