@@ -276,7 +276,7 @@ public record SigV4Signature(
   static void checkClockSkew(Instant signedAt, String timestamp, Instant now) {
     var skew = Duration.between(signedAt, now).abs();
     if (skew.compareTo(MAX_CLOCK_SKEW) > 0) {
-      var amount = DurationFormat.format(skew.withNanos(0).toMillis());
+      var amount = DurationFormat.format(skew.toSeconds() * 1000);
       var direction = signedAt.isBefore(now) ? " behind" : " ahead of";
       var reason = "The client's clock is " + amount + direction + " this node's.";
       throw S3GatewayException.of(
