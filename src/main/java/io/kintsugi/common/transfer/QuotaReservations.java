@@ -53,7 +53,7 @@ public final class QuotaReservations implements Shareable {
 
   private void requireRoom(QuotaUsage quota, long addedBytes, long sizeBytes) {
     long maxBytes = Objects.requireNonNull(quota.quota().maxBytes());
-    long usedBytes = quota.used().bytes();
+    long usedBytes = quota.used().countedBytes();
     var reserved = byHolder.getOrDefault(quota.holder(), Reserved.NONE);
     if (addedBytes > Math.max(0, maxBytes - usedBytes - reserved.addedBytes())) {
       var advice =

@@ -52,6 +52,8 @@ public enum ChangeKind {
   BUCKET_DOCUMENT_SET(BucketDocumentSet.class),
   VERSION_ATTRIBUTES_SET(AttributesSet.class),
   DATA_KEYS_REWRAPPED(ObjectChanges.DataKeysRewrapped.class),
+  VERSION_SHARED(ObjectChanges.VersionShared.class),
+  VERSIONS_PURGED(ObjectChanges.VersionsPurged.class),
   ROW_CHANGED(RowChanged.class),
 
   /// A kind written by a newer version, which this version cannot replay.

@@ -64,6 +64,20 @@ public final class ObjectChanges {
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String importedId) {}
 
+  /// A version that uses the segments and part sizes of version `dataId` of the same key.
+  /// `nullVersion` and `deletedVersionIds` are as in [ObjectCommitted].
+  public record VersionShared(
+      String bucket,
+      String key,
+      String versionId,
+      String dataId,
+      StoredObjectInfo info,
+      boolean nullVersion,
+      List<String> deletedVersionIds) {}
+
+  /// Versions of one bucket that are no longer retained, or else an empty deleted bucket.
+  public record VersionsPurged(List<String> versionIds, @Nullable Long droppedBucketSeq) {}
+
   /// All attributes that a version has after a change.
   public record AttributesSet(
       String bucket,

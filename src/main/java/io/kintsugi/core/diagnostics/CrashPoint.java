@@ -56,6 +56,14 @@ public enum CrashPoint {
   UPLOAD_COMMITTING,
   /// After a multipart completion commits, before journaling and the response.
   UPLOAD_COMMITTED,
+  /// Before versions that share the data of others commit.
+  SHARE_COMMITTING,
+  /// After a copy that shares its source's data commits, before journaling and the response.
+  SHARE_COMMITTED,
+  /// Before a purge of retained versions commits.
+  PURGE_COMMITTING,
+  /// After a purge of retained versions commits, before journaling.
+  PURGE_COMMITTED,
   /// A copy has read its entire source; the target is not sealed.
   COPY_READ,
   /// Before deletions commit.

@@ -892,7 +892,7 @@ class CatalogGcIT {
     retire();
     assertThat(countVersions()).as("within the grace period").isEqualTo(6);
     advancePastGrace();
-    catalog.sql("UPDATE version SET created = created - interval '2 hours'");
+    catalog.sql("UPDATE version_tombstone SET since = since - interval '2 hours'");
     catalog.sql("UPDATE upload SET created = created - interval '2 hours'");
     assertThat(retire()).isEqualTo(3);
     assertThat(countVersions()).as("delete markers need no confirmation").isEqualTo(3);

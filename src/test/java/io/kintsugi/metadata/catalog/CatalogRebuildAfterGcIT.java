@@ -103,7 +103,7 @@ class CatalogRebuildAfterGcIT {
   private static void advancePastGrace(CatalogFixture catalog) {
     catalog.sql("UPDATE segment SET deleted_at = deleted_at - interval '2 hours' WHERE NOT live");
     catalog.sql("UPDATE garbage_shard SET since = since - interval '2 hours'");
-    catalog.sql("UPDATE version SET created = created - interval '2 hours' WHERE marker");
+    catalog.sql("UPDATE version_tombstone SET since = since - interval '2 hours'");
   }
 
   private static void collect(CatalogFixture catalog, List<String> origins) {

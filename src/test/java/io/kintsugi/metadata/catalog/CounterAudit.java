@@ -47,7 +47,7 @@ public final class CounterAudit {
                  SELECT min((SELECT count(DISTINCT shard_index) FROM location l
                               WHERE l.write_id = s.write_id AND state = 'durable' AND NOT %1$s) - k)
                    FROM segment s WHERE owner_id = version_id AND live), 1, size_bytes
-          FROM version WHERE deleted_seq IS NULL AND NOT marker
+          FROM version v WHERE holds_data(v)
         UNION ALL
         SELECT bucket_id, (
                  SELECT min(spare) FROM (
@@ -99,7 +99,7 @@ public final class CounterAudit {
                  SELECT min((SELECT count(DISTINCT shard_index) FROM copy c
                               WHERE c.write_id = s.write_id AND intact AND current AND NOT down) - k)
                    FROM segment s WHERE owner_id = version_id AND live)) AS spare
-          FROM version v WHERE deleted_seq IS NULL AND NOT marker
+          FROM version v WHERE holds_data(v)
       )
       SELECT name, count(version_id), coalesce(sum(size_bytes), 0),
              (SELECT coalesce(string_agg(spare || '=' || n, ', ' ORDER BY spare::text), '') FROM (

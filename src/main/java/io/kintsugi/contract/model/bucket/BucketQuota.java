@@ -31,7 +31,7 @@ public record BucketQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {
   /// quota was set below the usage.
   public double usedRatio(BucketUsage used) {
     return Math.max(
-        maxBytes == null ? 0 : used.bytes() / (double) maxBytes,
+        maxBytes == null ? 0 : used.countedBytes() / (double) maxBytes,
         maxObjects == null ? 0 : used.countedObjects() / (double) maxObjects);
   }
 

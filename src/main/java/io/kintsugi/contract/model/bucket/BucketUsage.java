@@ -13,6 +13,8 @@ import com.fasterxml.jackson.annotation.Nulls;
 /// @param uploads incomplete multipart uploads
 /// @param parts the parts of those uploads
 /// @param extraEntries the further entries that all of these count as, if their metadata is large
+/// @param retainedVersions the deleted versions and delete markers that soft delete retains
+/// @param retainedBytes the size of the data that only those versions use
 public record BucketUsage(
     long objects,
     long bytes,
@@ -20,14 +22,16 @@ public record BucketUsage(
     long markers,
     long uploads,
     long parts,
-    @JsonSetter(nulls = Nulls.AS_EMPTY) long extraEntries) {
+    @JsonSetter(nulls = Nulls.AS_EMPTY) long extraEntries,
+    @JsonSetter(nulls = Nulls.AS_EMPTY) long retainedVersions,
+    @JsonSetter(nulls = Nulls.AS_EMPTY) long retainedBytes) {
   public static final BucketUsage ZERO = new BucketUsage(0, 0, 0, 0, 0, 0);
   public static final BucketUsage MARKER = new BucketUsage(0, 0, 0, 1, 0, 0);
   public static final BucketUsage UPLOAD = new BucketUsage(0, 0, 0, 0, 1, 0);
 
   public BucketUsage(
       long objects, long bytes, long partBytes, long markers, long uploads, long parts) {
-    this(objects, bytes, partBytes, markers, uploads, parts, 0);
+    this(objects, bytes, partBytes, markers, uploads, parts, 0, 0, 0);
   }
 
   public static BucketUsage ofVersion(long sizeBytes) {
@@ -38,9 +42,18 @@ public record BucketUsage(
     return new BucketUsage(0, sizeBytes, sizeBytes, 0, 0, 1);
   }
 
+  public static BucketUsage ofRetained(long versions, long sizeBytes) {
+    return new BucketUsage(0, 0, 0, 0, 0, 0, 0, versions, sizeBytes);
+  }
+
+  /// Returns what counts towards a limit on bytes.
+  public long countedBytes() {
+    return bytes + retainedBytes;
+  }
+
   /// Returns what counts towards a limit on objects. An upload counts as the object it will become.
   public long countedObjects() {
-    return objects + markers + uploads;
+    return objects + markers + uploads + retainedVersions;
   }
 
   /// Measures the metadata, which takes space even if the objects are empty.
@@ -49,7 +62,8 @@ public record BucketUsage(
   }
 
   public BucketUsage withExtraEntries(long entries) {
-    return new BucketUsage(objects, bytes, partBytes, markers, uploads, parts, entries);
+    return new BucketUsage(
+        objects, bytes, partBytes, markers, uploads, parts, entries, retainedVersions, retainedBytes);
   }
 
   public BucketUsage plus(BucketUsage other) {
@@ -68,6 +82,8 @@ public record BucketUsage(
         markers + sign * other.markers,
         uploads + sign * other.uploads,
         parts + sign * other.parts,
-        extraEntries + sign * other.extraEntries);
+        extraEntries + sign * other.extraEntries,
+        retainedVersions + sign * other.retainedVersions,
+        retainedBytes + sign * other.retainedBytes);
   }
 }

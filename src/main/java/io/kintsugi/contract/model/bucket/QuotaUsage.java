@@ -14,13 +14,13 @@ public record QuotaUsage(String holder, BucketQuota quota, BucketUsage used) {
   public @Nullable KintsugiException check(BucketUsage growth) {
     var maxObjects = quota.maxObjects();
     var maxBytes = quota.maxBytes();
-    if (maxBytes != null && exceeds(maxBytes, used.bytes(), growth.bytes())) {
+    if (maxBytes != null && exceeds(maxBytes, used.countedBytes(), growth.countedBytes())) {
       var advice =
           used.partBytes() == 0
               ? "Delete objects or old versions"
               : "Abort incomplete multipart uploads (%s bytes), delete objects or old versions"
                   .formatted(used.partBytes());
-      return exceeded("bytes", maxBytes, used.bytes(), advice);
+      return exceeded("bytes", maxBytes, used.countedBytes(), advice);
     }
     var advice = "Delete versions or delete markers, abort incomplete multipart uploads";
     if (maxObjects != null && exceeds(maxObjects, used.countedObjects(), growth.countedObjects())) {

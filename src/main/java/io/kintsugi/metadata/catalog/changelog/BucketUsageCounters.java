@@ -32,13 +32,15 @@ public final class BucketUsageCounters {
   /// Selects the quota and usage of the row of `bucket` that is in scope.
   public static final String COLUMNS =
       "quota_bytes, quota_objects, (SELECT ARRAY[objects, bytes, part_bytes, markers, uploads, parts,"
-          + " extra_entries] FROM bucket_usage c WHERE c.bucket_id = bucket.bucket_id) AS usage";
+          + " extra_entries, retained_versions, retained_bytes] FROM bucket_usage c"
+          + " WHERE c.bucket_id = bucket.bucket_id) AS usage";
 
   /// Selects the total usage of that bucket's owner followed by the limit on it, if there is one.
   public static final String OWNER_QUOTA =
       """
       (SELECT (SELECT ARRAY[sum(objects), sum(bytes), sum(part_bytes), sum(markers), sum(uploads),
-                            sum(parts), sum(extra_entries), q.max_bytes]::bigint[]
+                            sum(parts), sum(extra_entries), sum(retained_versions),
+                            sum(retained_bytes), q.max_bytes]::bigint[]
                  FROM bucket owned JOIN bucket_usage USING (bucket_id) WHERE owned.owner = q.name)
          FROM user_quota q WHERE q.name = bucket.owner AND q.max_bytes IS NOT NULL) AS owner_quota
       """;
@@ -50,31 +52,36 @@ public final class BucketUsageCounters {
       "coalesce(quota_bytes, quota_objects,"
           + " (SELECT max_bytes FROM user_quota q WHERE q.name = bucket.owner)) IS NOT NULL";
 
-  /// Subtracts the versions `$1` and adds `$2` to `$9`. Returns the buckets with a quota that
+  /// Subtracts the versions `$1` and adds `$2` to `$11`. Returns the buckets with a quota that
   /// changed. The subqueries of [#QUOTAS] do not see the update, so they yield the previous usage.
   private static final String APPLY =
       """
       WITH delta AS (
         SELECT bucket_id, sum(a) AS objects, sum(b) AS bytes, sum(c) AS part_bytes,
-               sum(d) AS markers, sum(e) AS uploads, sum(f) AS parts, sum(g) AS extra
+               sum(d) AS markers, sum(e) AS uploads, sum(f) AS parts, sum(g) AS extra,
+               sum(h) AS kept, sum(i) AS kept_bytes
           FROM (SELECT * FROM unnest($2::int[], $3::bigint[], $4::bigint[], $5::bigint[],
-                                     $6::bigint[], $7::bigint[], $8::bigint[], $9::bigint[])
+                                     $6::bigint[], $7::bigint[], $8::bigint[], $9::bigint[],
+                                     $10::bigint[], $11::bigint[])
                 UNION ALL
-                SELECT v.bucket_id, v.marker::int - 1, -v.size_bytes, 0, -(v.marker::int), 0, 0, -%s
+                SELECT v.bucket_id, v.marker::int - 1, -v.size_bytes, 0, -(v.marker::int), 0, 0,
+                       CASE WHEN v.retained THEN 0 ELSE -%s END, v.retained::int, 0
                   FROM unnest($1::uuid[]) AS u(id), LATERAL (
                     SELECT * FROM version WHERE version_id = u.id OFFSET 0) v)
-               AS item(bucket_id, a, b, c, d, e, f, g)
+               AS item(bucket_id, a, b, c, d, e, f, g, h, i)
          GROUP BY bucket_id
       ), updated AS (
         INSERT INTO bucket_usage AS c SELECT * FROM delta
-         WHERE (objects, bytes, part_bytes, markers, uploads, parts, extra) <> (0, 0, 0, 0, 0, 0, 0)
+         WHERE 0 <> ANY (ARRAY[objects, bytes, part_bytes, markers, uploads, parts, extra, kept, kept_bytes])
         ON CONFLICT (bucket_id) DO UPDATE SET objects = c.objects + excluded.objects,
           bytes = c.bytes + excluded.bytes, part_bytes = c.part_bytes + excluded.part_bytes,
           markers = c.markers + excluded.markers, uploads = c.uploads + excluded.uploads,
-          parts = c.parts + excluded.parts, extra_entries = c.extra_entries + excluded.extra_entries
+          parts = c.parts + excluded.parts, extra_entries = c.extra_entries + excluded.extra_entries,
+          retained_versions = c.retained_versions + excluded.retained_versions,
+          retained_bytes = c.retained_bytes + excluded.retained_bytes
       )
-      SELECT ARRAY[objects, bytes, part_bytes, markers, uploads, parts, extra]::bigint[] AS growth,
-             d.bucket_id, b.*
+      SELECT ARRAY[objects, bytes, part_bytes, markers, uploads, parts, extra, kept, kept_bytes]::bigint[]
+             AS growth, d.bucket_id, b.*
         FROM delta d, LATERAL (
           SELECT %s FROM bucket WHERE bucket_id = d.bucket_id AND %s OFFSET 0) b
       """
@@ -83,13 +90,16 @@ public final class BucketUsageCounters {
   private static final String RECOUNT =
       """
       INSERT INTO bucket_usage SELECT * FROM (
-        SELECT bucket_id, sum(a), sum(b), sum(c), sum(d), sum(e), sum(f)
-          FROM (SELECT bucket_id, 1 - marker::int, size_bytes, 0::bigint, marker::int, 0, 0
+        SELECT bucket_id, sum(a), sum(b), sum(c), sum(d), sum(e), sum(f), 0, sum(g), sum(h)
+          FROM (SELECT bucket_id, 1 - marker::int, size_bytes, 0::bigint, marker::int, 0, 0, 0, 0
                   FROM version WHERE deleted_seq IS NULL
-                UNION ALL SELECT bucket_id, 0, 0, 0, 0, 1, 0 FROM upload WHERE state = 'open'
-                UNION ALL SELECT bucket_id, 0, size_bytes, size_bytes, 0, 0, 1
+                UNION ALL SELECT bucket_id, 0, 0, 0, 0, 0, 0, retained::int,
+                                 size_bytes * (holds_data(v) AND coalesce(live_references, 0) = 0)::int
+                            FROM version v WHERE deleted_seq IS NOT NULL
+                UNION ALL SELECT bucket_id, 0, 0, 0, 0, 1, 0, 0, 0 FROM upload WHERE state = 'open'
+                UNION ALL SELECT bucket_id, 0, size_bytes, size_bytes, 0, 0, 1, 0, 0
                             FROM part JOIN upload USING (upload_id))
-               AS item(bucket_id, a, b, c, d, e, f)
+               AS item(bucket_id, a, b, c, d, e, f, g, h)
          GROUP BY bucket_id OFFSET 0) total
        WHERE bucket_id IN (SELECT bucket_id FROM bucket)
       """;
@@ -127,7 +137,7 @@ public final class BucketUsageCounters {
     if (deltas.isEmpty() && deletedVersions.isEmpty()) {
       return Future.succeededFuture();
     }
-    var params = new UnnestParameters(INT, LONG, LONG, LONG, LONG, LONG, LONG, LONG);
+    var params = new UnnestParameters(INT, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG, LONG);
     deltas.forEach((id, d) ->
         params.add(
             id,
@@ -137,7 +147,9 @@ public final class BucketUsageCounters {
             d.markers(),
             d.uploads(),
             d.parts(),
-            d.extraEntries()));
+            d.extraEntries(),
+            d.retainedVersions(),
+            d.retainedBytes()));
     return Database.run(tx, APPLY, params.values((Object) deletedVersions.toArray(UUID[]::new)))
         .compose(rows -> {
           // Buckets with the same owner share a quota.
@@ -194,7 +206,8 @@ public final class BucketUsageCounters {
     return counts == null || counts[0] == null
         ? BucketUsage.ZERO
         : new BucketUsage(
-            counts[0], counts[1], counts[2], counts[3], counts[4], counts[5], counts[6]);
+            counts[0], counts[1], counts[2], counts[3], counts[4], counts[5], counts[6], counts[7],
+            counts[8]);
   }
 
   /// Returns null unless the row has [#OWNER_QUOTA] and the owner has a limit.

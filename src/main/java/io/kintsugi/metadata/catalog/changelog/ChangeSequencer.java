@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Collects the changes of one transaction and appends them to the change log, together with the
 /// version rows that carry their sequence numbers and the resulting bucket usage.
@@ -42,36 +43,47 @@ public final class ChangeSequencer {
       ), inserted AS (
         INSERT INTO version (version_id, bucket_id, key, size_bytes, etag, content_type, headers,
                              metadata, created, segments, part_sizes, marker, null_version, seq,
-                             attributes)
+                             attributes, committed, data_id)
         SELECT u.version_id, u.bucket_id, u.key, u.size_bytes, u.etag, u.content_type,
                u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
-               u.part_sizes::bigint[], u.marker, u.null_version, base + u.i, u.attributes::jsonb
+               u.part_sizes::bigint[], u.marker, u.null_version, base + u.i, u.attributes::jsonb,
+               now(), u.data_id
           FROM allocated, unnest($5::uuid[], $6::int[], $7::text[], $8::bigint[], $9::text[],
                             $10::text[], $11::text[], $12::text[], $13::timestamptz[],
                             $14::int[], $15::text[], $16::bool[], $17::bool[], $18::int[],
-                            $19::text[])
+                            $19::text[], $20::uuid[])
                AS u(version_id, bucket_id, key, size_bytes, etag, content_type, headers,
-                    metadata, created, segments, part_sizes, marker, null_version, i, attributes)
+                    metadata, created, segments, part_sizes, marker, null_version, i, attributes, data_id)
       )
       SELECT base FROM allocated
       """;
 
+  /// Deletes the versions in the CTE `removed`, and retains those of buckets with soft delete.
+  public static final String MARK_DELETED =
+      """
+      marked AS (
+        UPDATE version v SET deleted_seq = r.seq, noncurrent = false, retained = (
+                 SELECT soft_delete_seconds FROM bucket b WHERE b.bucket_id = v.bucket_id) IS NOT NULL
+          FROM removed r WHERE v.version_id = r.id AND v.deleted_seq IS NULL
+        RETURNING version_id, bucket_id, key, v.seq, deleted_seq, r.at, retained
+      ), kept AS (
+        INSERT INTO retained_version
+        SELECT version_id, bucket_id, key, seq, deleted_seq, at FROM marked WHERE retained
+      )
+      """;
+
   private static final String SQL_WITH_DELETIONS =
       SQL.replace(
-          ")\nSELECT base",
-          """
-          ), deleted AS (
-            UPDATE version v SET deleted_seq = base + u.i, noncurrent = false
-              FROM allocated, unnest($20::uuid[], $21::int[]) AS u(version_id, i)
-             WHERE v.version_id = u.version_id
-          )
-          SELECT base\
-          """);
+          "SELECT base FROM",
+          ", removed(id, seq, at) AS (SELECT id, base + i, now()"
+              + " FROM allocated, unnest($21::uuid[], $22::int[]) AS u(id, i)), "
+              + MARK_DELETED
+              + "SELECT base FROM");
 
   private final UnnestParameters changes = new UnnestParameters(TEXT, TEXT);
   private final UnnestParameters newVersions =
       new UnnestParameters(
-          ID, INT, TEXT, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, INT, TEXT);
+          ID, INT, TEXT, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, INT, TEXT, ID);
   private final UnnestParameters deletedVersions = new UnnestParameters(ID, INT);
   private final BucketUsageCounters usage = new BucketUsageCounters();
   private boolean dataWritten;
@@ -100,9 +112,14 @@ public final class ChangeSequencer {
   }
 
   public void addVersion(NewVersion newVersion) {
+    addVersion(newVersion, null);
+  }
+
+  /// Adds a version that gets its segments and part sizes from `dataId`, unless that is null.
+  public void addVersion(NewVersion newVersion, @Nullable UUID dataId) {
     dataWritten |= !newVersion.marker();
     var info = newVersion.info();
-    if (newVersion.partSizes().isEmpty()) {
+    if (dataId == null && newVersion.partSizes().isEmpty()) {
       usage.addWritten(newVersion.bucketId(), newVersion.usage());
     } else {
       usage.add(newVersion.bucketId(), newVersion.usage());
@@ -124,7 +141,8 @@ public final class ChangeSequencer {
         newVersion.marker(),
         newVersion.nullVersion(),
         changes.size(),
-        toSortedJson(info.attributes()));
+        toSortedJson(info.attributes()),
+        dataId);
   }
 
   public void deleteVersion(UUID versionId) {

@@ -114,8 +114,8 @@ final class RecountStatement {
                         ORDER BY owner_id, placement_id) sorted
                  GROUP BY owner_id) h
           LEFT JOIN LATERAL (
-            SELECT bucket_id, size_bytes FROM version
-             WHERE version_id = h.owner_id AND deleted_seq IS NULL AND NOT marker OFFSET 0) v ON true
+            SELECT bucket_id, size_bytes FROM version d
+             WHERE version_id = h.owner_id AND holds_data(d) OFFSET 0) v ON true
       ), removed_owners AS (
         DELETE FROM counted_owner WHERE owner_id = ANY (ARRAY(
           SELECT owner_id FROM current WHERE bucket_id IS NULL AND placement_ids = '{}'))

@@ -30,7 +30,7 @@ public record VerifiedShareQuery(CounterUpdater counters) {
             SELECT owner_id, oldest_segment, %s AS last
               FROM counted_owner o WHERE bucket_id = b.bucket_id ORDER BY uuid_hash(owner_id)
              LIMIT (SELECT least(400, 20 + 2000 / n, 1 + 5000 / n) FROM (
-               SELECT greatest(1, count(*)) AS n FROM bucket_usage WHERE objects > 0) used)) o
+               SELECT greatest(1, count(*)) AS n FROM bucket_usage WHERE objects + retained_versions > 0) used)) o
          WHERE $1::text[] IS NULL OR b.name = ANY($1)) sample
        GROUP BY name
       """

@@ -20,16 +20,23 @@ public final class MissingRowQuery {
       """
       SELECT count(*) FROM (
         SELECT FROM (
-          SELECT bucket_id, objects FROM bucket_usage
+          SELECT bucket_id, objects + retained_versions FROM bucket_usage
           UNION ALL SELECT bucket_id, -1 FROM version
-           WHERE deleted_seq IS NULL AND NOT marker AND bucket_id IN (SELECT bucket_id FROM bucket)
+           WHERE (retained OR (deleted_seq IS NULL AND NOT marker))
+             AND bucket_id IN (SELECT bucket_id FROM bucket)
         ) versions(id, n) GROUP BY id HAVING sum(n) > 0
         UNION ALL SELECT FROM (
-          SELECT version_id, 1 FROM version WHERE deleted_seq IS NULL AND NOT noncurrent
+          SELECT version_id, 1 FROM version WHERE retained OR (deleted_seq IS NULL AND NOT noncurrent)
           UNION ALL SELECT version_id, -1 FROM object
+          UNION ALL SELECT version_id, -1 FROM retained_version
         ) keys(id, n) GROUP BY id HAVING sum(n) <> 0
         UNION ALL SELECT FROM (
-          SELECT version_id, segments FROM version WHERE deleted_seq IS NULL
+          SELECT coalesce(data_id, version_id), (retained OR deleted_seq IS NULL)::int
+                 - coalesce(live_references + retained_references, 0)
+            FROM version WHERE data_id IS NOT NULL OR live_references IS NOT NULL
+        ) shared(id, n) GROUP BY id HAVING sum(n) <> 0
+        UNION ALL SELECT FROM (
+          SELECT version_id, segments FROM version v WHERE holds_data(v)
           UNION ALL SELECT part_id, segments FROM part
           UNION ALL SELECT owner_id, -1 FROM segment WHERE live
         ) segments(id, n) GROUP BY id HAVING sum(n) > 0

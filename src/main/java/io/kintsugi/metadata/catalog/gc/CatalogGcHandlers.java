@@ -5,11 +5,13 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
 import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.metadata.catalog.object.RetainedVersionPurger;
 import io.vertx.core.Future;
 import java.util.function.LongSupplier;
 
@@ -26,7 +28,12 @@ public final class CatalogGcHandlers {
       LongSupplier orphanGraceMillis,
       boolean journalEnabled) {
     var garbage = new GarbageShardRepository(databases.general(), graceMillis, orphanGraceMillis);
-    dispatcher.handle(CatalogGcContract.RETIRE_SEGMENTS, CHECK_FENCE, garbage::retire);
+    var purger = new RetainedVersionPurger(databases.general(), dispatcher.env());
+    dispatcher.handle(CatalogRetainedContract.PURGE_RETAINED, JOURNAL_SYNC, purger::purge);
+    dispatcher.handle(
+        CatalogGcContract.RETIRE_SEGMENTS,
+        CHECK_FENCE,
+        request -> purger.purgeDue().compose(more -> garbage.retire(request, more)));
     // Data may be removed from an origin only after its deletion has been journaled.
     dispatcher.handle(CatalogGcContract.LIST_GARBAGE_SHARDS, JOURNAL_SYNC, garbage::list);
     dispatcher.handle(CatalogGcContract.CONFIRM_DELETED, CHECK_FENCE, garbage::confirmDeleted);

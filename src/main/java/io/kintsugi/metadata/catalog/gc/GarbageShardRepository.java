@@ -150,7 +150,7 @@ public final class GarbageShardRepository {
         (urgent ? Math.min(graceMillis.getAsLong(), URGENT_GRACE_MILLIS) : graceMillis.getAsLong());
   }
 
-  public Future<SegmentsRetired> retire(RetireSegments request) {
+  public Future<SegmentsRetired> retire(RetireSegments request, boolean moreToPurge) {
     requireMax(request.max());
     return db.inTransaction(WriteSessionRepository::closeAndLogExpired)
         .compose(_ -> db.inTransaction(tx -> purgeObsoleteOrigins(tx)))
@@ -160,7 +160,7 @@ public final class GarbageShardRepository {
                     tx, Math.min(orphanGraceMillis.getAsLong(), MAX_TOMBSTONE_MILLIS))))
         .compose(moreTombstones ->
             db.inTransaction(TaskHistoryPurger::purge)
-                .map(moreHistory -> moreTombstones || moreHistory))
+                .map(moreHistory -> moreToPurge || moreTombstones || moreHistory))
         .compose(more ->
             GarbageQuota.expedite(db, effectiveGraceMillis(false), effectiveGraceMillis(true))
                 .map(moreGarbage -> more || moreGarbage))

@@ -29,7 +29,7 @@ final class TombstonePurger {
 
   private static final String DROP_VERSIONS =
       """
-      DELETE FROM version v WHERE v.version_id = ANY($1::uuid[]) AND v.deleted_seq IS NOT NULL
+      DELETE FROM version v WHERE v.version_id = ANY($1::uuid[]) AND NOT holds_data(v)
          AND NOT EXISTS (SELECT FROM segment s WHERE s.write_id = v.version_id)
          AND NOT EXISTS (SELECT FROM segment s WHERE s.owner_id = v.version_id
                             AND s.owner_id <> s.write_id)
@@ -40,13 +40,17 @@ final class TombstonePurger {
   private static final String DROP_COMPLETED_UPLOADS =
       "DELETE FROM upload WHERE version_id = ANY($1::uuid[]) AND state = 'completed'";
 
-  /// Delete markers have no shards, so no origin has to confirm their deletion.
+  /// Delete markers and versions that share data have no shards whose deletion an origin confirms.
   private static final String DROP_MARKERS =
       """
-      DELETE FROM version WHERE version_id IN (
-        SELECT version_id FROM version
-         WHERE marker AND deleted_seq IS NOT NULL AND created <= now() - $1 * interval '1 ms'
-         ORDER BY created LIMIT $2 FOR UPDATE SKIP LOCKED)
+      WITH due AS MATERIALIZED (
+        SELECT ctid AS address, version_id FROM version_tombstone
+         WHERE since <= now() - $1 * interval '1 ms' ORDER BY since LIMIT $2 FOR UPDATE SKIP LOCKED
+      ), dropped AS (
+        DELETE FROM version WHERE version_id = ANY(ARRAY(SELECT version_id FROM due))
+           AND deleted_seq IS NOT NULL AND NOT retained
+      )
+      DELETE FROM version_tombstone WHERE ctid = ANY(ARRAY(SELECT address FROM due))
       """;
 
   private static final String DROP_ABORTED_UPLOADS =

@@ -29,6 +29,7 @@ final class ChangeEventMapper {
       List.of(
           ChangeKind.OBJECT_COMMITTED,
           ChangeKind.UPLOAD_COMPLETED,
+          ChangeKind.VERSION_SHARED,
           ChangeKind.OBJECT_DELETED,
           ChangeKind.DELETE_MARKER_ADDED,
           ChangeKind.VERSION_ATTRIBUTES_SET,
@@ -88,6 +89,7 @@ final class ChangeEventMapper {
   private @Nullable BucketEvent map(ChangeKind kind) {
     return switch (kind) {
       case OBJECT_COMMITTED -> ofVersion(BucketEventType.PUT);
+      case VERSION_SHARED -> ofVersion(BucketEventType.COPY);
       case UPLOAD_COMPLETED -> ofVersion(BucketEventType.COMPLETE_UPLOAD);
       case OBJECT_DELETED -> ofVersion(BucketEventType.DELETE);
       case DELETE_MARKER_ADDED -> ofVersion(BucketEventType.DELETE_MARKER);
@@ -109,6 +111,7 @@ final class ChangeEventMapper {
           SHARDS_TRIMMED,
           SEGMENT_RESTRIPED,
           DATA_KEYS_REWRAPPED,
+          VERSIONS_PURGED,
           ORIGIN_LOST_MARK_SET,
           ORIGIN_RECOVERED,
           ORIGIN_SAVED,

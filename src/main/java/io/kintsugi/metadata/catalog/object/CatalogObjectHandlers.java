@@ -10,9 +10,13 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.metadata.catalog.db.RequestBatcher;
@@ -20,6 +24,7 @@ import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.quota.GarbageQuota;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 
 /// Registers the methods for write sessions, objects and multipart uploads.
 public final class CatalogObjectHandlers {
@@ -123,6 +128,17 @@ public final class CatalogObjectHandlers {
               .delete(request)
               .compose(done -> integrity.requireNoLostKey(db, request.bucket(), keys).map(done));
         });
+    Function<ShareVersions, Future<ShareResults>> share =
+        request ->
+            databases
+                .general()
+                .inTransactionAtMostOnce(
+                    tx -> new ShareTransaction(request, dispatcher.env(), retentionCap).run(tx))
+                .onSuccess(_ -> CrashPoint.SHARE_COMMITTED.hit());
+    dispatcher.handle(
+        CatalogRetainedContract.SHARE_VERSIONS,
+        JOURNAL_SYNC,
+        dispatcher.metadataRate().byBucket(ShareVersions::bucket, share));
     var listing = new ObjectListQuery(databases.general());
     dispatcher.handle(CatalogContract.LIST_OBJECTS, CHECK_FENCE, listing::list);
     dispatcher.handle(

@@ -286,7 +286,8 @@ public final class CommitTransaction {
             : Database.run(tx, ObjectRowMapper.REPLACE_HEADS, replaced.values());
     var oldVersionUpdates =
         Future.all(
-            ObjectRowMapper.supersede(tx, superseded), DeadSegmentMarker.markDead(tx, deleted));
+            ObjectRowMapper.supersede(tx, superseded),
+            DeadSegmentMarker.releaseVersions(tx, deleted, sequencer));
     var inserts = Future.all(segments.insert(tx), missed.insert(tx), recordRejected(tx, rejected));
     var statements = Future.all(heads, oldVersionUpdates, inserts);
     // Without deletions there are no follow-up statements, so the append can be pipelined.

@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.catalog.object;
 
+import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.healqueue.HealRequestCompleter;
@@ -8,53 +10,53 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
 import java.util.UUID;
 
-/// Marks the segments of deleted versions and parts as dead and closes their heal tasks. Dead
-/// segments await garbage collection and are no longer scanned or healed.
+/// Marks the segments that no version or part uses any more as dead, and closes their heal tasks.
+/// Dead segments await garbage collection and are no longer scanned or healed. For versions, the
+/// SQL function `release_versions` decides.
 final class DeadSegmentMarker {
-  private static final String OWNED_BY =
-      "((owner_id = ANY($1::uuid[]) AND owner_id <> write_id)"
-          + " OR (write_id = ANY($1::uuid[]) AND owner_id = write_id))";
-
-  /// A part has no version and no readers, so it needs no grace period.
-  private static final String DELETED_AT =
-      "coalesce((SELECT now() FROM version WHERE version_id = owner_id), 'epoch')";
+  /// The grace period starts with the deletion, not with the purge. A rebuild would otherwise take
+  /// the purge for a change of the key, and discard an unjournaled write that began before it.
+  private static final String RELEASE =
+      """
+      WITH released AS MATERIALIZED (SELECT * FROM release_versions($1::uuid[], $2))
+      SELECT bucket, sum(growth)::bigint, ARRAY(
+        SELECT mark_segments_dead(array_agg(owner), array_agg(deleted) FILTER (WHERE $2), now())
+          FROM released WHERE dies)
+        FROM released GROUP BY bucket
+      """;
 
   private DeadSegmentMarker() {}
 
-  /// Uses three statements so that each sees what was committed while the previous one waited for
-  /// locks: first restriped segments, then new heal tasks.
-  static Future<Void> markDead(SqlConnection tx, List<UUID> owners) {
-    if (owners.isEmpty()) {
-      return Future.succeededFuture();
+  /// A part has no readers, so it needs no grace period.
+  static Future<Void> releaseParts(SqlConnection tx, List<UUID> parts) {
+    Object ids = parts.toArray(UUID[]::new);
+    return parts.isEmpty()
+        ? Future.succeededFuture()
+        : Database.run(tx, "SELECT mark_segments_dead($1::uuid[], NULL, 'epoch')", ids)
+            .compose(rows -> HealRequestCompleter.completeRequests(tx, SqlRows.longs(rows)));
+  }
+
+  /// Must have completed before the sequencer deletes these versions.
+  static Future<Long> releaseVersions(SqlConnection tx, List<UUID> ids, ChangeSequencer sequencer) {
+    return release(tx, ids, /* purge= */ false, sequencer);
+  }
+
+  /// Counts the growth of the retained bytes, and returns it.
+  static Future<Long> release(
+      SqlConnection tx, List<UUID> ids, boolean purge, ChangeSequencer sequencer) {
+    if (ids.isEmpty()) {
+      return Future.succeededFuture(0L);
     }
-    var ids = (Object) owners.toArray(UUID[]::new);
-    var locked =
-        Database.run(
-            tx,
-            "SELECT count(*) FROM (SELECT FROM segment WHERE live AND "
-                + OWNED_BY
-                + " ORDER BY write_id FOR NO KEY UPDATE) locked",
-            ids);
-    var marked =
-        Database.run(
-            tx,
-            "UPDATE segment SET live = false, deleted_at = "
-                + DELETED_AT
-                + " WHERE live AND "
-                + OWNED_BY,
-            ids);
-    var closed =
-        Database.run(
-            tx,
-            "UPDATE heal_task SET state = 'done', outcome = 'gone', completed = now(),"
-                + " owner = NULL, lease_until = NULL, requested = false"
-                + " WHERE state = 'open' AND write_id IN (SELECT write_id FROM segment WHERE "
-                + OWNED_BY
-                + ") RETURNING task_id",
-            ids);
-    return locked
-        .compose(_ -> marked)
-        .compose(_ -> closed)
-        .compose(rows -> HealRequestCompleter.completeRequests(tx, SqlRows.longs(rows)));
+    return Database.run(tx, RELEASE, ids.toArray(UUID[]::new), purge)
+        .compose(rows -> {
+          long growth = 0;
+          List<Long> closedTasks = List.of();
+          for (var row : rows) {
+            sequencer.subtractUsage(row.getInteger(0), BucketUsage.ofRetained(0, -row.getLong(1)));
+            growth += row.getLong(1);
+            closedTasks = List.of(row.getArrayOfLongs(2));
+          }
+          return HealRequestCompleter.completeRequests(tx, closedTasks).map(growth);
+        });
   }
 }

@@ -11,6 +11,7 @@ import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
 import io.kintsugi.core.changelog.ObjectChanges.VersionDeleted;
@@ -18,7 +19,11 @@ import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.metadata.catalog.object.VersioningMode.VersionTransition;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -31,27 +36,27 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Computes the effects of a multi-key delete in memory: the versions to delete, the delete markers
 /// to add and the keys that need a new current version. Each entry sees the effects of the earlier
-/// ones.
+/// ones. A [ShareTransaction] adds its versions in the same way as delete markers.
 public final class DeletePlan {
   private static final class KeyState {
     @Nullable VersionRef head;
     @Nullable VersionRef noncurrentNull;
     final Map<UUID, VersionRef> noncurrent = new HashMap<>();
     final Map<String, UUID> importedIds = new HashMap<>();
-    ChangeSequencer.@Nullable NewVersion marker;
+    ChangeSequencer.@Nullable NewVersion newHead;
+    boolean cyclesMarkers;
   }
 
   private final String bucketName;
   private final LockedBucket bucket;
   private final Instant now;
   private final boolean expiry;
-  private final Supplier<UUID> idGenerator;
+  private final RuntimeEnvironment env;
   private final Map<String, KeyState> keys = new LinkedHashMap<>();
   private final Set<UUID> deleted = new LinkedHashSet<>();
   private final Set<UUID> locked = new HashSet<>();
@@ -69,28 +74,53 @@ public final class DeletePlan {
   DeletePlan(
       String bucketName,
       LockedBucket bucket,
-      Instant now,
-      Supplier<UUID> idGenerator,
+      RuntimeEnvironment env,
       boolean expiry,
       Predicate<BucketUsage> admitMarker) {
     this.admitMarker = admitMarker;
     this.expiry = expiry;
     this.bucketName = bucketName;
     this.bucket = bucket;
-    this.now = now;
-    this.idGenerator = idGenerator;
+    this.env = env;
+    now = ObjectRowMapper.truncateToMicros(env.clock().instant());
+  }
+
+  /// A version without segments has no write id, so it gets a random id.
+  UUID newVersionId() {
+    return new UUID(env.random().nextLong(), env.random().nextLong());
   }
 
   private KeyState stateOf(String key) {
     return keys.computeIfAbsent(key, _ -> new KeyState());
   }
 
-  void setCurrent(String key, VersionRef head) {
-    stateOf(key).head = head;
+  void setVersions(RowSet<Row> heads, Map<BucketKey, VersionRef> noncurrentNulls) {
+    heads.forEach(row -> stateOf(row.getString("key")).head = ObjectRowMapper.toVersionRef(row));
+    noncurrentNulls.forEach((key, version) -> stateOf(key.key()).noncurrentNull = version);
   }
 
-  void setNoncurrentNull(String key, VersionRef version) {
-    stateOf(key).noncurrentNull = version;
+  void setCyclesMarkers(String key) {
+    stateOf(key).cyclesMarkers = true;
+  }
+
+  /// Returns whether the key has this current version, and the plan has not replaced it.
+  boolean isUnchanged(String key, @Nullable String headId) {
+    var head = unlessDeleted(stateOf(key).head);
+    return stateOf(key).newHead == null
+        && Objects.equals(headId, head == null ? null : SqlIds.hex(head.versionId()));
+  }
+
+  VersionTransition transition(String key) {
+    var state = stateOf(key);
+    return bucket.versioning().transition(unlessDeleted(state.head), unlessDeleted(state.noncurrentNull));
+  }
+
+  /// Makes a version current, as part of the change that the sequencer got last.
+  void addHead(ChangeSequencer.NewVersion version, @Nullable UUID dataId, VersionTransition transition) {
+    stateOf(version.key()).newHead = version;
+    sequencer.addVersion(version, dataId);
+    transition.deleted().forEach(sequencer::deleteVersion);
+    deleted.addAll(transition.deleted());
   }
 
   void addNoncurrent(String key, VersionRef version) {
@@ -154,7 +184,7 @@ public final class DeletePlan {
   }
 
   private @Nullable VersionRef currentVersion(KeyState state) {
-    return state.marker == null ? unlessDeleted(state.head) : null;
+    return state.newHead == null ? unlessDeleted(state.head) : null;
   }
 
   private @Nullable VersionRef unlessDeleted(@Nullable VersionRef version) {
@@ -208,24 +238,20 @@ public final class DeletePlan {
 
   /// Duplicate entries for a key share one delete marker. One that hides an object or replaces a
   /// version always fits into the quotas, because deleting is how clients and lifecycle rules free
-  /// space. There is at most one such marker per admitted write.
+  /// space. There is at most one such marker per admitted write, and ten retained ones.
   private void addDeleteMarker(DeleteKey request, KeyState state, @Nullable VersionRef target) {
     boolean existed = target != null && target.etag() != null;
-    var marker = state.marker;
+    var marker = state.newHead;
     if (marker == null) {
-      var transition =
-          bucket
-              .versioning()
-              .transition(unlessDeleted(state.head), unlessDeleted(state.noncurrentNull));
+      var transition = transition(request.key());
       marker = newDeleteMarker(request.key(), transition.nullVersion());
-      if (existed || !transition.deleted().isEmpty()) {
+      if ((existed || !transition.deleted().isEmpty()) && !state.cyclesMarkers) {
         sequencer.exempt(marker.usage());
       } else if (!admitMarker.test(marker.usage())) {
         results.add(
             new DeletedKey(request.key(), false, FailureCode.QUOTA_EXCEEDED.name(), null, null));
         return;
       }
-      state.marker = marker;
       sequencer.addChange(
           ChangeKind.DELETE_MARKER_ADDED,
           new DeleteMarkerAdded(
@@ -237,9 +263,7 @@ public final class DeletePlan {
               transition.deleted().stream().map(SqlIds::hex).toList(),
               expiry ? BucketEventType.EXPIRY_MARKER.label() : null,
               null));
-      sequencer.addVersion(marker);
-      transition.deleted().forEach(sequencer::deleteVersion);
-      deleted.addAll(transition.deleted());
+      addHead(marker, null, transition);
     }
     var markerId = VersioningMode.formatId(marker.versionId(), marker.nullVersion());
     results.add(new DeletedKey(request.key(), existed, null, null, markerId));
@@ -248,7 +272,7 @@ public final class DeletePlan {
   private ChangeSequencer.NewVersion newDeleteMarker(String key, boolean nullVersion) {
     var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), now);
     return new ChangeSequencer.NewVersion(
-        idGenerator.get(), bucket.id(), key, info, 0, List.of(), true, nullVersion);
+        newVersionId(), bucket.id(), key, info, 0, List.of(), true, nullVersion);
   }
 
   List<DeletedKey> results() {
@@ -271,7 +295,7 @@ public final class DeletePlan {
   List<String> keysToPromote() {
     var result = new ArrayList<String>();
     keys.forEach((key, state) -> {
-      if (state.marker == null && state.head != null && unlessDeleted(state.head) == null) {
+      if (state.newHead == null && state.head != null && unlessDeleted(state.head) == null) {
         result.add(key);
       }
     });
@@ -283,7 +307,7 @@ public final class DeletePlan {
     var superseded = new ArrayList<UUID>();
     for (var state : keys.values()) {
       var head = unlessDeleted(state.head);
-      if (state.marker != null && head != null) {
+      if (state.newHead != null && head != null) {
         superseded.add(head.versionId());
       }
     }
@@ -303,10 +327,10 @@ public final class DeletePlan {
   private UnnestParameters markers(boolean hadHead) {
     var params = ObjectRowMapper.newHeadParameters();
     keys.entrySet().stream()
-        .filter(entry -> entry.getValue().marker != null)
+        .filter(entry -> entry.getValue().newHead != null)
         .filter(entry -> (entry.getValue().head != null) == hadHead)
         .sorted(Map.Entry.comparingByKey(Utf8Order.COMPARATOR))
-        .forEach(entry -> ObjectRowMapper.addHead(params, requireNonNull(entry.getValue().marker)));
+        .forEach(entry -> ObjectRowMapper.addHead(params, requireNonNull(entry.getValue().newHead)));
     return params;
   }
 }

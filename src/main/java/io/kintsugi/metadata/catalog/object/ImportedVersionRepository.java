@@ -187,7 +187,7 @@ final class ImportedVersionRepository {
         transition.superseded() == null ? List.<UUID>of() : List.of(transition.superseded());
     return MultipartCompleter.setHead(tx, head != null, marker)
         .compose(_ -> ObjectRowMapper.supersede(tx, superseded))
-        .compose(_ -> DeadSegmentMarker.markDead(tx, transition.deleted()))
+        .compose(_ -> DeadSegmentMarker.releaseVersions(tx, transition.deleted(), sequencer))
         .compose(_ -> sequencer.append(tx))
         .map(new ImportedMarker(SqlIds.hex(id)));
   }

@@ -68,8 +68,8 @@ public final class KeyRepository {
         (SELECT upload_id AS id, bucket_id, key, headers FROM upload
           WHERE state = 'open' AND upload_id > $1 ORDER BY 1 LIMIT $2)
         UNION ALL
-        (SELECT version_id, bucket_id, key, headers FROM version
-          WHERE deleted_seq IS NULL AND version_id > $1 ORDER BY 1 LIMIT $2)
+        (SELECT version_id, bucket_id, key, headers FROM version v
+          WHERE (deleted_seq IS NULL OR retained OR holds_data(v)) AND version_id > $1 ORDER BY 1 LIMIT $2)
         ORDER BY id LIMIT $2) page LEFT JOIN bucket USING (bucket_id) ORDER BY id
       """;
 

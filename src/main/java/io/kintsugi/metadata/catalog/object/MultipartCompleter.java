@@ -294,8 +294,9 @@ public final class MultipartCompleter {
         .compose(ids -> {
           var deleted = new ArrayList<>(ids);
           deleted.removeAll(parts.stream().map(StoredPart::partId).collect(Collectors.toSet()));
-          deleted.addAll(transition.deleted());
-          return DeadSegmentMarker.markDead(tx, deleted);
+          return Future.all(
+              DeadSegmentMarker.releaseParts(tx, deleted),
+              DeadSegmentMarker.releaseVersions(tx, transition.deleted(), sequencer));
         })
         .compose(_ ->
             Database.run(

@@ -331,7 +331,7 @@ public final class MultipartUploadRepository {
     missed.add(bucketId, request.segments());
     var sequencer = new ChangeSequencer();
     return deletePreviousPart(tx, sequencer, uploadId, request.number())
-        .compose(replacedIds -> DeadSegmentMarker.markDead(tx, replacedIds))
+        .compose(replacedIds -> DeadSegmentMarker.releaseParts(tx, replacedIds))
         .compose(_ -> insertPart(tx, request, uploadId, partId))
         .compose(part ->
             Future.all(segments.insert(tx), missed.insert(tx))
@@ -466,7 +466,7 @@ public final class MultipartUploadRepository {
           new UploadAborted(row.getString("name"), row.getString("key"), SqlIds.hex(id)));
     }
     return deleteParts(tx, sequencer, ids, null)
-        .compose(parts -> DeadSegmentMarker.markDead(tx, parts));
+        .compose(parts -> DeadSegmentMarker.releaseParts(tx, parts));
   }
 
   static Future<List<UUID>> removeParts(

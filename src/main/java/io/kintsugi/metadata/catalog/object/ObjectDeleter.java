@@ -12,6 +12,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.RequestBatcher;
@@ -38,7 +39,7 @@ public final class ObjectDeleter {
   /// segment, whose row must be updated.
   public static final long MAX_TRANSACTION_BYTES = 100L << 30;
 
-  private static final int MAX_KEYS = 1000;
+  static final int MAX_KEYS = 1000;
 
   /// Shorter than the timeouts of the bus and of S3 clients. A caller that has given up may write
   /// the key again, and a delete that was held up by another key's lock would remove that write.
@@ -64,6 +65,18 @@ public final class ObjectDeleter {
        GROUP BY version_id
       """
           .formatted(VersionAttributes.LOCK_PREFIX, ImportAttributes.ID);
+
+  /// Finds the keys whose last ten retained versions are all delete markers. Adding and removing
+  /// markers needs no write, and would otherwise retain any number of them beyond a quota.
+  private static final String FIND_MARKER_CYCLES =
+      """
+      SELECT key FROM unnest($2::text[]) AS u(key) WHERE 10 = (
+        SELECT count(*) FILTER (WHERE (SELECT marker FROM version WHERE version_id = r.version_id))
+          FROM (SELECT version_id FROM retained_version WHERE bucket_id = $1 AND key = u.key
+                 ORDER BY seq DESC LIMIT 10) r)
+         AND EXISTS (SELECT FROM bucket WHERE bucket_id = $1 AND %s)
+      """
+          .formatted(BucketUsageCounters.HAS_QUOTA);
 
   /// Makes the newest remaining version of each key current, or deletes the key if none remains.
   public static final String PROMOTE =
@@ -201,24 +214,22 @@ public final class ObjectDeleter {
         bucket.versioning() == VersioningMode.NEVER
             ? Future.succeededFuture()
             : quotas.load(tx, new String[] {request.bucket()}, new String[0]);
-    return Future.all(heads, noncurrentNulls, noncurrent, imported, usage)
+    var names = request.keys().stream().map(DeleteKey::key).toArray(String[]::new);
+    Future<? extends Iterable<Row>> cycles =
+        bucket.softDelete() && bucket.versioning() != VersioningMode.NEVER
+            ? Database.run(tx, FIND_MARKER_CYCLES, bucket.id(), names)
+            : Future.succeededFuture(List.<Row>of());
+    return Future.all(heads, noncurrentNulls, noncurrent, imported, usage, cycles)
         .compose(_ -> {
-          var now = ObjectRowMapper.truncateToMicros(env.clock().instant());
           var plan =
               new DeletePlan(
                   request.bucket(),
                   bucket,
-                  now,
-                  this::newMarkerId,
+                  env,
                   expiry,
                   marker -> quotas.admitMarker(request.bucket(), marker, markerRate));
-          heads
-              .result()
-              .forEach(
-                  row -> plan.setCurrent(row.getString("key"), ObjectRowMapper.toVersionRef(row)));
-          noncurrentNulls
-              .result()
-              .forEach((key, version) -> plan.setNoncurrentNull(key.key(), version));
+          plan.setVersions(heads.result(), noncurrentNulls.result());
+          cycles.result().forEach(row -> plan.setCyclesMarkers(row.getString(0)));
           noncurrent
               .result()
               .forEach(row ->
@@ -285,15 +296,17 @@ public final class ObjectDeleter {
         .toArray(UUID[]::new);
   }
 
-  /// A delete marker has no write id, so it gets a random id.
-  private UUID newMarkerId() {
-    return new UUID(env.random().nextLong(), env.random().nextLong());
-  }
-
   private static Future<DeleteResult> execute(
       SqlConnection tx, LockedBucket bucket, DeletePlan plan) {
+    return write(tx, bucket, plan, CrashPoint.DELETE_COMMITTING)
+        .map(_ -> new DeleteResult(plan.results()));
+  }
+
+  /// Returns the sequence number that precedes the plan's changes, if it has any.
+  static Future<Long> write(
+      SqlConnection tx, LockedBucket bucket, DeletePlan plan, CrashPoint committing) {
     if (plan.sequencer().isEmpty()) {
-      return Future.succeededFuture(new DeleteResult(plan.results()));
+      return Future.succeededFuture(0L);
     }
     var deleted = plan.deletedVersions();
     var keysToPromote = plan.keysToPromote();
@@ -312,10 +325,9 @@ public final class ObjectDeleter {
             superseded,
             createHeads(tx, plan),
             replaceHeads(tx, plan),
-            DeadSegmentMarker.markDead(tx, deleted))
+            DeadSegmentMarker.releaseVersions(tx, deleted, plan.sequencer()))
         .compose(_ -> plan.sequencer().append(tx))
-        .onSuccess(_ -> CrashPoint.DELETE_COMMITTING.hit())
-        .map(_ -> new DeleteResult(plan.results()));
+        .onSuccess(_ -> committing.hit());
   }
 
   /// Retries the transaction if one of the keys was created concurrently.

@@ -96,7 +96,8 @@ public final class ObjectRowMapper {
 
   private static final String LOCK_BUCKETS =
       "SELECT name, bucket_id, versioning, (SELECT content FROM bucket_document d"
-          + " WHERE d.bucket = b.name AND d.kind = 'object-lock'), now(), created FROM bucket b"
+          + " WHERE d.bucket = b.name AND d.kind = 'object-lock'), now(), created,"
+          + " soft_delete_seconds IS NOT NULL FROM bucket b"
           + " WHERE name = ANY($1::text[]) ORDER BY name FOR KEY SHARE OF b";
 
   /// Marks versions as noncurrent.
@@ -105,7 +106,7 @@ public final class ObjectRowMapper {
 
   private ObjectRowMapper() {}
 
-  /// A bucket that cannot be deleted or change its versioning mode until the transaction ends.
+  /// A bucket that cannot be deleted or change versioning or soft delete until the transaction ends.
   ///
   /// @param objectLock null unless Object Lock is enabled
   /// @param databaseTime when the transaction began
@@ -114,7 +115,8 @@ public final class ObjectRowMapper {
       VersioningMode versioning,
       @Nullable ObjectLockConfiguration objectLock,
       Instant databaseTime,
-      Instant created) {
+      Instant created,
+      boolean softDelete) {
     /// A creation time in the future does not count, so that a database clock that was set back
     /// does not block all writes.
     boolean wasCreatedWithin(long millis) {
@@ -137,7 +139,8 @@ public final class ObjectRowMapper {
                           ? null
                           : StoredPolicyCodec.decodeObjectLock(row.getString(3)),
                       row.getOffsetDateTime(4).toInstant(),
-                      row.getOffsetDateTime(5).toInstant())));
+                      row.getOffsetDateTime(5).toInstant(),
+                      row.getBoolean(6))));
           return buckets;
         });
   }

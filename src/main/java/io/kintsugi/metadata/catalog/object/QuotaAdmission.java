@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 /// or [ObjectDeleter] has it decided again.
 final class QuotaAdmission {
   /// Also returns which of the keys `$2` exist, as of the same moment as the usage, and the extra
-  /// entries of the versions that a commit could overwrite.
+  /// entries of the versions that a commit could free.
   private static final String READ =
       """
       SELECT %s,
@@ -123,6 +123,7 @@ final class QuotaAdmission {
   private BucketUsage overwritten(LockedState state, List<UUID> deleted) {
     return Stream.concat(Stream.ofNullable(state.head()), Stream.ofNullable(state.noncurrentNull()))
         .filter(version -> deleted.contains(version.versionId()))
+        .filter(version -> extraEntries.containsKey(version.versionId()))
         .map(version ->
             (version.etag() == null
                     ? BucketUsage.MARKER

@@ -56,7 +56,8 @@ public final class QuotaCheckQuery {
     this.metadataRate = metadataRate;
   }
 
-  /// Selects the null version of a key in the row of `bucket` that is in scope.
+  /// Selects the null version of a key in the row of `bucket` that is in scope, unless an
+  /// overwrite frees nothing because the data stays retained.
   static String findNullVersion(String keyExpression) {
     return """
     SELECT version_id, size_bytes, marker, %1$s AS extra_entries FROM version v
@@ -65,6 +66,8 @@ public final class QuotaCheckQuery {
          WHERE bucket_id = bucket.bucket_id AND key = %2$s AND null_version),
        (SELECT version_id FROM version
          WHERE bucket_id = bucket.bucket_id AND key = %2$s AND noncurrent AND null_version))
+       AND bucket.soft_delete_seconds IS NULL AND coalesce(retained_references,
+         (SELECT retained_references FROM version WHERE version_id = v.data_id), 0) = 0
     """
         .formatted(MetadataEntries.ofVersionRow("v"), keyExpression);
   }

@@ -31,7 +31,7 @@ public final class ExtraEntryRecount {
   private static final String FIND_DIFFERENCES =
       """
       SELECT bucket_id, sum(entries)::bigint FROM (
-        SELECT bucket_id, %s AS entries FROM version v WHERE deleted_seq IS NULL
+        SELECT bucket_id, %s AS entries FROM version v WHERE deleted_seq IS NULL OR retained
         UNION ALL
         SELECT bucket_id, %s * (1 + (SELECT count(*) FROM part p WHERE p.upload_id = u.upload_id))
           FROM upload u WHERE state = 'open'

@@ -72,7 +72,7 @@ public final class GarbageQuota {
   /// Records what a transaction has discarded. It must hold the lock on `change_sequence`.
   public static Future<?> add(
       SqlConnection tx, int bucketId, @Nullable String owner, BucketUsage discarded) {
-    long bytes = discarded.bytes() + discarded.entries() * BYTES_PER_ENTRY;
+    long bytes = discarded.countedBytes() + discarded.entries() * BYTES_PER_ENTRY;
     return bytes <= 0
         ? Future.succeededFuture()
         : Database.run(tx, ADD.formatted("VALUES ($1, $2, $3)"), bucketId, owner, bytes);

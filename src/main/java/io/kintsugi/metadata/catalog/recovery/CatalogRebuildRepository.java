@@ -63,7 +63,8 @@ public final class CatalogRebuildRepository {
 
   private static final String TRUNCATE_TABLES =
       """
-      TRUNCATE bucket, origin, policy, version, object, segment, location, upload, part, change,
+      TRUNCATE bucket, origin, policy, version, retained_version,
+               object, segment, location, upload, part, change,
                write_session, refused_write, garbage_shard, gc_stats, origin_verify_stats,
                origin_outage, scan, scan_issue, coverage, pack_coverage, origin_fault,
                bucket_document, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,
@@ -148,7 +149,7 @@ public final class CatalogRebuildRepository {
   private static final String COUNT_UNREADABLE =
       """
       SELECT count(DISTINCT s.owner_id) FROM segment s
-        JOIN version v ON v.version_id = s.owner_id AND v.deleted_seq IS NULL
+        JOIN version v ON v.version_id = s.owner_id AND holds_data(v)
         LEFT JOIN (SELECT l.write_id, count(DISTINCT l.shard_index) AS shards
                      FROM location l JOIN origin o USING (origin_id)
                     WHERE NOT l.origin_id = ANY($1::text[]) AND %s
@@ -330,6 +331,7 @@ public final class CatalogRebuildRepository {
                             .execute(),
                         Database.run(tx, CLOSE_SESSIONS),
                         BucketUsageCounters.recount(tx),
+                        Database.run(tx, "SELECT rebuild_retention_state()"),
                         Database.run(tx, ENQUEUE_MISSED_SHARDS),
                         Database.run(tx, RESET_BUCKET_SEQUENCE),
                         Database.run(tx, TRUNCATE_BEFORE_GAP),

@@ -19,6 +19,7 @@ import io.kintsugi.core.changelog.ObjectChanges.DataKeysRewrapped;
 import io.kintsugi.core.changelog.ObjectChanges.UploadAborted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCreated;
+import io.kintsugi.core.changelog.ObjectChanges.VersionsPurged;
 import io.kintsugi.core.changelog.ObjectChanges.WritesRejected;
 import io.kintsugi.core.changelog.OriginChanges.LostMarkSet;
 import io.kintsugi.core.changelog.OriginChanges.OriginReference;
@@ -41,6 +42,7 @@ import io.kintsugi.metadata.catalog.heal.RestripeRepository;
 import io.kintsugi.metadata.catalog.heal.ShardLocationUpdater;
 import io.kintsugi.metadata.catalog.object.CommitTransaction;
 import io.kintsugi.metadata.catalog.object.KeyRepository;
+import io.kintsugi.metadata.catalog.object.RetainedVersionPurger;
 import io.kintsugi.metadata.catalog.object.VersionAttributeUpdater;
 import io.kintsugi.metadata.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.metadata.catalog.origin.OriginOutageRepository;
@@ -188,7 +190,11 @@ public final class ChangeReplayer {
       case DATA_KEYS_REWRAPPED -> KeyRepository.apply(tx, decode(change, DataKeysRewrapped.class));
       case VERSION_ATTRIBUTES_SET ->
           VersionAttributeUpdater.apply(tx, decode(change, AttributesSet.class));
+      case VERSIONS_PURGED ->
+          RetainedVersionPurger.apply(
+              tx, decode(change, VersionsPurged.class), new ChangeSequencer());
       case OBJECT_COMMITTED,
+          VERSION_SHARED,
           OBJECT_DELETED,
           DELETE_MARKER_ADDED,
           PART_COMMITTED,

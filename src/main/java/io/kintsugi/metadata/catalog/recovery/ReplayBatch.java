@@ -18,6 +18,7 @@ import io.kintsugi.core.changelog.ObjectChanges.ObjectCommitted;
 import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
 import io.kintsugi.core.changelog.ObjectChanges.SessionAdvanced;
 import io.kintsugi.core.changelog.ObjectChanges.VersionDeleted;
+import io.kintsugi.core.changelog.ObjectChanges.VersionShared;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
@@ -84,6 +85,7 @@ final class ReplayBatch {
   boolean tryAdd(Change change) {
     return switch (ChangeKind.of(change.kind())) {
       case OBJECT_COMMITTED -> tryAdd(change, decode(change, ObjectCommitted.class));
+      case VERSION_SHARED -> tryAdd(change, decode(change, VersionShared.class));
       case OBJECT_DELETED -> tryAdd(change, decode(change, VersionDeleted.class));
       case DELETE_MARKER_ADDED -> tryAdd(change, decode(change, DeleteMarkerAdded.class));
       case PART_COMMITTED -> tryAdd(change, decode(change, PartCommitted.class));
@@ -110,6 +112,25 @@ final class ReplayBatch {
             entry.deletedVersionIds()));
     var versionId = SqlIds.uuid(entry.versionId());
     segments.add(versionId, StoredObjectMapper.fromStored(entry.segments()), timeOf(change));
+    return true;
+  }
+
+  private boolean tryAdd(Change change, VersionShared entry) {
+    if (!claim(entry.bucket(), entry.key())) {
+      return false;
+    }
+    var version =
+        new ReplayedVersion(
+            entry.bucket(),
+            entry.key(),
+            entry.versionId(),
+            StoredObjectMapper.fromStored(entry.info()),
+            0,
+            List.of(),
+            false,
+            entry.nullVersion(),
+            entry.deletedVersionIds());
+    versions.add(change, version, SqlIds.uuid(entry.dataId()));
     return true;
   }
 

@@ -31,6 +31,7 @@ public final class SnapshotRepository {
           "bucket_document",
           "origin",
           "version",
+          "retained_version",
           "object",
           "segment",
           "location",

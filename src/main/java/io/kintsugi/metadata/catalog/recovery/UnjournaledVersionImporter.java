@@ -53,6 +53,7 @@ final class UnjournaledVersionImporter {
           UNION ALL SELECT * FROM segment WHERE owner_id = v.version_id AND owner_id <> write_id
         ) s ON true
        WHERE (v.created <@ times
+           OR (SELECT deleted_at FROM retained_version WHERE version_id = v.version_id) <@ times
            OR (s.deleted_at <@ times AND NOT s.restriped)
            OR (s.created <@ times AND NOT EXISTS (
                 SELECT FROM segment r

@@ -8,6 +8,7 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.ObjectChanges.VersionDeleted;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
@@ -19,13 +20,16 @@ import io.vertx.sqlclient.SqlConnection;
 /// current, the newest remaining version of its key is promoted.
 final class VersionDeletionReplayer {
   private static final String MARK_DELETED =
+      "WITH removed(id, seq, at) AS (SELECT * FROM unnest($1::uuid[], $2::bigint[],"
+          + " $3::timestamptz[])), "
+          + ChangeSequencer.MARK_DELETED
+          + " SELECT 1";
+
+  private static final String RELEASE =
       """
-      WITH deleted AS (
-        SELECT * FROM unnest($1::uuid[], $2::bigint[], $3::timestamptz[]) AS u(id, seq, at)
-      ), marked AS (
-        UPDATE version v SET deleted_seq = d.seq, noncurrent = false FROM deleted d
-         WHERE v.version_id = d.id
-      )
+      WITH deleted AS MATERIALIZED (
+        SELECT owner AS id, ($2::timestamptz[])[array_position($1::uuid[], id)] AS at
+          FROM release_versions($1::uuid[], false) WHERE dies)
       """
           + ChangeReplayer.MARK_SEGMENTS_DEAD;
 
@@ -49,11 +53,20 @@ final class VersionDeletionReplayer {
     versions.add(entry.bucket(), entry.key(), id);
   }
 
+  /// Deletes or retains versions, each given by its id and the number and time of its change.
+  static Future<?> markDeleted(SqlConnection tx, UnnestParameters deletions) {
+    var values = deletions.values();
+    return deletions.isEmpty()
+        ? Future.succeededFuture()
+        : Future.all(
+            Database.run(tx, RELEASE, values[0], values[2]), Database.run(tx, MARK_DELETED, values));
+  }
+
   Future<?> apply(SqlConnection tx) {
     if (deletions.isEmpty()) {
       return Future.succeededFuture();
     }
-    return Database.run(tx, MARK_DELETED, deletions.values())
+    return markDeleted(tx, deletions)
         .compose(_ -> Database.run(tx, FIND_CURRENT, versions.values()))
         .compose(buckets ->
             SequentialFutures.forEach(

@@ -13,16 +13,19 @@ import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
+import io.kintsugi.metadata.catalog.object.ShareTransaction;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Inserts a batch of journaled versions and delete markers with distinct keys, and makes them
 /// current.
 final class VersionReplayer {
-  /// Deletes the overwritten versions and marks the other previously current versions as
-  /// noncurrent.
+  /// Marks the previously current versions as noncurrent, unless they were overwritten.
   private static final String SUPERSEDE_PREVIOUS =
       """
       WITH head AS (
@@ -31,33 +34,26 @@ final class VersionReplayer {
           JOIN bucket b ON b.name = u.bucket
          CROSS JOIN LATERAL (
            SELECT version_id FROM object WHERE bucket_id = b.bucket_id AND key = u.key OFFSET 0) o
-      ), removed AS (
-        SELECT * FROM unnest($3::uuid[], $4::bigint[], $5::timestamptz[]) AS u(version_id, seq, at)
-      ), superseded AS (
-        UPDATE version v SET noncurrent = true FROM head h
-         WHERE v.version_id = h.version_id AND h.version_id NOT IN (SELECT version_id FROM removed)
-      ), deleted AS (
-        UPDATE version v SET deleted_seq = g.seq, noncurrent = false FROM removed g
-         WHERE v.version_id = g.version_id
-        RETURNING v.version_id AS id, g.at
       )
-      """
-          + ChangeReplayer.MARK_SEGMENTS_DEAD;
+      UPDATE version v SET noncurrent = true FROM head h
+       WHERE v.version_id = h.version_id AND v.deleted_seq IS NULL
+      """;
 
   private static final String INSERT_VERSIONS =
       """
       WITH inserted AS (
         INSERT INTO version (bucket_id, key, seq, version_id, size_bytes, etag, content_type,
                              headers, metadata, created, segments, part_sizes, marker,
-                             null_version, attributes)
+                             null_version, attributes, committed, data_id)
         SELECT b.bucket_id, u.key, u.seq, u.version_id, u.size_bytes, u.etag, u.content_type,
                u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
-               u.part_sizes::bigint[], u.marker, u.null_version, u.attributes::jsonb
+               u.part_sizes::bigint[], u.marker, u.null_version, u.attributes::jsonb, u.at, u.data_id
           FROM unnest($1::text[], $2::text[], $3::bigint[], $4::uuid[], $5::bigint[], $6::text[],
                       $7::text[], $8::text[], $9::text[], $10::timestamptz[], $11::int[],
-                      $12::text[], $13::bool[], $14::bool[], $15::text[])
+                      $12::text[], $13::bool[], $14::bool[], $15::text[], $16::timestamptz[], $17::uuid[])
                AS u(bucket, key, seq, version_id, size_bytes, etag, content_type, headers,
-                    metadata, created, segments, part_sizes, marker, null_version, attributes)
+                    metadata, created, segments, part_sizes, marker, null_version, attributes,
+                    at, data_id)
           JOIN bucket b ON b.name = u.bucket
         RETURNING bucket_id, key, version_id, size_bytes, etag, created, marker, null_version
       )
@@ -85,9 +81,18 @@ final class VersionReplayer {
   private final UnnestParameters deletedVersions = new UnnestParameters(ID, LONG, TIME);
   private final UnnestParameters newVersions =
       new UnnestParameters(
-          TEXT, TEXT, LONG, ID, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, TEXT);
+          TEXT, TEXT, LONG, ID, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, TEXT,
+          TIME, ID);
+  private final List<UUID> sharedOwners = new ArrayList<>();
 
   VersionReplayer add(Change change, ReplayedVersion version) {
+    return add(change, version, null);
+  }
+
+  VersionReplayer add(Change change, ReplayedVersion version, @Nullable UUID dataId) {
+    if (dataId != null) {
+      sharedOwners.add(dataId);
+    }
     var at = ChangeReplayer.timeOf(change);
     keys.add(version.bucket(), version.key());
     version
@@ -111,7 +116,9 @@ final class VersionReplayer {
             .collect(Collectors.joining(",", "{", "}")),
         version.marker(),
         version.nullVersion(),
-        ChangeSequencer.toSortedJson(info.attributes()));
+        ChangeSequencer.toSortedJson(info.attributes()),
+        at,
+        dataId);
     return this;
   }
 
@@ -119,7 +126,9 @@ final class VersionReplayer {
     return keys.isEmpty()
         ? Future.succeededFuture()
         : Future.all(
-            Database.run(tx, SUPERSEDE_PREVIOUS, deletedVersions.values(keys.values())),
+            ShareTransaction.addReferences(tx, sharedOwners),
+            VersionDeletionReplayer.markDeleted(tx, deletedVersions),
+            Database.run(tx, SUPERSEDE_PREVIOUS, keys.values()),
             Database.run(tx, INSERT_VERSIONS, newVersions.values()));
   }
 }

@@ -63,7 +63,7 @@ public final class PartitionScanRepository {
              v.n, greatest(v.n, (SELECT reltuples FROM pg_class
                                   WHERE oid = 'version_noncurrent'::regclass)),
              s.n, greatest(s.n, (SELECT reltuples FROM pg_class WHERE oid = 'segment'::regclass)),
-             s.bytes, (SELECT coalesce(sum(bytes), 0)::bigint FROM bucket_usage)
+             s.bytes, (SELECT coalesce(sum(bytes + retained_bytes), 0)::bigint FROM bucket_usage)
         FROM (SELECT count(*) AS n FROM (SELECT FROM object WHERE NOT marker LIMIT $1) x) o,
              (SELECT count(*) AS n
                 FROM (SELECT FROM version WHERE noncurrent AND NOT marker LIMIT $1) x) v,

@@ -71,7 +71,7 @@ final class RebuildDryRunCounter {
     switch (ChangeKind.of(change.kind())) {
       case BUCKET_CREATED -> buckets.add(json.getString("name"));
       case BUCKET_DELETED -> buckets.remove(json.getString("name"));
-      case OBJECT_COMMITTED -> addObject(objectHash(json));
+      case OBJECT_COMMITTED, VERSION_SHARED -> addObject(objectHash(json));
       case OBJECT_DELETED, DELETE_MARKER_ADDED -> objects.remove(objectHash(json));
       case UPLOAD_CREATED -> uploads.add(json.getString("uploadId"));
       case UPLOAD_ABORTED -> uploads.remove(json.getString("uploadId"));
@@ -101,6 +101,7 @@ final class RebuildDryRunCounter {
           BUCKET_DOCUMENT_SET,
           VERSION_ATTRIBUTES_SET,
           DATA_KEYS_REWRAPPED,
+          VERSIONS_PURGED,
           UNKNOWN -> {}
       // Makes the compiler check that every kind is handled.
       case null -> throw new AssertionError();

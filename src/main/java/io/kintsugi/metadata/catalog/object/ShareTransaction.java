@@ -1,0 +1,207 @@
+package io.kintsugi.metadata.catalog.object;
+
+import static io.kintsugi.common.encryption.EncryptionMetadata.KEY_HEADER;
+
+import io.kintsugi.common.journal.StoredObjectMapper;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResult;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
+import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.ObjectRetention;
+import io.kintsugi.contract.model.object.VersionAttributes;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.core.changelog.ObjectChanges.VersionShared;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer.NewVersion;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.RollbackGuard;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
+import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.LongFunction;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Commits versions that use the segments of earlier versions of their keys.
+///
+/// It locks the bucket, the keys and the versions that own the data, and only then reads the
+/// sources. A concurrent delete or purge has thus either ended, or will find the new reference.
+public final class ShareTransaction {
+  /// Takes the data key from the owner. Copied from one short-lived version to the next, an old one
+  /// could escape every pass of a key retirement.
+  private static final String FIND_SOURCES =
+      """
+      SELECT %s, o.version_id AS data_id,
+             bound_headers(o.headers, o.seq, b.former_names) ->> $4::text AS data_key
+        FROM bucket b, version v, LATERAL (
+          SELECT * FROM version d
+           WHERE d.version_id = coalesce(v.data_id, v.version_id) AND holds_data(d) OFFSET 0) o
+       WHERE b.name = $2 AND v.version_id = ANY($1::uuid[]) AND v.bucket_id = b.bucket_id
+         AND (v.deleted_seq IS NULL OR (v.retained AND $3))
+      """
+          .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS);
+
+  private final ShareVersions request;
+  private final RuntimeEnvironment env;
+  private final RetentionCap retentionCap;
+  private final Map<String, Row> sources = new HashMap<>();
+  private final List<UUID> owners = new ArrayList<>();
+
+  public ShareTransaction(ShareVersions request, RuntimeEnvironment env, RetentionCap retentionCap) {
+    this.request = request;
+    this.env = env;
+    this.retentionCap = retentionCap;
+  }
+
+  /// Can be called once. It ends with [ChangeSequencer#append].
+  public Future<ShareResults> run(SqlConnection tx) {
+    var versions = request.versions();
+    var keys = versions.stream().map(v -> new BucketKey(request.bucket(), v.key())).toList();
+    CatalogErrors.requireAtMost(ObjectDeleter.MAX_KEYS, keys, "keys");
+    Object ids =
+        versions.stream().flatMap(v -> Stream.ofNullable(v.sourceId())).map(SqlIds::uuid).toArray(UUID[]::new);
+    var buckets = ObjectRowMapper.lockBucket(tx, request.bucket());
+    var supported = RollbackGuard.tryEndRollback(tx);
+    var heads = ObjectRowMapper.lockHeads(tx, keys.stream());
+    var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys.stream());
+    var locked = Database.run(tx, "SELECT lock_data_owners($1::uuid[])", ids);
+    var found = Database.run(tx, FIND_SOURCES, ids, request.bucket(), request.restore(), KEY_HEADER);
+    return Future.all(buckets, supported, heads, noncurrentNulls, locked, found)
+        .compose(_ -> {
+          var bucket = requireBucket(buckets.result().get(request.bucket()));
+          found.result().forEach(row -> sources.put(SqlIds.hex(row.getUUID(0)), row));
+          var plan = new DeletePlan(request.bucket(), bucket, env, /* expiry= */ false, _ -> true);
+          plan.setVersions(heads.result(), noncurrentNulls.result());
+          var results = new ArrayList<LongFunction<ShareResult>>();
+          for (var version : versions) {
+            results.add(supported.result() ? add(plan, bucket, version) : only(ShareOutcome.UNSUPPORTED));
+          }
+          return write(tx, bucket, plan)
+              .map(seq -> new ShareResults(results.stream().map(r -> r.apply(seq)).toList()));
+        });
+  }
+
+  /// A restore must not destroy what it replaces, so it ignores that versioning is suspended.
+  private LockedBucket requireBucket(@Nullable LockedBucket bucket) {
+    if (bucket == null) {
+      throw CatalogErrors.bucketNotFound(request.bucket());
+    }
+    if (!request.restore() || bucket.softDelete()) {
+      return bucket;
+    }
+    if (bucket.versioning() == VersioningMode.NEVER) {
+      throw KintsugiException.invalid("The bucket has neither versioning nor soft delete");
+    }
+    return new LockedBucket(
+        bucket.id(), VersioningMode.ENABLED, bucket.objectLock(), bucket.databaseTime(), bucket.created(), false);
+  }
+
+  private static LongFunction<ShareResult> only(ShareOutcome outcome) {
+    return _ -> new ShareResult(outcome, null);
+  }
+
+  /// Returns the result as a function of the sequence number that precedes the transaction.
+  private LongFunction<ShareResult> add(DeletePlan plan, LockedBucket bucket, SharedVersion version) {
+    var key = version.key();
+    if (!plan.isUnchanged(key, version.expectedHeadId())) {
+      return only(ShareOutcome.KEY_CHANGED);
+    }
+    if (version.sourceId() == null) {
+      plan.delete(new DeleteKey(key, null, WritePrecondition.NONE));
+      return only(ShareOutcome.COMMITTED);
+    }
+    var source = sources.get(version.sourceId());
+    if (source == null || !source.getString("key").equals(key)) {
+      return only(ShareOutcome.SOURCE_GONE);
+    }
+    var info = ObjectLockDecision.withDefaultRetention(bucket, toInfo(bucket, source, version.info()));
+    var transition = plan.transition(key);
+    boolean nullVersion = transition.nullVersion();
+    var id = plan.newVersionId();
+    var dataId = source.getUUID("data_id");
+    var change =
+        new VersionShared(
+            request.bucket(),
+            key,
+            SqlIds.hex(id),
+            SqlIds.hex(dataId),
+            StoredObjectMapper.toStored(info),
+            nullVersion,
+            transition.deleted().stream().map(SqlIds::hex).toList());
+    int position = plan.sequencer().addChange(ChangeKind.VERSION_SHARED, change);
+    var added = new NewVersion(id, bucket.id(), key, info, 0, List.of(), false, nullVersion);
+    plan.addHead(added, dataId, transition);
+    owners.add(dataId);
+    if (request.restore()) {
+      plan.sequencer().exempt(added.usage());
+    }
+    var publicId = bucket.versioning().publicId(id, nullVersion);
+    return seq ->
+        new ShareResult(ShareOutcome.COMMITTED, new CommitResult(SqlIds.hex(id), seq + position, info, publicId));
+  }
+
+  private ObjectInfo toInfo(LockedBucket bucket, Row source, @Nullable ObjectInfo given) {
+    var stored = ObjectRowMapper.toObjectInfo(source);
+    if (given != null) {
+      CommitDecision.requireInfo(given);
+      ObjectLockDecision.requireSupported(bucket, given.attributes());
+      retentionCap.requireNewVersion(bucket, given.attributes());
+    }
+    var info = given == null ? stored : given;
+    var headers = new HashMap<>(info.headers());
+    headers.compute(KEY_HEADER, (_, _) -> source.getString("data_key"));
+    return new ObjectInfo(
+        stored.sizeBytes(),
+        stored.etag(),
+        info.contentType(),
+        headers,
+        info.metadata(),
+        ObjectRowMapper.truncateToMicros(env.clock().instant()),
+        given == null ? restoredAttributes(bucket, stored.attributes()) : given.attributes());
+  }
+
+  /// Omits the ACL, which an attacker may have set, and a retention that has ended.
+  private static Map<String, String> restoredAttributes(LockedBucket bucket, Map<String, String> stored) {
+    var kept = new ArrayList<>(List.of(VersionAttributes.OWNER, VersionAttributes.TAG_PREFIX));
+    if (bucket.objectLock() != null) {
+      var retention = ObjectRetention.fromAttributes(stored);
+      boolean binding = retention != null && retention.until().isAfter(bucket.databaseTime());
+      kept.add(binding ? VersionAttributes.LOCK_PREFIX : VersionAttributes.LEGAL_HOLD);
+    }
+    return VersionAttributes.select(stored, kept);
+  }
+
+  /// Adds the references first, because a new version can overwrite its own source.
+  private Future<Long> write(SqlConnection tx, LockedBucket bucket, DeletePlan plan) {
+    return addReferences(tx, owners)
+        .compose(bytes -> {
+          plan.sequencer().subtractUsage(bucket.id(), BucketUsage.ofRetained(0, bytes));
+          return ObjectDeleter.write(tx, bucket, plan, CrashPoint.SHARE_COMMITTING);
+        });
+  }
+
+  /// Returns the bytes that only retained versions had used.
+  public static Future<Long> addReferences(SqlConnection tx, List<UUID> owners) {
+    return owners.isEmpty()
+        ? Future.succeededFuture(0L)
+        : Database.run(tx, "SELECT share_data($1::uuid[])", (Object) owners.toArray(UUID[]::new))
+            .map(rows -> rows.iterator().next().getLong(0));
+  }
+}
