@@ -10,6 +10,10 @@ paths:
       x-permission: monitoring:read
       parameters:
         - {name: limit, in: query, description: At most this many buckets, schema: {type: integer, minimum: 1, maximum: 1000}}
+        - name: deleted
+          in: query
+          description: Lists the deleted buckets that soft delete retains instead. Requires the admin permission.
+          schema: {type: boolean}
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/Buckets"}}
 
@@ -71,6 +75,20 @@ paths:
       responses:
         "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketDeleted"}}
 
+  /api/v1/buckets/{name}/purge:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+    post:
+      operationId: purgeBucket
+      summary: Destroy the versions that soft delete retains
+      tags: [buckets]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/BucketPurge"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketPurged"}}
+
   /api/v1/durability:
     get:
       operationId: getDurability
@@ -124,6 +142,20 @@ components:
           type: [string, "null"]
           enum: [Enabled, Suspended, null]
           description: Null if versioning was never enabled
+        soft_delete:
+          type: [object, "null"]
+          description: Null if it is off
+          properties:
+            seconds: {type: integer}
+            retained_since:
+              type: string
+              format: date-time
+              description: All that was deleted after this time is still retained
+          required: [seconds, retained_since]
+          additionalProperties: false
+        soft_delete_change: {type: string, description: The period that this request has set}
+        deleted_id: {type: integer, description: Tells deleted buckets of one name apart}
+        deleted_at: {type: string, format: date-time}
         quota:
           type: [object, "null"]
           description: Null if the bucket has no limits
@@ -149,6 +181,8 @@ components:
             uploads:
               type: integer
               description: Incomplete multipart uploads, which count towards max_objects
+            retained_bytes: {type: integer, description: "What soft delete retains, in addition to bytes"}
+            retained_objects: {type: integer, description: Retained versions and delete markers}
           required: [bytes, objects, part_bytes, delete_markers, uploads]
           additionalProperties: false
       required:
@@ -166,6 +200,14 @@ components:
     BucketChange:
       type: object
       properties:
+        soft_delete:
+          type: string
+          description: >-
+            How long deleted and overwritten data can be restored, such as 7d, or "off". It also
+            applies to what is retained already.
+        confirm_purge:
+          type: boolean
+          description: Without it, a shorter soft_delete fails with 409 while versions are retained
         confirm_lower_protection:
           type: boolean
           description: >-
@@ -225,6 +267,29 @@ components:
               pattern: "^none$"
               description: A positive number, or "none".
           additionalProperties: false
+      additionalProperties: false
+
+    BucketPurge:
+      type: object
+      properties:
+        before: {type: string, description: "Only what was deleted before this time: RFC 3339, or an age such as 2h"}
+        deleted_id:
+          type: integer
+          description: >-
+            Selects a deleted bucket. The default is the live bucket of the name or, if there is
+            none, all deleted ones.
+        confirm_purge: {type: boolean, description: "Without it, the call fails with 409"}
+      additionalProperties: false
+
+    BucketPurged:
+      type: object
+      properties:
+        name: {type: string}
+        deleted_id: {type: [integer, "null"]}
+        done: {type: boolean, description: "False after 20 seconds; the purge then continues, unless the node stops"}
+        purged_versions: {type: integer}
+        purged_bytes: {type: integer}
+      required: [name, done, purged_versions, purged_bytes]
       additionalProperties: false
 
     BucketDeleted:

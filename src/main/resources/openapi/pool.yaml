@@ -172,6 +172,7 @@ components:
               layout: {type: string, description: "Such as 4+2, 4+2/refuse or replicated"}
               buckets: {type: integer}
               stored_bytes: {type: integer}
+              retained_bytes: {type: integer, description: The part of stored_bytes that soft delete retains}
               capacity_bytes:
                 type: [integer, "null"]
                 description: What fits on empty origins; null without a known limit

@@ -8,9 +8,12 @@ import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -20,6 +23,7 @@ import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -111,7 +115,7 @@ final class DeclaredSetupApplier {
             .mapEmpty();
   }
 
-  /// A tree of the same name counts as the bucket, but cannot have versions.
+  /// A tree of the same name counts as the bucket, but cannot have versions or soft delete.
   private Future<?> applyBucket(DeclaredBucket declared) {
     var name = declared.name();
     return env.bus()
@@ -119,9 +123,10 @@ final class DeclaredSetupApplier {
             CatalogContract.CREATE_BUCKET, new CatalogContract.CreateBucket(name, null, null, null))
         .onSuccess(_ -> report("createBucket", name))
         .transform(created ->
-            created.failed() && !KintsugiException.from(created.cause()).is(FailureCode.CONFLICT)
+            created.failed() && !KintsugiException.from(created.cause()).is(FailureReason.BUCKET)
                 ? Future.<Void>failedFuture(created.cause())
                 : declared.versioning() ? enableVersioning(name) : Future.<Void>succeededFuture())
+        .compose(_ -> lengthenSoftDelete(name, declared.softDeleteSeconds()))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
           throw KintsugiException.of(failure.code(), "bucket " + name + ": " + failure.text());
@@ -136,14 +141,25 @@ final class DeclaredSetupApplier {
 
   /// Leaves versioning alone if someone has suspended it.
   private Future<Void> enableVersioning(String name) {
-    var update = new CatalogContract.UpdateBucket(name, null, null, null, null, null, "Enabled");
+    var update = new UpdateBucket(name, null, null, null, null, null, "Enabled");
+    return updateIf(bucket -> bucket.versioning() == null, update, "putBucketVersioning");
+  }
+
+  private Future<Void> lengthenSoftDelete(String name, long seconds) {
+    var update = UpdateBucket.ofSoftDelete(name, seconds, false);
+    return seconds == 0
+        ? Future.succeededFuture()
+        : updateIf(bucket -> bucket.softDeleteSeconds() < seconds, update, "putBucket");
+  }
+
+  private Future<Void> updateIf(Predicate<Bucket> needed, UpdateBucket update, String action) {
     return env.bus()
-        .request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(name))
+        .request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(update.name()))
         .compose(bucket ->
-            bucket.versioning() == null
+            needed.test(bucket)
                 ? env.bus()
                     .request(CatalogContract.UPDATE_BUCKET, update)
-                    .onSuccess(_ -> report("putBucketVersioning", name))
+                    .onSuccess(_ -> report(action, update.name()))
                     .mapEmpty()
                 : Future.succeededFuture());
   }

@@ -125,6 +125,7 @@ record VerticleSettingsFactory(
         config.gcGraceMillis(),
         // Orphans are never deleted sooner than data that is known to be garbage.
         Math.max(ORPHAN_GRACE_MILLIS, config.gcGraceMillis()),
+        config.defaultSoftDeleteSeconds(),
         config.maxLockRetentionMillis(),
         config.s3Protocol().publicAcls(),
         CatalogVerticle.Tuning.DEFAULT);

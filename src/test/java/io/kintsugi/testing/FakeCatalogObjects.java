@@ -276,7 +276,7 @@ public final class FakeCatalogObjects {
         BucketUsage.ZERO,
         remoteWrites,
         LayoutMode.FIXED,
-        null);
+        null, null, null);
   }
 
   private synchronized BucketList buckets() {

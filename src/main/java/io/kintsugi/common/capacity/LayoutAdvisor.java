@@ -156,7 +156,7 @@ public final class LayoutAdvisor {
       return freeBytes > 0;
     }
     double segmentBytes =
-        Math.min(MAX_SEGMENT_BYTES, bytes / Math.max(1, bucket.usage().objects()));
+        Math.min(MAX_SEGMENT_BYTES, bytes / Math.max(1, bucket.usage().storedVersions()));
     if (freeBytes < segmentBytes || loadWith(bucket, layout) > Math.max(MAX_LOAD, load)) {
       return false;
     }

@@ -114,15 +114,16 @@ public final class PoolCapacity {
   }
 
   static double dataBytes(Bucket bucket) {
-    return bucket.usage().bytes() + (double) bucket.usage().objects() * OBJECT_OVERHEAD_BYTES;
+    var usage = bucket.usage();
+    return usage.countedBytes() + (double) usage.storedVersions() * OBJECT_OVERHEAD_BYTES;
   }
 
   /// Small objects are stored as `m + 1` copies. The average size stands for all of a bucket.
   static BucketLayout storedLayout(Bucket bucket, ErasureLayout layout) {
     var usage = bucket.usage();
     boolean small =
-        usage.objects() > 0
-            && usage.bytes() / usage.objects() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
+        usage.storedVersions() > 0
+            && usage.countedBytes() / usage.storedVersions() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
     return BucketLayout.of(bucket, small ? new ErasureLayout(1, layout.m()) : layout);
   }
 
@@ -139,7 +140,7 @@ public final class PoolCapacity {
         .map(entry ->
             new LayoutCapacity(
                 entry.getKey(),
-                entry.getValue().stream().mapToLong(bucket -> bucket.usage().bytes()).sum(),
+                entry.getValue().stream().mapToLong(bucket -> bucket.usage().countedBytes()).sum(),
                 total.estimate(entry.getKey(), space.minReplicas()).usableBytes(),
                 free(entry.getKey())))
         .sorted(

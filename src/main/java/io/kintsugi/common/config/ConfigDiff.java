@@ -31,6 +31,7 @@ public final class ConfigDiff {
           entry("unhealthyThresholds", "health.unhealthy_threshold"),
           entry("gcGraceMillis", "gc.grace"),
           entry("maxLockRetentionMillis", "s3.max_lock_retention"),
+          entry("defaultSoftDeleteSeconds", "s3.default_soft_delete"),
           entry("cacheBytes", "cache.content_cache_gb"),
           entry("metadataCacheBytes", "cache.metadata_cache_mb"),
           entry("logFormat", "log.format"),

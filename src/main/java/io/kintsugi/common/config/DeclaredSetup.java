@@ -2,6 +2,7 @@ package io.kintsugi.common.config;
 
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.IdentityContract.DeclaredKey;
@@ -32,7 +33,13 @@ public record DeclaredSetup(
   /// A bucket that must exist.
   ///
   /// @param versioning whether to enable it, unless it has been configured before
-  public record DeclaredBucket(String name, boolean versioning) {}
+  /// @param softDeleteSeconds the shortest period that it may have
+  public record DeclaredBucket(String name, boolean versioning, long softDeleteSeconds) {
+    private DeclaredBucket merge(DeclaredBucket other) {
+      long seconds = Math.max(softDeleteSeconds, other.softDeleteSeconds);
+      return new DeclaredBucket(name, versioning || other.versioning, seconds);
+    }
+  }
 
   private static final String BUCKETS_VARIABLE = "KINTSUGI_BUCKETS";
   private static final String VERSIONING_SUFFIX = ":versioning";
@@ -60,15 +67,25 @@ public record DeclaredSetup(
     requireNonNullElse(file.buckets(), List.<TomlConfig.BucketTable>of())
         .forEach(table ->
             builder.addBucket(
-                "[[buckets]] name", table.name(), Boolean.TRUE.equals(table.versioning())));
+                "[[buckets]] name",
+                table.name(),
+                Boolean.TRUE.equals(table.versioning()),
+                parseSoftDelete("[[buckets]] soft_delete", table.softDelete())));
     for (var entry : split(env.get(BUCKETS_VARIABLE))) {
-      boolean versioning = entry.endsWith(VERSIONING_SUFFIX);
-      var name = versioning ? entry.substring(0, entry.lastIndexOf(':')) : entry;
-      builder.addBucket(BUCKETS_VARIABLE, name, versioning);
+      var plain = entry.replaceFirst(VERSIONING_SUFFIX + "(?=:|$)", "");
+      var parts = plain.split(":soft-delete=", 2);
+      long seconds =
+          parts.length == 1 ? 0 : parseSoftDelete(BUCKETS_VARIABLE + ": soft-delete", parts[1]);
+      builder.addBucket(BUCKETS_VARIABLE, parts[0], !plain.equals(entry), seconds);
     }
     requireNonNullElse(file.users(), List.<TomlConfig.UserTable>of()).forEach(builder::addUser);
     labelsOf(env).forEach(label -> builder.addUser(env, label));
     return builder.build();
+  }
+
+  static long parseSoftDelete(String setting, @Nullable String text) {
+    return DurationFormat.parsePeriodSeconds(requireNonNullElse(text, "off"))
+        .orElseThrow(() -> new StartupException(setting + " " + DurationFormat.PERIOD_HINT));
   }
 
   private static Set<String> labelsOf(Map<String, String> env) {
@@ -101,7 +118,7 @@ public record DeclaredSetup(
   private static final class Builder {
     private final NodeMode mode;
     private final @Nullable String configuredKey;
-    private final Map<String, Boolean> buckets = new TreeMap<>();
+    private final Map<String, DeclaredBucket> buckets = new TreeMap<>();
     private final Map<String, Set<String>> policies = new TreeMap<>();
     private final Map<String, List<DeclaredKey>> keys = new HashMap<>();
     private final Set<String> accessKeys = new HashSet<>();
@@ -112,13 +129,13 @@ public record DeclaredSetup(
       this.configuredKey = configuredKey;
     }
 
-    void addBucket(String setting, @Nullable String declared, boolean versioning) {
+    void addBucket(String setting, @Nullable String declared, boolean versioning, long seconds) {
       var name = requireNonNullElse(declared, "");
       require(
           AccessSyntax.isBucketName(name),
           setting,
           "must be 3 to 63 lower-case letters, digits, dots or hyphens, not '" + name + "'");
-      buckets.merge(name, versioning, Boolean::logicalOr);
+      buckets.merge(name, new DeclaredBucket(name, versioning, seconds), DeclaredBucket::merge);
     }
 
     void addUser(TomlConfig.UserTable table) {
@@ -220,13 +237,11 @@ public record DeclaredSetup(
     }
 
     DeclaredSetup build() {
-      var allBuckets = new ArrayList<DeclaredBucket>();
-      buckets.forEach((name, versioning) -> allBuckets.add(new DeclaredBucket(name, versioning)));
       var users = new ArrayList<DeclaredUser>();
       policies.forEach((name, attached) ->
           users.add(
               new DeclaredUser(name, List.copyOf(attached), keys.getOrDefault(name, List.of()))));
-      return new DeclaredSetup(allBuckets, users, secretFiles);
+      return new DeclaredSetup(List.copyOf(buckets.values()), users, secretFiles);
     }
   }
 }

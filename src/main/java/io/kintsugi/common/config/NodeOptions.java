@@ -162,6 +162,9 @@ public sealed class NodeOptions permits ServeOptions {
         OriginConfigParser.unhealthyThresholds(file),
         resolveGcGraceMillis(settings, file.gc()),
         resolveMaxLockRetentionMillis(settings, file.s3()),
+        DeclaredSetup.parseSoftDelete(
+            "[s3] default_soft_delete (KINTSUGI_S3_DEFAULT_SOFT_DELETE)",
+            settings.text(null, "S3_DEFAULT_SOFT_DELETE", file.s3().defaultSoftDelete(), "off")),
         BYTES_PER_GB
             * settings.integer(
                 null, "CACHE_GB", file.cache().contentCacheGb(), NodeConfig.DEFAULT_CACHE_GB),

@@ -98,11 +98,13 @@ record TomlConfig(
       @Nullable Boolean signatureV2,
       @Nullable Boolean behindTlsProxy,
       @Nullable Boolean publicAcls,
-      @Nullable String maxLockRetention) {}
+      @Nullable String maxLockRetention,
+      @Nullable String defaultSoftDelete) {}
 
   record Postgres(@Nullable String uriFile) {}
 
-  record BucketTable(@Nullable String name, @Nullable Boolean versioning) {}
+  record BucketTable(
+      @Nullable String name, @Nullable Boolean versioning, @Nullable String softDelete) {}
 
   record UserTable(
       @Nullable String name, @Nullable List<String> policies, @Nullable List<KeyTable> keys) {}

@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
 /// the wrapped key are ciphertexts of Tink's AES-256-GCM-HKDF streaming AEAD. Tink derives a new
 /// AES key from a random salt for every ciphertext, so neither a repeated part nor any number of
 /// objects can reuse a nonce.
+///
+/// A wrapped key that ends in `@name` dates from when its bucket had that name. The node cannot wrap
+/// it again for a bucket that is restored under another, because it lacks the customer keys.
 public final class DataKey {
   private static final int KEY_BYTES = 32;
 
@@ -46,7 +49,7 @@ public final class DataKey {
       KeyRing keys, EncryptionRequest request, String bucket, String key) {
     var secret = Random.randBytes(KEY_BYTES);
     var customerKey = request.customerKey();
-    var context = wrappingContext(bucket, key);
+    var context = wrappingContext(bucket, key, "");
     try {
       return customerKey == null
           ? new DataKey(secret, EncryptionMode.SSE_S3, wrap(keys.current(), context, secret))
@@ -76,7 +79,7 @@ public final class DataKey {
       return opened;
     }
     try {
-      var secret = unwrap(keys, wrappingContext(bucket, key), wrapped);
+      var secret = unwrap(keys, wrappingContext(bucket, key, wrapped), wrapped);
       return new DataKey(secret, EncryptionMode.SSE_S3, wrapped);
     } catch (GeneralSecurityException e) {
       throw KintsugiException.of(
@@ -97,10 +100,10 @@ public final class DataKey {
       return headers;
     }
     try {
-      var context = wrappingContext(bucket, key);
+      var context = wrappingContext(bucket, key, wrapped);
       var result = new HashMap<>(headers);
-      result.put(
-          EncryptionMetadata.KEY_HEADER, wrap(current, context, unwrap(keys, context, wrapped)));
+      var rewrapped = wrap(current, context, unwrap(keys, context, wrapped));
+      result.put(EncryptionMetadata.KEY_HEADER, rewrapped + wrapped.substring(endOfKey(wrapped)));
       return result;
     } catch (GeneralSecurityException _) {
       return headers;
@@ -131,7 +134,7 @@ public final class DataKey {
     }
     var wrapped = Objects.requireNonNull(headers.get(EncryptionMetadata.KEY_HEADER));
     try {
-      var secret = unwrap(decode(customerKey), wrappingContext(bucket, key), wrapped);
+      var secret = unwrap(decode(customerKey), wrappingContext(bucket, key, wrapped), wrapped);
       return new DataKey(secret, EncryptionMode.SSE_C, wrapped);
     } catch (GeneralSecurityException e) {
       throw KintsugiException.forbidden(
@@ -188,9 +191,9 @@ public final class DataKey {
 
   private static byte[] unwrap(byte[] wrappingKey, byte[] context, String wrapped)
       throws GeneralSecurityException {
-    var ciphertext =
-        ByteBuffer.wrap(
-            Base64.getDecoder().decode(wrapped.substring(wrapped.lastIndexOf('.') + 1)));
+    int end = endOfKey(wrapped);
+    var encoded = wrapped.substring(wrapped.lastIndexOf('.', end) + 1, end);
+    var ciphertext = ByteBuffer.wrap(Base64.getDecoder().decode(encoded));
     StreamSegmentDecrypter decrypter = newAead(wrappingKey).newStreamSegmentDecrypter();
     decrypter.init(ciphertext.slice(0, CipherLayout.HEADER_BYTES), context);
     var secret = new byte[KEY_BYTES];
@@ -211,8 +214,13 @@ public final class DataKey {
     return Base64.getDecoder().decode(customerKey.base64());
   }
 
-  private static byte[] wrappingContext(String bucket, String key) {
-    return ("kintsugi/key/1/" + bucket + "/" + key).getBytes(UTF_8);
+  private static int endOfKey(String wrapped) {
+    return wrapped.contains("@") ? wrapped.indexOf('@') : wrapped.length();
+  }
+
+  private static byte[] wrappingContext(String bucket, String key, String wrapped) {
+    var name = wrapped.contains("@") ? wrapped.substring(endOfKey(wrapped) + 1) : bucket;
+    return ("kintsugi/key/1/" + name + "/" + key).getBytes(UTF_8);
   }
 
   private static byte[] partContext(int partNumber) {

@@ -18,7 +18,17 @@ public final class DurationFormat {
 
   public static final String HINT = "must be a duration such as 90s, 12h or 2h30m";
 
+  public static final String PERIOD_HINT = "must be off, or from 1s to 36500d, such as 7d";
+
   private DurationFormat() {}
+
+  /// Parses a period of soft delete. Returns 0 for `off`, and empty if it is invalid.
+  public static OptionalLong parsePeriodSeconds(String text) {
+    long millis = parseMillis(text).orElse(0);
+    return text.equals("off") || (millis >= SECOND && millis <= 36_500 * DAY)
+        ? OptionalLong.of(Math.ceilDiv(millis, SECOND))
+        : OptionalLong.empty();
+  }
 
   /// Parses a sequence of `<n>(ms|s|m|h|d)`. Returns empty on invalid syntax or overflow.
   public static OptionalLong parseMillis(String text) {

@@ -8,6 +8,7 @@ import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.bucket.QuotaUsage;
 import io.kintsugi.contract.model.bucket.RemoteWriteMode;
 import io.kintsugi.contract.model.bucket.RemoteWritePolicy;
+import io.kintsugi.contract.model.bucket.SoftDelete;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
@@ -95,6 +96,8 @@ public final class CatalogContract {
   /// @param versioning `Enabled`, `Suspended`, or null if it was never configured
   /// @param remoteWrites null for the default
   /// @param ownerQuota the owner's limit on bytes, if there is one; only [#GET_BUCKET] looks it up
+  /// @param softDelete null if it is off
+  /// @param deletion null unless the bucket is deleted
   public record Bucket(
       String name,
       ErasureLayout layout,
@@ -109,7 +112,13 @@ public final class CatalogContract {
       BucketUsage usage,
       @Nullable RemoteWritePolicy remoteWrites,
       LayoutMode layoutMode,
-      @Nullable QuotaUsage ownerQuota) {
+      @Nullable QuotaUsage ownerQuota,
+      @Nullable SoftDelete softDelete,
+      @Nullable BucketDeletion deletion) {
+    public long softDeleteSeconds() {
+      return softDelete == null ? 0 : softDelete.seconds();
+    }
+
     public RemoteWritePolicy remoteWritePolicy() {
       return remoteWrites == null ? RemoteWritePolicy.DEFAULT : remoteWrites;
     }
@@ -144,13 +153,31 @@ public final class CatalogContract {
     }
   }
 
-  public record GetBucket(String name) {}
+  /// The change that deleted a bucket. Reports label such a bucket `name~seq`.
+  public record BucketDeletion(long seq, Instant at) {}
+
+  /// Selects the live bucket of a name, unless `deletedSeq` is set.
+  public record GetBucket(String name, @Nullable Long deletedSeq) {
+    public GetBucket(String name) {
+      this(name, null);
+    }
+
+    /// Also finds a deleted bucket, so the label must come from the catalog and not from a client.
+    public static GetBucket ofLabel(String label) {
+      var parts = label.split("~", 2);
+      return new GetBucket(parts[0], parts.length == 1 ? null : Long.valueOf(parts[1]));
+    }
+  }
 
   /// Selects the first buckets that have one of the names, in which a final `*` matches any text.
   public record ListBuckets(Selection selection, List<String> names, @Nullable Integer limit) {
     /// Narrows the list for callers whose cost must not follow the number of buckets.
     public enum Selection {
       ALL,
+      /// The deleted buckets, under their last names. A `*` can only stand alone.
+      DELETED,
+      /// All that take space. As in [#TOTALS], that includes the deleted ones, under their labels.
+      STORED,
       /// One bucket for each combination of layout, strategy and settings.
       ONE_PER_LAYOUT,
       /// One bucket for all whose data takes space in the same way, with the usage of them all.
@@ -204,7 +231,14 @@ public final class CatalogContract {
       @Nullable QuotaChange quota,
       @Nullable RemoteWritesChange remoteWrites,
       @Nullable LayoutMode layoutMode,
-      @Nullable Boolean confirmLowerProtection) {
+      @Nullable Boolean confirmLowerProtection,
+      @Nullable SoftDeleteChange softDelete) {
+    public static UpdateBucket ofSoftDelete(String name, long seconds, boolean confirmed) {
+      var change = new SoftDeleteChange(seconds, confirmed);
+      return new UpdateBucket(
+          name, null, null, null, null, null, null, null, null, null, null, change);
+    }
+
 
     /// Returns this update with a layout that is not the operator's choice.
     ///
@@ -222,7 +256,8 @@ public final class CatalogContract {
           quota,
           remoteWrites,
           LayoutMode.AUTO,
-          confirmLowerProtection);
+          confirmLowerProtection,
+          softDelete);
     }
 
     public UpdateBucket(
@@ -244,9 +279,14 @@ public final class CatalogContract {
           null,
           null,
           null,
+          null,
           null);
     }
   }
+
+  /// A new period of soft delete, or 0 for none. Unless it is confirmed, a shorter one fails with
+  /// CONFLICT while versions are retained.
+  public record SoftDeleteChange(long seconds, boolean confirmed) {}
 
   /// New limits for a [BucketQuota], which may be below the usage. Null keeps a limit, and
   /// [#NO_LIMIT] removes it.

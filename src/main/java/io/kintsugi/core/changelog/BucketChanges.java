@@ -28,11 +28,16 @@ public final class BucketChanges {
       @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
           Map<String, String> documents,
       Map<String, String> settings,
-      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String owner) {}
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String owner,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Long softDeleteSeconds,
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Instant retainedSince) {}
 
   public record StoredQuota(@Nullable Long maxBytes, @Nullable Long maxObjects) {}
 
   public record BucketDeleted(String name) {}
+
+  /// Gives a name to the bucket that the change `deletedSeq` deleted.
+  public record BucketRevived(long deletedSeq, String name) {}
 
   /// A document of a bucket or tree; a null `content` removes it.
   public record BucketDocumentSet(String bucket, String kind, @Nullable String content) {}

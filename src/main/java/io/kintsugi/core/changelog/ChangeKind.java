@@ -30,6 +30,7 @@ public enum ChangeKind {
   BUCKET_CREATED(BucketSaved.class),
   BUCKET_UPDATED(BucketSaved.class),
   BUCKET_DELETED(BucketDeleted.class),
+  BUCKET_REVIVED(BucketChanges.BucketRevived.class),
   OBJECT_COMMITTED(ObjectCommitted.class),
   DELETE_MARKER_ADDED(DeleteMarkerAdded.class),
   OBJECT_DELETED(VersionDeleted.class),

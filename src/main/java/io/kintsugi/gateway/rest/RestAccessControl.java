@@ -57,6 +57,9 @@ public final class RestAccessControl {
           "members",
           "dry_run",
           "outcomes",
+          "soft_delete_change",
+          "deleted_id",
+          "purged_versions",
           "scan_id",
           "heal_request_id");
 

@@ -37,7 +37,8 @@ final class PolicyBackup {
   private static final int PAGE_BYTES = 1 << 20;
 
   private static final String OWNER =
-      "WITH owner AS (SELECT name, created FROM bucket UNION ALL SELECT name, created FROM tree),";
+      "WITH owner AS (SELECT name, created, revived_at IS NOT NULL AS revived FROM bucket"
+          + " UNION ALL SELECT name, created, false FROM tree),";
 
   /// Has the policies of the buckets in `page`, where the empty name stands for the global ones.
   private static final String CURRENT =
@@ -76,6 +77,7 @@ final class PolicyBackup {
             ) possible USING (kind, bucket) WHERE bucket IN (SELECT bucket FROM page)) p
           """;
 
+  /// A revived bucket does not get the policies of a newer one that had its name meanwhile.
   private static final String CHANGED =
       OWNER
           + """
@@ -90,7 +92,8 @@ final class PolicyBackup {
                  USING (kind)
            WHERE coalesce(s.content, unset.content) IS DISTINCT FROM coalesce(c.content, unset.content)
              AND (s.bucket = '' OR EXISTS (SELECT FROM owner o WHERE o.name = s.bucket
-                    AND o.created <= s.created + interval '1 millisecond'))
+                    AND o.created <= s.created + interval '1 millisecond'
+                    AND NOT (o.revived AND o.created < s.created - interval '1 millisecond')))
            ORDER BY 1, 2
           """;
 

@@ -79,6 +79,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
       PlacementStrategy poolStrategy,
       long graceMillis,
       long orphanGraceMillis,
+      long defaultSoftDeleteSeconds,
       long maxLockRetentionMillis,
       boolean publicAcls,
       @JsonUnwrapped Tuning tuning) {}
@@ -293,7 +294,11 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     var cap = new RetentionCap(() -> settings().maxLockRetentionMillis());
     var buckets =
         new BucketRepository(
-            db, env, () -> settings().originCount(), () -> settings().poolStrategy().label());
+            db,
+            env,
+            () -> settings().originCount(),
+            () -> settings().poolStrategy().label(),
+            () -> settings().defaultSoftDeleteSeconds());
     CatalogBucketHandlers.register(
         dispatcher, databases, counters, buckets, cap, settings().publicAcls());
     CatalogObjectHandlers.register(dispatcher, databases, integrity, cap, tuning.leaseMillis());

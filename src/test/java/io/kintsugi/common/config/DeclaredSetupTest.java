@@ -47,7 +47,7 @@ class DeclaredSetupTest {
                 "KINTSUGI_USER_UNSET_SECRET_KEY", ""));
 
     assertThat(setup.buckets())
-        .containsExactly(new DeclaredBucket("logs", false), new DeclaredBucket("photos", true));
+        .containsExactly(new DeclaredBucket("logs", false, 0), new DeclaredBucket("photos", true, 0));
     var keys =
         List.of(
             new DeclaredKey("WEB", "hunter2-file", Map.of("photos", GrantLevel.WRITE)),

@@ -687,7 +687,7 @@ public final class RestBusStubs {
         usage,
         null,
         LayoutMode.AUTO,
-        null);
+        null, null, null);
   }
 
   private void stubTrees() {

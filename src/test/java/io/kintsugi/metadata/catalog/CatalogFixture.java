@@ -109,6 +109,7 @@ public final class CatalogFixture implements AutoCloseable {
             PlacementStrategy.ROUND_ROBIN,
             /* graceMillis= */ 300_000,
             /* orphanGraceMillis= */ 86_400_000,
+            /* defaultSoftDeleteSeconds= */ 0,
             /* maxLockRetentionMillis= */ 0,
             /* publicAcls= */ true,
             tuning);

@@ -351,7 +351,7 @@ class CatalogRebuildIT {
       catalog.call(
           UPDATE_BUCKET,
           new UpdateBucket(
-              "photos", layout, "critical", null, "refuse", null, null, quota, null, null, true));
+              "photos", layout, "critical", null, "refuse", null, null, quota, null, null, true, null));
     }
 
     /// Deletes a random version or delete marker.
@@ -697,7 +697,7 @@ class CatalogRebuildIT {
       var tooSmall = new QuotaChange(1L, null);
       original.call(
           UPDATE_BUCKET,
-          new UpdateBucket("bbb", null, null, null, null, null, null, tooSmall, null, null, null));
+          new UpdateBucket("bbb", null, null, null, null, null, null, tooSmall, null, null, null, null));
       var below = original.openSession();
       var early = original.nextId(below);
       original.call(RENEW_SESSION, new RenewSession(below, 1_000_000));

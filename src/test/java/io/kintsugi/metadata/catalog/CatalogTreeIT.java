@@ -90,7 +90,7 @@ class CatalogTreeIT {
     var quota = new CatalogContract.QuotaChange(1L, null);
     var change =
         new CatalogContract.UpdateBucket(
-            "b-1", null, null, null, null, null, null, quota, null, null, null);
+            "b-1", null, null, null, null, null, null, quota, null, null, null, null);
     var failure = catalog.expectFailure(CatalogContract.UPDATE_BUCKET, change);
     assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
     assertThat(failure.text()).contains("it is a tree");

@@ -195,7 +195,7 @@ final class JournalGenerator {
         quota,
         Map.of(),
         Map.of(),
-        write.bucket);
+        write.bucket, null, null);
   }
 
   private static StoredObjectInfo info(Write write) {

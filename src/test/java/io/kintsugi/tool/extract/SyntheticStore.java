@@ -85,7 +85,7 @@ final class SyntheticStore {
             null,
             Map.of(),
             Map.of(),
-            null));
+            null, null, null));
   }
 
   ObjectChanges.ObjectCommitted put(String bucket, String key, String content) throws IOException {

@@ -61,6 +61,11 @@ public record BucketUsage(
     return countedObjects() + parts + extraEntries;
   }
 
+  /// Counts the versions that take space in the pool.
+  public long storedVersions() {
+    return objects + retainedVersions;
+  }
+
   public BucketUsage withExtraEntries(long entries) {
     return new BucketUsage(
         objects, bytes, partBytes, markers, uploads, parts, entries, retainedVersions, retainedBytes);

@@ -44,11 +44,16 @@ public record QuotaUsage(String holder, BucketQuota quota, BucketUsage used) {
 
   /// Does not name the growth, which would reveal the size of an object that is overwritten.
   public KintsugiException exceeded(String unit, long limit, long current, String advice) {
+    var retained =
+        used.retainedVersions() == 0
+            ? ""
+            : " Soft delete retains %s versions with %s bytes, which count until their period ends or an administrator runs 'kintsugi buckets purge'."
+                .formatted(used.retainedVersions(), used.retainedBytes());
     return new KintsugiException(
         FailureCode.QUOTA_EXCEEDED,
         ("Cannot write: %s uses %s of its quota of %s %s, and the write does not fit. %s, or ask an"
-                + " administrator to raise the quota.")
-            .formatted(holder, current, limit, unit, advice),
+                + " administrator to raise the quota.%s")
+            .formatted(holder, current, limit, unit, advice, retained),
         Map.of("quota", unit, "limit", String.valueOf(limit), "used", String.valueOf(current)));
   }
 }

@@ -13,6 +13,7 @@ import io.kintsugi.contract.access.IdentityContract.Group;
 import io.kintsugi.contract.access.IdentityContract.ListAccessPolicies;
 import io.kintsugi.contract.access.IdentityContract.ListGroups;
 import io.kintsugi.contract.access.IdentityContract.NamedPolicy;
+import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -36,12 +37,14 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param users by their key, or by their name if they have no such key; without `admin`
 /// @param names the inverse of `users`, and the root key for `admin`
+/// @param changing whether the call changes the users, groups and keys that it looks up
 record MinioDirectory(
     Map<String, User> users,
     Map<String, String> names,
     List<Group> groups,
     List<NamedPolicy> policies,
-    Map<String, List<Credential>> accountsByUser) {
+    Map<String, List<Credential>> accountsByUser,
+    boolean changing) {
 
   /// Returns a handler that first loads the part of the directory that its call needs.
   static Function<Call, Future<?>> using(
@@ -74,7 +77,8 @@ record MinioDirectory(
                     names,
                     groups.result().groups(),
                     policies.result().policies(),
-                    accounts));
+                    accounts,
+                    !call.head().method().equals("GET")));
           });
     };
   }
@@ -99,7 +103,33 @@ record MinioDirectory(
 
   User user(String accessKey) {
     return Optional.ofNullable(users.get(accessKey))
+        .map(this::requireChangeable)
         .orElseThrow(() -> missing("XMinioAdminNoSuchUser", "The specified user does not exist."));
+  }
+
+  /// Keeps an S3 key from becoming an administrator of the REST API, who can purge retained data.
+  /// It could replace the secret with which one signs in, enable one, or join a group of them.
+  private <T> T requireChangeable(T subject, List<Permission> permissions) {
+    if (changing && permissions.contains(Permission.ADMIN)) {
+      throw KintsugiException.forbidden(
+          "An S3 key cannot change a user or group with the permission admin. Use the dashboard or the kintsugi command.");
+    }
+    return subject;
+  }
+
+  private User requireChangeable(User user) {
+    groups.stream()
+        .filter(group -> user.identity().groups().contains(group.name()))
+        .forEach(group -> requireChangeable(group, group.permissions()));
+    return requireChangeable(user, user.permissions());
+  }
+
+  /// Throws FORBIDDEN if an administrator is named after the key, and so may sign in with it.
+  void requireChangeableKey(String accessKey) {
+    var user = users.get(nameOf(AccessSyntax.toUserName(accessKey)));
+    if (user != null) {
+      requireChangeable(user);
+    }
   }
 
   /// Returns the name here of a service account's parent, which is the root user if it is empty.
@@ -118,7 +148,10 @@ record MinioDirectory(
   }
 
   Optional<Group> findGroup(String name) {
-    return groups.stream().filter(group -> group.name().equals(name)).findFirst();
+    return groups.stream()
+        .filter(group -> group.name().equals(name))
+        .findFirst()
+        .map(group -> requireChangeable(group, group.permissions()));
   }
 
   Group group(String name) {
@@ -141,6 +174,7 @@ record MinioDirectory(
   }
 
   Credential account(String accessKey) {
+    requireChangeableKey(accessKey);
     return accountsByUser.values().stream()
         .flatMap(List::stream)
         .filter(key -> key.id().equals(accessKey))

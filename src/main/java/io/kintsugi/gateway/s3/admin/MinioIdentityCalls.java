@@ -50,7 +50,7 @@ final class MinioIdentityCalls {
 
   List<MinioAdminRoute> routes() {
     return List.of(
-        encrypted("PUT add-user", "createUser", this::addUser),
+        encrypted("PUT add-user", "createUser", using(bus, this::addUser)),
         encrypted("GET list-users", "listUsers", reading(bus, (_, all) -> listUsers(all))),
         plain(
             "GET user-info",
@@ -130,12 +130,13 @@ final class MinioIdentityCalls {
   }
 
   /// Scripts remove a user and add it again, which is safe if nothing still names the old one.
-  private Future<?> addUser(Call call) {
+  private Future<?> addUser(Call call, MinioDirectory all) {
     var body = call.json();
     var accessKey = call.param("accessKey");
     if (accessKey.equals(call.rootKey())) {
       throw KintsugiException.conflict("This is the access key of the root user.");
     }
+    all.requireChangeableKey(accessKey);
     var key = new ChosenKey(accessKey, body.path("secretKey").asText());
     boolean disabled = isDisabled(body.path("status").asText("enabled"));
     return bus.request(

@@ -72,7 +72,7 @@ final class MinioStoreCalls {
         .request(
             CatalogContract.UPDATE_BUCKET,
             new UpdateBucket(
-                bucketOf(call), null, null, null, null, null, null, quota, null, null, null))
+                bucketOf(call), null, null, null, null, null, null, quota, null, null, null, null))
         .mapEmpty();
   }
 

@@ -5,6 +5,7 @@ import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.shard.ErasureLayout;
@@ -90,7 +91,7 @@ final class LayoutFollower {
       return;
     }
     var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var list = env.bus().request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    var list = env.bus().request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.STORED));
     Future.all(space, list)
         .compose(_ -> {
           var buckets = list.result().buckets();
@@ -106,7 +107,7 @@ final class LayoutFollower {
 
   private Future<Void> follow(
       Bucket bucket, LayoutAdvisor advisor, long scheduled, boolean settled) {
-    if (scheduled == generation) {
+    if (scheduled == generation && bucket.deletion() == null) {
       var next = bucket.layoutMode() == LayoutMode.AUTO ? advisor.findNext(bucket) : null;
       if (next == null) {
         warnOnce(bucket, advisor);

@@ -4,6 +4,7 @@ import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDeletion;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
@@ -12,7 +13,7 @@ import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
-import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.bucket.SoftDelete;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -34,12 +35,12 @@ import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.RollbackGuard;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.object.MultipartUploadRepository;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
 import io.kintsugi.metadata.catalog.quota.DocumentQuota;
-import io.kintsugi.metadata.catalog.quota.GarbageQuota;
 import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -50,15 +51,21 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Creates, reads, updates and deletes buckets.
 public final class BucketRepository {
+  private static final String LABEL = "bucket_label(bucket)";
   private static final String SETTINGS =
-      "name, k, m, class, strategy, created, version, versioning, settings::text, owner, ";
-  private static final String COLUMNS = SETTINGS + BucketUsageCounters.COLUMNS;
+      "k, m, class, strategy, created, version, versioning,"
+          + " settings::text, owner, soft_delete_seconds, retained_since, deleted_seq, deleted_at, ";
+  private static final String COLUMNS = LABEL + ", " + SETTINGS + BucketUsageCounters.COLUMNS;
+
+  private static final String DELETE_AT_LAST_CHANGE =
+      "SELECT delete_bucket($1, seq, at) FROM change WHERE seq = (SELECT seq FROM change_sequence)";
 
   /// A longer list is converted off the event loop, which all commits share.
   private static final int MAX_INLINE_ROWS = 500;
@@ -67,14 +74,20 @@ public final class BucketRepository {
   private final RuntimeEnvironment env;
   private final IntSupplier originCount;
   private final Supplier<String> poolStrategy;
+  private final LongSupplier defaultSoftDeleteSeconds;
 
   /// @param poolStrategy the placement strategy of new buckets, unless the pool policy overrides it
   public BucketRepository(
-      Database db, RuntimeEnvironment env, IntSupplier originCount, Supplier<String> poolStrategy) {
+      Database db,
+      RuntimeEnvironment env,
+      IntSupplier originCount,
+      Supplier<String> poolStrategy,
+      LongSupplier defaultSoftDeleteSeconds) {
     this.db = db;
     this.env = env;
     this.originCount = originCount;
     this.poolStrategy = poolStrategy;
+    this.defaultSoftDeleteSeconds = defaultSoftDeleteSeconds;
   }
 
   public Future<Bucket> create(CreateBucket request) {
@@ -118,12 +131,18 @@ public final class BucketRepository {
             .compose(layout -> insert(tx, request, layout, bucketClass))
             .map(rows -> requireInserted(rows, request.name()))
             .compose(row ->
+                row.getValue("soft_delete_seconds") == null
+                    ? Future.succeededFuture(row)
+                    : DeletedBuckets.requireRoom(tx, request)
+                        .compose(_ -> RollbackGuard.endRollback(tx).map(row)))
+            .compose(row ->
                 BucketDocumentRepository.awaitNameReleased(tx, request.name())
                     .compose(_ ->
                         DocumentQuota.requireRoom(
                             tx, request.name(), "", String.join("", documents.values())))
                     .compose(_ -> BucketDocumentRepository.insertAll(tx, request.name(), documents))
                     .compose(_ -> logChange(tx, row, ChangeKind.BUCKET_CREATED, documents)))
+            .compose(row -> DeletedBuckets.dropEmptyPredecessor(tx, request.name()).map(row))
             .compose(row -> UserQuotaRepository.requireWithinBucketLimit(tx, request).map(row))
             .map(BucketRepository::toBucket));
   }
@@ -146,9 +165,14 @@ public final class BucketRepository {
       SqlConnection tx, CreateBucket request, ErasureLayout layout, String bucketClass) {
     return Database.run(
         tx,
-        "INSERT INTO bucket (name, k, m, class, strategy, versioning, settings, owner)"
-            + " VALUES ($1, $2, $3, $4, coalesce((SELECT json::jsonb ->> 'strategy'"
-            + " FROM policy WHERE name = 'pool'), $5), $6, $7::text::jsonb, $8)"
+        "INSERT INTO bucket (name, k, m, class, strategy, versioning, settings, owner,"
+            + " soft_delete_seconds, retained_since)"
+            + " SELECT $1::text, $2, $3, $4, coalesce((SELECT json::jsonb ->> 'strategy'"
+            + " FROM policy WHERE name = 'pool'), $5), $6, $7::text::jsonb, $8,"
+            + " nullif(seconds, 0), CASE WHEN seconds > 0 THEN now() END"
+            + " FROM (SELECT greatest($9::bigint, (SELECT soft_delete_seconds"
+            + DeletedBuckets.FROM_PREDECESSOR
+            + ")) AS seconds OFFSET 0) period"
             + " ON CONFLICT (name) DO NOTHING RETURNING "
             + COLUMNS,
         request.name(),
@@ -158,29 +182,31 @@ public final class BucketRepository {
         poolStrategy.get(),
         request.documents().containsKey(BucketDocumentKind.OBJECT_LOCK) ? "Enabled" : null,
         ChangeSequencer.toSortedJson(BucketSettings.of(request).values()),
-        request.owner());
+        request.owner(),
+        request.name().startsWith(".") ? 0 : defaultSoftDeleteSeconds.getAsLong());
   }
 
   public Future<Bucket> get(GetBucket request) {
-    return db.query(
-            "SELECT "
-                + COLUMNS
-                + ", "
-                + BucketUsageCounters.OWNER_QUOTA
-                + " FROM bucket WHERE name = $1",
-            requireStorableName(request.name()))
-        .map(rows -> toBucket(requireRow(rows, request.name())));
+    var name = requireStorableName(request.name());
+    var select = "SELECT " + COLUMNS + ", " + BucketUsageCounters.OWNER_QUOTA + " FROM bucket";
+    var found =
+        request.deletedSeq() == null
+            ? db.query(select + " WHERE name = $1", name)
+            : db.query(select + " WHERE deleted_seq = $1", request.deletedSeq());
+    return found.map(rows -> toBucket(requireRow(rows, name)));
   }
 
   public Future<CatalogContract.BucketList> list(ListBuckets request) {
     var source =
         request.selection() == ListBuckets.Selection.TOTALS
-            ? "quota_bytes, quota_objects, t.* FROM bucket JOIN bucket_totals(%s) t ON name = first_name"
+            ? "quota_bytes, quota_objects, t.* FROM bucket JOIN bucket_totals(%s) t ON bucket_id = first_id"
                 .formatted(ErasureGeometry.SMALL_SEGMENT_BYTES)
             : BucketUsageCounters.COLUMNS + ", 1 AS members FROM bucket";
     var condition =
         switch (request.selection()) {
-          case ALL, TOTALS -> "true";
+          case ALL -> "name IS NOT NULL";
+          case DELETED -> "name IS NULL";
+          case STORED, TOTALS -> "true";
           case ONE_PER_LAYOUT ->
               "name IN (SELECT min(name) FROM bucket GROUP BY k, m, strategy, settings)";
           case SHARED ->
@@ -189,10 +215,13 @@ public final class BucketRepository {
                 AND split_part(content, ';', 2) <> split_part(content, ';', 1) || '=FULL_CONTROL'))
               """;
         };
-    var named = "'*' = ANY ($1::text[]) OR name = ANY ((SELECT find_bucket_names($1))::text[])";
+    boolean deleted = request.selection() == ListBuckets.Selection.DELETED;
+    var named =
+        deleted ? "deleted_name = ANY ($1)" : "name = ANY ((SELECT find_bucket_names($1))::text[])";
+    var order = deleted ? "deleted_name, deleted_seq" : "name";
     var sql =
-        "SELECT %s WHERE (%s) AND %s ORDER BY name LIMIT $2::int"
-            .formatted(SETTINGS + source, named, condition);
+        "SELECT %s, %s WHERE ('*' = ANY ($1::text[]) OR %s) AND %s ORDER BY %s LIMIT $2::int"
+            .formatted(deleted ? "deleted_name" : LABEL, SETTINGS + source, named, condition, order);
     return db.query(sql, request.names().toArray(String[]::new), request.limit())
         .compose(rows ->
             rows.size() > MAX_INLINE_ROWS
@@ -204,7 +233,7 @@ public final class BucketRepository {
     return new CatalogContract.BucketList(
         SqlRows.map(rows, BucketRepository::toBucket),
         rows.stream()
-            .filter(row -> row.getInteger("members") > 1)
+            .filter(row -> row.getInteger("members") != 1)
             .collect(Collectors.toMap(row -> row.getString(0), row -> row.getInteger("members"))));
   }
 
@@ -218,16 +247,18 @@ public final class BucketRepository {
   private Future<Bucket> update(UpdateBucket request, PoolTopology topology) {
     var layout = request.layout();
     var quota = request.quota();
-    // A versioning change waits for running commits, so that no version is overwritten under the
-    // old mode after the response.
-    var lock = request.versioning() == null ? "FOR NO KEY UPDATE" : "FOR UPDATE";
+    var softDelete = request.softDelete();
+    // A change of versioning or soft delete waits for running commits, so that no change after it
+    // was made under the old mode. A replay relies on that.
+    var lock =
+        request.versioning() == null && softDelete == null ? "FOR NO KEY UPDATE" : "FOR UPDATE";
     return db.inTransaction(tx -> {
       AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
       return Database.run(
               tx, "SELECT " + COLUMNS + " FROM bucket WHERE name = $1 " + lock, request.name())
           .compose(rows ->
-              rows.size() == 0 && quota != null
-                  ? rejectQuotaOnTree(tx, request.name()).map(rows)
+              rows.size() == 0 && (quota != null || softDelete != null)
+                  ? rejectTree(tx, request).map(rows)
                   : Future.succeededFuture(rows))
           .compose(rows ->
               VersioningMode.fromStatus(request.versioning()) == VersioningMode.SUSPENDED
@@ -239,6 +270,7 @@ public final class BucketRepository {
             var settings = toSettings(row).updatedBy(request);
             requireVersion(bucket.version(), request);
             BucketValidator.requireProtectionKept(bucket, request, topology);
+            BucketValidator.requireRetainedKept(bucket, softDelete);
             return Database.run(
                 tx,
                 "UPDATE bucket SET k = coalesce($2, k), m = coalesce($3, m),"
@@ -246,7 +278,9 @@ public final class BucketRepository {
                     + " settings = $6::text::jsonb,"
                     + " versioning = coalesce($7, versioning), version = version + 1,"
                     + " quota_bytes = nullif(coalesce($8, quota_bytes), $10),"
-                    + " quota_objects = nullif(coalesce($9, quota_objects), $10)"
+                    + " quota_objects = nullif(coalesce($9, quota_objects), $10),"
+                    + " soft_delete_seconds = nullif($11::bigint, 0), retained_since ="
+                    + " CASE WHEN $11 > 0 THEN coalesce(retained_since, clock_timestamp()) END"
                     + " WHERE name = $1 RETURNING "
                     + COLUMNS,
                 request.name(),
@@ -258,19 +292,25 @@ public final class BucketRepository {
                 request.versioning(),
                 quota == null ? null : quota.maxBytes(),
                 quota == null ? null : quota.maxObjects(),
-                QuotaChange.NO_LIMIT);
+                QuotaChange.NO_LIMIT,
+                softDelete == null ? bucket.softDeleteSeconds() : softDelete.seconds());
           })
+          .compose(rows ->
+              softDelete != null && softDelete.seconds() > 0
+                  ? RollbackGuard.endRollback(tx).map(rows)
+                  : Future.succeededFuture(rows))
           .compose(rows ->
               logChange(tx, requireRow(rows, request.name()), ChangeKind.BUCKET_UPDATED, Map.of()))
           .map(BucketRepository::toBucket);
     });
   }
 
-  private static Future<?> rejectQuotaOnTree(SqlConnection tx, String name) {
+  private static Future<?> rejectTree(SqlConnection tx, UpdateBucket request) {
+    var setting = request.quota() == null ? "soft delete" : "a quota";
     var problem =
-        "Cannot set a quota on %s: it is a tree, whose files can change outside Kintsugi. Use the quotas of its origins' file systems."
-            .formatted(name);
-    return failIfTree(tx, name, KintsugiException.invalid(problem));
+        "Cannot set %s on %s: it is a tree, whose files can change outside Kintsugi. Use the %s of its origins' file systems."
+            .formatted(setting, request.name(), request.quota() == null ? "snapshots" : "quotas");
+    return failIfTree(tx, request.name(), KintsugiException.invalid(problem));
   }
 
   private static Future<?> failIfTree(SqlConnection tx, String name, KintsugiException failure) {
@@ -289,6 +329,7 @@ public final class BucketRepository {
 
   private Future<EmptyResponse> lockAndDelete(DeleteBucket request) {
     return db.inTransaction(tx -> {
+      lockName(tx, request.name());
       AdvisoryLocks.lockExclusive(tx, request.name());
       return Database.run(
               tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", request.name())
@@ -303,45 +344,33 @@ public final class BucketRepository {
       SqlConnection tx, int bucketId, DeleteBucket request) {
     return Database.run(
             tx,
-            "DELETE FROM bucket b WHERE b.bucket_id = $1"
-                + " AND NOT EXISTS (SELECT FROM object o WHERE o.bucket_id = b.bucket_id)"
-                + " AND NOT EXISTS (SELECT FROM bucket_usage WHERE bucket_id = $1 AND objects > 0)"
-                + " RETURNING owner, (SELECT part_bytes FROM bucket_usage WHERE bucket_id = $1)",
+            "SELECT FROM object WHERE bucket_id = $1"
+                + " UNION ALL SELECT FROM bucket_usage WHERE bucket_id = $1 AND objects > 0 LIMIT 1",
             bucketId)
         .compose(rows -> {
-          if (rows.rowCount() == 0) {
+          if (rows.size() > 0) {
             throw KintsugiException.conflict(
                 "Cannot delete bucket " + request.name() + ": it is not empty",
                 FailureReason.BUCKET_NOT_EMPTY);
           }
           var sequencer = new ChangeSequencer();
           return MultipartUploadRepository.abortAll(tx, sequencer, bucketId, request.name())
-              .compose(_ -> BucketDocumentRepository.deleteAll(tx, request.name()))
               .compose(_ -> {
                 sequencer.addChange(ChangeKind.BUCKET_DELETED, new BucketDeleted(request.name()));
                 return sequencer.append(tx);
               })
+              .compose(_ -> Database.run(tx, DELETE_AT_LAST_CHANGE, request.name()))
+              .compose(_ -> BucketDocumentRepository.deleteAll(tx, request.name()))
               .compose(_ -> RetentionPolicyRepository.delete(tx, request.name()))
-              .compose(_ -> chargeAbortedParts(tx, bucketId, rows.iterator().next()))
-              .compose(_ -> BucketUsageCounters.delete(tx, bucketId))
               .map(_ -> new EmptyResponse());
         });
-  }
-
-  /// The counters cannot do this, because they no longer find the bucket's owner.
-  private static Future<?> chargeAbortedParts(SqlConnection tx, int bucketId, Row deleted) {
-    var owner = deleted.getString("owner");
-    var partBytes = deleted.getLong("part_bytes");
-    return owner == null || partBytes == null
-        ? Future.succeededFuture()
-        : GarbageQuota.add(tx, bucketId, owner, BucketUsage.ofPart(partBytes));
   }
 
   static Bucket toBucket(Row row) {
     var layout = new ErasureLayout(row.getInteger("k"), row.getInteger("m"));
     var settings = toSettings(row);
     return new Bucket(
-        row.getString("name"),
+        row.getString(0),
         layout,
         row.getString("class"),
         LabeledEnum.parse(PlacementStrategy.class, row.getString("strategy")),
@@ -354,7 +383,13 @@ public final class BucketRepository {
         BucketUsageCounters.toUsage(row),
         settings.remoteWrites(),
         settings.layoutMode(),
-        BucketUsageCounters.toOwnerQuota(row));
+        BucketUsageCounters.toOwnerQuota(row),
+        row.getValue("soft_delete_seconds") instanceof Long seconds
+            ? new SoftDelete(seconds, row.getOffsetDateTime("retained_since").toInstant())
+            : null,
+        row.getValue("deleted_seq") instanceof Long seq
+            ? new BucketDeletion(seq, row.getOffsetDateTime("deleted_at").toInstant())
+            : null);
   }
 
   private static BucketSettings toSettings(Row row) {
@@ -379,7 +414,9 @@ public final class BucketRepository {
                 quota.hasLimit() ? new StoredQuota(quota.maxBytes(), quota.maxObjects()) : null,
                 documents,
                 toSettings(row).values(),
-                row.getString("owner")))
+                row.getString("owner"),
+                row.getLong("soft_delete_seconds"),
+                bucket.softDelete() == null ? null : bucket.softDelete().retainedSince()))
         .map(_ -> row);
   }
 
@@ -418,7 +455,7 @@ public final class BucketRepository {
     return name;
   }
 
-  /// Serializes the creation of trees and buckets with the same name.
+  /// Serializes the creation of trees and buckets, and the deletion of buckets, with the same name.
   public static Future<?> lockName(SqlConnection tx, String name) {
     return Database.run(tx, "SELECT pg_advisory_xact_lock(hashtextextended($1, 7))", name);
   }

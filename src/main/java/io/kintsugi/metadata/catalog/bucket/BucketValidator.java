@@ -2,6 +2,7 @@ package io.kintsugi.metadata.catalog.bucket;
 
 import io.kintsugi.common.placement.PoolTopology;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.SoftDeleteChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.PlacementStrategy;
@@ -74,6 +75,9 @@ public final class BucketValidator {
     if (update.remoteWrites() != null && isNegative(update.remoteWrites().maxBacklogBytes())) {
       throw KintsugiException.invalid("The limit on the backlog must not be negative");
     }
+    if (update.softDelete() != null && update.name().startsWith(".")) {
+      throw KintsugiException.invalid("An internal bucket cannot have soft delete");
+    }
     var quota = update.quota();
     if (quota != null && (isNegative(quota.maxBytes()) || isNegative(quota.maxObjects()))) {
       throw KintsugiException.invalid("A quota must not be negative");
@@ -83,7 +87,7 @@ public final class BucketValidator {
   /// A bucket without data has nothing to lose, so changing it is like creating it.
   static void requireProtectionKept(Bucket bucket, UpdateBucket update, PoolTopology topology) {
     if (Boolean.TRUE.equals(update.confirmLowerProtection())
-        || (bucket.usage().objects() == 0 && bucket.usage().partBytes() == 0)) {
+        || (bucket.usage().storedVersions() == 0 && bucket.usage().partBytes() == 0)) {
       return;
     }
     var layout = Objects.requireNonNullElse(update.layout(), bucket.layout());
@@ -107,6 +111,17 @@ public final class BucketValidator {
                   + " confirm_lower_protection).")
               .formatted(bucket.name(), change),
           FailureReason.LOWERS_PROTECTION);
+    }
+  }
+
+  static void requireRetainedKept(Bucket bucket, @Nullable SoftDeleteChange change) {
+    long retained = bucket.usage().retainedVersions();
+    boolean shortens = 
+        change != null && !change.confirmed() && change.seconds() < bucket.softDeleteSeconds();
+    if (shortens && retained > 0) {
+      throw KintsugiException.conflict(
+          "Cannot shorten the soft delete of bucket %s without confirmation: its %s retained versions would be purged sooner. Repeat with --confirm-purge (REST: confirm_purge)."
+              .formatted(bucket.name(), retained));
     }
   }
 

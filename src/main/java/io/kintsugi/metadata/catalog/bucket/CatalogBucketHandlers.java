@@ -49,10 +49,13 @@ public final class CatalogBucketHandlers {
     dispatcher.handle(CatalogContract.LIST_BUCKETS, CHECK_FENCE, buckets::list);
     var rate = dispatcher.metadataRate();
     var create = rate.byUser(CreateBucket::owner, buckets::create);
-    // A change of the quota is how an administrator ends the throttling.
+    // A change of the quota is how an administrator ends the throttling. Nor may a tenant keep
+    // soft delete from being turned on.
     var update =
         rate.<UpdateBucket, Bucket>byBucket(
-            request -> request.quota() == null ? request.name() : null, buckets::update);
+            request ->
+                request.quota() == null && request.softDelete() == null ? request.name() : null,
+            buckets::update);
     dispatcher.handle(
         CatalogContract.CREATE_BUCKET,
         JOURNAL_SYNC,

@@ -42,11 +42,12 @@ final class DurabilityCalculation {
 
   private static final String BUCKETS =
       """
-      SELECT bucket_id, name, k, m, nullif(o.verified, 'infinity'),
+      SELECT bucket_id, bucket_label(b), k, m, nullif(o.verified, 'infinity'),
              EXISTS (SELECT FROM (%s) s WHERE live AND created < o.verified)
         FROM bucket b LEFT JOIN LATERAL (
           SELECT owner_id, verified, oldest_segment FROM counted_owner WHERE bucket_id = b.bucket_id
            ORDER BY verified LIMIT 1) o ON true
+       WHERE name IS NOT NULL OR o.owner_id IS NOT NULL
       """
           .formatted(VerificationRefresh.OLDEST_SEGMENT);
 

@@ -176,11 +176,6 @@ public final class BucketUsageCounters {
     }
   }
 
-  /// Removes the counters of a deleted bucket. Must follow [ChangeSequencer#append].
-  public static Future<?> delete(SqlConnection tx, int bucketId) {
-    return Database.run(tx, "DELETE FROM bucket_usage WHERE bucket_id = $1", bucketId);
-  }
-
   /// Computes all counters from the versions and uploads, which a rebuild restores without them.
   public static Future<?> recount(SqlConnection tx) {
     return Future.all(

@@ -25,13 +25,13 @@ public record VerifiedShareQuery(CounterUpdater counters) {
   private static final String SQL =
       """
       SELECT name, count(*)::int, (count(*) FILTER (WHERE verified))::int FROM (
-        SELECT b.name, NOT EXISTS (SELECT FROM (%s) shard WHERE verified IS NULL) AS verified
+        SELECT bucket_label(b) AS name, NOT EXISTS (SELECT FROM (%s) shard WHERE verified IS NULL) AS verified
           FROM bucket b, LATERAL (
             SELECT owner_id, oldest_segment, %s AS last
               FROM counted_owner o WHERE bucket_id = b.bucket_id ORDER BY uuid_hash(owner_id)
              LIMIT (SELECT least(400, 20 + 2000 / n, 1 + 5000 / n) FROM (
                SELECT greatest(1, count(*)) AS n FROM bucket_usage WHERE objects + retained_versions > 0) used)) o
-         WHERE $1::text[] IS NULL OR b.name = ANY($1)) sample
+         WHERE $1::text[] IS NULL OR bucket_label(b) = ANY($1)) sample
        GROUP BY name
       """
           .formatted(

@@ -41,7 +41,7 @@ public final class DrainObstacleQuery {
            AND l.write_id > $9 AND l.write_id <= $10 AND s.write_id > $9 AND s.write_id <= $10
          GROUP BY s.write_id
       )
-      SELECT b.name, b.k, b.m, array_agg(DISTINCT source.id) AS origins,
+      SELECT min(bucket_label(b)) AS name, b.k, b.m, array_agg(DISTINCT source.id) AS origins,
              CASE WHEN b.strategy = 'Replicated' AND c.k = 1 THEN 'REPLICA_COUNT'
                   WHEN b.strategy = 'Replicated' THEN 'STRATEGY'
                   WHEN v.version_id IS NULL THEN 'OPEN_UPLOAD' ELSE 'LAYOUT' END AS kind

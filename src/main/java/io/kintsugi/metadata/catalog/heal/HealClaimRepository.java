@@ -136,7 +136,7 @@ public final class HealClaimRepository {
           .formatted(UploadTasks.IS_REPAIR);
 
   private static final String TASKS =
-      "SELECT t.task_id, t.attempt, t.failures, t.priority, t.mode, t.cause, b.name AS bucket,"
+      "SELECT t.task_id, t.attempt, t.failures, t.priority, t.mode, t.cause, bucket_label(b) AS bucket,"
           + " b.strategy, coalesce(v.key, u.key) AS key, v.version_id, "
           + SegmentRowMapper.COLUMNS
           + " FROM heal_task t JOIN segment s ON s.write_id = t.write_id AND s.live"
@@ -158,7 +158,7 @@ public final class HealClaimRepository {
   /// Filters by status (`$2`). A failed task is always retried, so it counts as queued.
   private static final String LIST =
       """
-      SELECT t.*, b.name AS bucket, coalesce(v.key, u.key) AS key, v.version_id
+      SELECT t.*, bucket_label(b) AS bucket, coalesce(v.key, u.key) AS key, v.version_id
         FROM (SELECT *, CASE WHEN state = 'done' AND outcome = 'gone' THEN 'Cancelled'
                              WHEN state = 'done' THEN 'Completed'
                              WHEN owner IS NOT NULL AND lease_until >= now() THEN 'Running'

@@ -102,6 +102,7 @@ final class ChangeEventMapper {
               BucketEventType.BUCKET_REMOVED,
               JsonCodec.decode(body, RowChanged.class).deletedTree());
       case BUCKET_UPDATED,
+          BUCKET_REVIVED,
           UPLOAD_CREATED,
           PART_COMMITTED,
           UPLOAD_ABORTED,

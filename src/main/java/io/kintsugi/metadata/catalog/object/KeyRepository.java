@@ -64,11 +64,13 @@ public final class KeyRepository {
 
   private static final String DATA_KEYS =
       """
-      SELECT id, name, key, headers ->> $3::text FROM (
-        (SELECT upload_id AS id, bucket_id, key, headers FROM upload
+      SELECT id, coalesce(name, deleted_name), key,
+             CASE WHEN former_names IS NULL THEN headers
+                  ELSE bound_headers(headers, seq, former_names) END ->> $3::text FROM (
+        (SELECT upload_id AS id, bucket_id, key, headers, NULL::bigint AS seq FROM upload
           WHERE state = 'open' AND upload_id > $1 ORDER BY 1 LIMIT $2)
         UNION ALL
-        (SELECT version_id, bucket_id, key, headers FROM version v
+        (SELECT version_id, bucket_id, key, headers, seq FROM version v
           WHERE (deleted_seq IS NULL OR retained OR holds_data(v)) AND version_id > $1 ORDER BY 1 LIMIT $2)
         ORDER BY id LIMIT $2) page LEFT JOIN bucket USING (bucket_id) ORDER BY id
       """;

@@ -161,7 +161,7 @@ public final class CatalogRebuildRepository {
   /// The rows behind each count. Tombstones and delete markers are not content.
   private static final Map<String, String> COUNTED_TABLES =
       Map.of(
-          "buckets", "bucket",
+          "buckets", "bucket WHERE name IS NOT NULL",
           "objects", "object WHERE NOT marker",
           "versions", "version WHERE deleted_seq IS NULL AND NOT marker",
           "segments", "segment",

@@ -11,6 +11,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.BucketChanges.BucketDeleted;
 import io.kintsugi.core.changelog.BucketChanges.BucketDocumentSet;
+import io.kintsugi.core.changelog.BucketChanges.BucketRevived;
 import io.kintsugi.core.changelog.BucketChanges.BucketSaved;
 import io.kintsugi.core.changelog.BucketChanges.StoredQuota;
 import io.kintsugi.core.changelog.ChangeKind;
@@ -32,6 +33,7 @@ import io.kintsugi.core.changelog.TreeChanges.IntentCompleted;
 import io.kintsugi.core.changelog.TreeChanges.IntentRetained;
 import io.kintsugi.core.changelog.TreeChanges.TreeObjectSaved;
 import io.kintsugi.metadata.catalog.bucket.BucketDocumentRepository;
+import io.kintsugi.metadata.catalog.bucket.DeletedBuckets;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -159,7 +161,8 @@ public final class ChangeReplayer {
     return switch (ChangeKind.of(change.kind())) {
       case BUCKET_CREATED -> createBucket(decode(change, BucketSaved.class));
       case BUCKET_UPDATED -> updateBucket(decode(change, BucketSaved.class));
-      case BUCKET_DELETED -> deleteBucket(decode(change, BucketDeleted.class).name());
+      case BUCKET_DELETED -> deleteBucket(change, decode(change, BucketDeleted.class).name());
+      case BUCKET_REVIVED -> reviveBucket(change, decode(change, BucketRevived.class));
       case UPLOAD_CREATED -> createUpload(decode(change, UploadCreated.class));
       case UPLOAD_COMPLETED ->
           new UploadReplayer(tx, change).complete(decode(change, UploadCompleted.class));
@@ -224,7 +227,8 @@ public final class ChangeReplayer {
   private Future<?> createBucket(BucketSaved bucket) {
     return run(
             "INSERT INTO bucket (name, k, m, class, strategy, created, version, versioning, settings,"
-                + " owner) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9::text::jsonb, $10)",
+                + " owner, soft_delete_seconds, retained_since)"
+                + " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9::text::jsonb, $10, $11, $12)",
             bucket.name(),
             bucket.layout().k(),
             bucket.layout().m(),
@@ -234,20 +238,28 @@ public final class ChangeReplayer {
             bucket.version(),
             bucket.versioning(),
             ChangeSequencer.toSortedJson(bucket.settings()),
-            bucket.owner())
+            bucket.owner(),
+            bucket.softDeleteSeconds(),
+            bucket.retainedSince() == null ? null : toUtc(bucket.retainedSince()))
+        .compose(_ -> DeletedBuckets.dropEmptyPredecessor(tx, bucket.name()))
         .compose(_ -> BucketDocumentRepository.insertAll(tx, bucket.name(), bucket.documents()));
   }
 
-  private Future<?> deleteBucket(String name) {
-    return run("DELETE FROM bucket WHERE name = $1", name)
+  private Future<?> deleteBucket(Change change, String name) {
+    return run("SELECT delete_bucket($1, $2, $3)", name, change.seq(), timeOf(change))
         .compose(_ -> BucketDocumentRepository.deleteAll(tx, name));
+  }
+
+  private Future<?> reviveBucket(Change change, BucketRevived body) {
+    return run("SELECT revive_bucket($1, $2, $3)", body.deletedSeq(), body.name(), timeOf(change));
   }
 
   private Future<?> updateBucket(BucketSaved bucket) {
     var quota = Objects.requireNonNullElse(bucket.quota(), new StoredQuota(null, null));
     return run(
         "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, version = $6, versioning = $7,"
-            + " quota_bytes = $8, quota_objects = $9, settings = $10::text::jsonb WHERE name = $1",
+            + " quota_bytes = $8, quota_objects = $9, settings = $10::text::jsonb,"
+            + " soft_delete_seconds = $11, retained_since = $12 WHERE name = $1",
         bucket.name(),
         bucket.layout().k(),
         bucket.layout().m(),
@@ -257,7 +269,9 @@ public final class ChangeReplayer {
         bucket.versioning(),
         quota.maxBytes(),
         quota.maxObjects(),
-        ChangeSequencer.toSortedJson(bucket.settings()));
+        ChangeSequencer.toSortedJson(bucket.settings()),
+        bucket.softDeleteSeconds(),
+        bucket.retainedSince() == null ? null : toUtc(bucket.retainedSince()));
   }
 
   private Future<?> createUpload(UploadCreated upload) {

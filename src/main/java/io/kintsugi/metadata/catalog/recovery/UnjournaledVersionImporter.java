@@ -41,7 +41,7 @@ final class UnjournaledVersionImporter {
       """
       WITH later AS (
         SELECT tstzrange($3, CASE WHEN $3 <= now() THEN now() + interval '1 hour' END, '()') AS times)
-      SELECT 1 FROM later, bucket WHERE bucket_id = $1 AND created <@ times
+      SELECT 1 FROM later, bucket WHERE bucket_id = $1 AND coalesce(revived_at, created) <@ times
       UNION ALL
       SELECT 1 FROM later, (
           SELECT * FROM version

@@ -114,7 +114,7 @@ public final class PackScanRepository {
           + " FROM location l JOIN segment s USING (write_id)";
 
   private static final String IS_SYSTEM_BUCKET =
-      "(starts_with(b.name, '.') AND b.name <> '" + BucketScope.BLOCKS_BUCKET + "')";
+      "(starts_with(coalesce(b.name, ''), '.') AND b.name <> '" + BucketScope.BLOCKS_BUCKET + "')";
 
   /// Excluding system buckets has no effect if they are all empty.
   private static final String ALL_IN_SCOPE =
@@ -236,7 +236,8 @@ public final class PackScanRepository {
 
   /// @param firstParameter the number of the first of the condition's two SQL parameters
   private static String scopeCondition(int firstParameter) {
-    return " AND (cardinality($%1$d::text[]) = 0 OR b.name = ANY($%1$d))".formatted(firstParameter)
+    return " AND (cardinality($%1$d::text[]) = 0 OR coalesce(b.name, b.deleted_name) = ANY($%1$d))"
+            .formatted(firstParameter)
         + " AND ($%d OR NOT ".formatted(firstParameter + 1)
         + IS_SYSTEM_BUCKET
         + ")";

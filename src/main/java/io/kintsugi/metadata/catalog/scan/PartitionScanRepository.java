@@ -78,7 +78,8 @@ public final class PartitionScanRepository {
           + " WHERE datname = current_database() AND backend_type = 'client backend'";
 
   private static final String SELECT_SEGMENTS =
-      "SELECT b.name AS bucket, b.class, coalesce(v.key, u.key) AS key, v.version_id,"
+      "SELECT coalesce(b.name, b.deleted_name) AS bucket, b.class,"
+          + " coalesce(v.key, u.key) AS key, v.version_id,"
           + " coalesce(v.segments, p.segments) AS segments, s.created, "
           + SegmentRowMapper.COLUMNS;
 

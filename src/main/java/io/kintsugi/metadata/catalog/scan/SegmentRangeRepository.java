@@ -120,7 +120,7 @@ public final class SegmentRangeRepository {
 
   private static final String DESCRIBE =
       """
-      SELECT b.name, v.key, v.version_id, v.null_version, v.size_bytes, v.etag, v.created
+      SELECT bucket_label(b) AS name, v.key, v.version_id, v.null_version, v.size_bytes, v.etag, v.created
         FROM segment s JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id)
        WHERE s.write_id = ANY($1::uuid[])
       """;

@@ -44,8 +44,10 @@ final class RebuildDryRunCounter {
     var json = new JsonObject(row.rowJson());
     switch (row.table()) {
       case "bucket" -> {
-        buckets.add(json.getString("name"));
-        bucketNames.put(json.getLong("bucket_id"), json.getString("name"));
+        if (json.getValue("name") instanceof String name) {
+          buckets.add(name);
+          bucketNames.put(json.getLong("bucket_id"), name);
+        }
       }
       case "object" -> {
         if (!json.getBoolean("marker", false)) {
@@ -69,7 +71,7 @@ final class RebuildDryRunCounter {
     changes++;
     var json = new JsonObject(change.bodyJson());
     switch (ChangeKind.of(change.kind())) {
-      case BUCKET_CREATED -> buckets.add(json.getString("name"));
+      case BUCKET_CREATED, BUCKET_REVIVED -> buckets.add(json.getString("name"));
       case BUCKET_DELETED -> buckets.remove(json.getString("name"));
       case OBJECT_COMMITTED, VERSION_SHARED -> addObject(objectHash(json));
       case OBJECT_DELETED, DELETE_MARKER_ADDED -> objects.remove(objectHash(json));

@@ -22,6 +22,9 @@ public sealed interface WriteLayoutDecision {
 
   record Refuse(String reason) implements WriteLayoutDecision {}
 
+  String PURGE_ADVICE =
+      "With soft delete, deleted data takes space until 'kintsugi buckets purge' or the end of its period.";
+
   /// Returns the placement, or the one with stalled origins if the write would otherwise be
   /// refused.
   static Placement orStalled(ErasureLayout target, String onShortage, Placement placement) {
@@ -54,8 +57,8 @@ public sealed interface WriteLayoutDecision {
     return full == null
         ? ""
         : (". No room on %s; space on other origins cannot make up for that. Delete data, or see"
-                + " 'kintsugi pool plan' for what another disk would give.")
-            .formatted(String.join(", ", full));
+                + " 'kintsugi pool plan' for what another disk would give. %s")
+            .formatted(String.join(", ", full), PURGE_ADVICE);
   }
 
   /// Returns `STORAGE_ERROR` if the write was refused only because origins are full, otherwise

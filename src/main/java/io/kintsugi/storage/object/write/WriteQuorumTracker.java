@@ -313,7 +313,8 @@ final class WriteQuorumTracker {
     }
     return replaceable.result()
         ? KintsugiException.unavailable(text + ". Other origins have room. Retry the request.")
-        : KintsugiException.of(FailureCode.STORAGE_ERROR, text);
+        : KintsugiException.of(
+            FailureCode.STORAGE_ERROR, text + ". " + WriteLayoutDecision.PURGE_ADVICE);
   }
 
   private void waitAtMost(long nanos) {

@@ -27,8 +27,9 @@ public final class QuotaFormat {
   }
 
   public static String formatSize(JsonNode holder) {
-    return formatUsage(
-        holder.at("/usage/bytes").asLong(), holder.at("/quota/max_bytes"), UnitFormat::bytes);
+    var limit = holder.at("/quota/max_bytes");
+    long retained = limit.isNumber() ? holder.at("/usage/retained_bytes").asLong() : 0;
+    return formatUsage(holder.at("/usage/bytes").asLong() + retained, limit, UnitFormat::bytes);
   }
 
   /// Formats usage as `8.0 GB`, or as `8.0 GB of 10.0 GB (80%)` if there is a limit.

@@ -1,5 +1,6 @@
 package io.kintsugi.gateway.rest.resource.bucket;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.AccessPolicy;
@@ -7,9 +8,12 @@ import io.kintsugi.common.capacity.BucketLayout;
 import io.kintsugi.common.capacity.LayoutAdvisor;
 import io.kintsugi.common.capacity.PoolCapacity;
 import io.kintsugi.common.health.SharedDevice;
+import io.kintsugi.common.units.DurationFormat;
+import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDeletion;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -21,6 +25,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.RemoteWritesChange;
 import io.kintsugi.contract.catalog.CatalogContract.SampleVerification;
+import io.kintsugi.contract.catalog.CatalogContract.SoftDeleteChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.VerificationSample;
 import io.kintsugi.contract.catalog.CatalogContract.VerificationSamples;
@@ -31,6 +36,7 @@ import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.bucket.LayoutMode;
 import io.kintsugi.contract.model.bucket.RemoteWriteMode;
 import io.kintsugi.contract.model.bucket.RemoteWritePolicy;
+import io.kintsugi.contract.model.bucket.SoftDelete;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
@@ -75,13 +81,19 @@ public record BucketResource(RuntimeEnvironment env) {
         RestRoute.get("/api/v1/buckets/{name}", this::get),
         RestRoute.put("/api/v1/buckets/{name}", this::put),
         RestRoute.delete("/api/v1/buckets/{name}", this::delete),
+        RestRoute.post("/api/v1/buckets/{name}/purge", call -> new BucketPurge(env, call).run()),
         RestRoute.get("/api/v1/durability", this::durability));
   }
 
   private Future<RestResponse> list(RestRequest httpRequest) {
     int limit = httpRequest.query(query -> requireNonNullElse(query.intValue("limit"), NO_LIMIT));
+    boolean deleted = httpRequest.query(query -> Boolean.TRUE.equals(query.flag("deleted")));
+    if (deleted) {
+      AccessPolicy.require(requireNonNull(httpRequest.principal()), Permission.ADMIN);
+    }
+    var selection = deleted ? Selection.DELETED : Selection.ALL;
     return env.bus()
-        .request(CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, List.of("*"), limit))
+        .request(CatalogContract.LIST_BUCKETS, new ListBuckets(selection, List.of("*"), limit))
         .compose(
             all -> env.compute(() -> all.buckets().stream().map(BucketResource::toJson).toList()))
         .map(buckets -> RestResponse.data(new JsonObject().put("buckets", buckets)));
@@ -110,6 +122,15 @@ public record BucketResource(RuntimeEnvironment env) {
                   KintsugiException.of(
                       FailureCode.PRECONDITION_FAILED, "Bucket " + name + " does not exist"))
               : create(change).compose(bucket -> toResponse(RestResponse.CREATED, bucket));
+        })
+        .map(response -> {
+          // The audit log takes this from the response.
+          if (change.softDelete() != null && response instanceof RestResponse.Data reply) {
+            long millis = change.softDelete().seconds() * 1000;
+            var period = millis == 0 ? "off" : DurationFormat.formatExact(millis);
+            reply.data().put("soft_delete_change", period);
+          }
+          return response;
         });
   }
 
@@ -148,7 +169,20 @@ public record BucketResource(RuntimeEnvironment env) {
         readQuota(body.object("quota")),
         readRemoteWrites(body.object("remote_writes")),
         automatic ? LayoutMode.AUTO : null,
-        body.flag("confirm_lower_protection"));
+        body.flag("confirm_lower_protection"),
+        readSoftDelete(body));
+  }
+
+  private static @Nullable SoftDeleteChange readSoftDelete(JsonFieldReader body) {
+    var text = body.text("soft_delete");
+    if (text == null) {
+      return null;
+    }
+    var seconds = DurationFormat.parsePeriodSeconds(text);
+    if (seconds.isEmpty()) {
+      body.reject("soft_delete", DurationFormat.PERIOD_HINT);
+    }
+    return new SoftDeleteChange(seconds.orElse(0), Boolean.TRUE.equals(body.flag("confirm_purge")));
   }
 
   private static @Nullable RemoteWritesChange readRemoteWrites(@Nullable JsonFieldReader body) {
@@ -182,6 +216,7 @@ public record BucketResource(RuntimeEnvironment env) {
                     && request.onShortage() == null
                     && request.versioning() == null
                     && request.quota() == null
+                    && request.softDelete() == null
                     && request.remoteWrites() == null
                 ? Future.succeededFuture(bucket)
                 : bus.request(CatalogContract.UPDATE_BUCKET, request));
@@ -343,8 +378,15 @@ public record BucketResource(RuntimeEnvironment env) {
   }
 
   private static JsonObject toJson(Bucket bucket) {
-    return new JsonObject()
-        .put("name", bucket.name())
+    var json = JsonObject.of("name", bucket.name());
+    if (bucket.deletion() instanceof BucketDeletion(long seq, var at)) {
+      json.put("deleted_id", seq).put("deleted_at", ResponseEnvelope.time(at));
+    }
+    var softDelete =
+        bucket.softDelete() instanceof SoftDelete(long seconds, var since)
+            ? JsonObject.of("seconds", seconds, "retained_since", ResponseEnvelope.time(since))
+            : null;
+    return json
         .put("layout", toJson(bucket.layout()))
         .put("layout_mode", bucket.layoutMode().label())
         .put("class", bucket.bucketClass())
@@ -355,6 +397,7 @@ public record BucketResource(RuntimeEnvironment env) {
         .put("created_at", ResponseEnvelope.time(bucket.created()))
         .put("version", bucket.version())
         .put("versioning", bucket.versioning())
+        .put("soft_delete", softDelete)
         .put("quota", bucket.quota().hasLimit() ? toJson(bucket.quota()) : null)
         .put("usage", toJson(bucket.usage()));
   }
@@ -367,7 +410,9 @@ public record BucketResource(RuntimeEnvironment env) {
     return JsonObject.of("bytes", usage.bytes(), "objects", usage.objects())
         .put("part_bytes", usage.partBytes())
         .put("delete_markers", usage.markers())
-        .put("uploads", usage.uploads());
+        .put("uploads", usage.uploads())
+        .put("retained_bytes", usage.retainedBytes())
+        .put("retained_objects", usage.retainedVersions());
   }
 
   private static JsonObject toJson(ErasureLayout readLayout) {

@@ -122,7 +122,7 @@ public record CapacityResource(MessageBus bus) {
   private Future<RestResponse> plan(RestRequest request) {
     var change = request.body(CapacityResource::readChange);
     var space = bus.request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
-    var buckets = bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets());
+    var buckets = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.STORED));
     return Future.all(space, buckets)
         .map(_ ->
             RestResponse.data(
@@ -173,12 +173,14 @@ public record CapacityResource(MessageBus bus) {
   }
 
   private static JsonObject toJson(LayoutCapacity capacity, BucketList all) {
-    var own = all.buckets().stream().filter(one -> BucketLayout.of(one).equals(capacity.layout()));
+    var own =
+        all.buckets().stream().filter(b -> BucketLayout.of(b).equals(capacity.layout())).toList();
     var free = capacity.free();
     return new JsonObject()
         .put("layout", capacity.layout().label())
-        .put("buckets", own.mapToInt(all::count).sum())
+        .put("buckets", own.stream().mapToInt(all::count).sum())
         .put("stored_bytes", capacity.storedBytes())
+        .put("retained_bytes", own.stream().mapToLong(b -> b.usage().retainedBytes()).sum())
         .put("capacity_bytes", toBytes(capacity.capacityBytes()))
         .put("usable_bytes", toBytes(free.usableBytes()))
         .put("full_width_bytes", toBytes(free.fullWidthBytes()))

@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.core.FailureCode;
@@ -195,7 +196,7 @@ public final class CallerRightsResource {
             toResponse(
                 rights,
                 _ -> true,
-                bucket.result().versioning(),
+                bucket.result(),
                 stored.result().documents().containsKey(BucketDocumentKind.OBJECT_LOCK)));
   }
 
@@ -274,14 +275,15 @@ public final class CallerRightsResource {
   }
 
   private static RestResponse toResponse(
-      Rights rights, Predicate<S3Action> supported, @Nullable String versioning, boolean locks) {
+      Rights rights, Predicate<S3Action> supported, @Nullable Bucket bucket, boolean locks) {
     var actions = rights.actions().stream().filter(supported).map(S3Action::policyName).toList();
     return RestResponse.data(
         new JsonObject()
             .put("actions", actions)
             .put("prefixes", rights.prefixes())
             .put("may_configure", rights.configures())
-            .put("versioning", versioning)
+            .put("versioning", bucket == null ? null : bucket.versioning())
+            .put("soft_delete_seconds", bucket == null ? 0 : bucket.softDeleteSeconds())
             .put("object_lock", locks));
   }
 }

@@ -1,11 +1,13 @@
 package io.kintsugi.tool.cli.command.bucket;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.command.monitoring.NotificationsCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.QuotaFormat;
 import io.kintsugi.tool.cli.output.TextTable;
+import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import java.util.List;
@@ -26,10 +28,24 @@ public final class BucketsCommand extends CollectionCommand {
   }
 
   @Override
-  @Command(description = "Lists buckets (the default).")
   protected int list() {
-    var data = api().get(path());
-    return printBuckets(data, data.path("buckets"));
+    return list(false);
+  }
+
+  @Command(description = "Lists buckets (the default).")
+  int list(@Option(names = "--deleted", description = "Lists deleted buckets.") boolean deleted) {
+    var data = api().get(path() + (deleted ? "?deleted=true" : ""));
+    if (!deleted) {
+      return printBuckets(data, data.path("buckets"));
+    }
+    var table =
+        TextTable.of(data.path("buckets"))
+            .column("BUCKET", "name")
+            .column("ID", bucket -> bucket.path("deleted_id").asText())
+            .column("CREATED", "created_at")
+            .column("DELETED", "deleted_at")
+            .column("SOFT DELETE", BucketsCommand::formatSoftDelete);
+    return printTable(data, table, "No deleted buckets.");
   }
 
   @Command(description = "Shows a bucket's usage and settings.")
@@ -59,8 +75,10 @@ public final class BucketsCommand extends CollectionCommand {
     try {
       api().get(path(name));
     } catch (CliException e) {
-      throw e.code().equals("NOT_FOUND") && body.has("quota")
-          ? new CliException(e.code(), e.getMessage() + ". Only buckets have quotas, trees do not.")
+      var setting = body.has("quota") ? "quotas" : "soft delete";
+      throw e.code().equals("NOT_FOUND") && (body.has("quota") || body.has("soft_delete"))
+          ? new CliException(
+              e.code(), e.getMessage() + ". Only buckets have " + setting + ", trees do not.")
           : e;
     }
     return put(name, body);
@@ -69,6 +87,22 @@ public final class BucketsCommand extends CollectionCommand {
   @Command(description = "Removes an empty bucket.")
   int remove(@Parameters(paramLabel = "BUCKET") String name) {
     return printMessage(api().delete(path(name)), "Removed bucket " + name);
+  }
+
+  @Command(description = "Destroys what soft delete retains, also of a deleted bucket.")
+  int purge(
+      @Parameters(paramLabel = "BUCKET") String name,
+      @Option(names = "--before", paramLabel = "TIME", description = "Only earlier deletions.")
+          @Nullable String before,
+      @Option(names = "--deleted", paramLabel = "ID", description = "Selects a deleted bucket.")
+          @Nullable Long id,
+      @Option(names = "--confirm-purge", description = "Accepts the loss.") boolean confirmed) {
+    var body = AdminApiClient.object().put("before", before).put("deleted_id", id);
+    var data = api().post(path(name) + "/purge", body.put("confirm_purge", confirmed));
+    var size = UnitFormat.bytes(data.path("purged_bytes").asLong());
+    var rest = data.path("done").asBoolean() ? "" : " so far; the node continues";
+    return printMessage(
+        data, "Purged %s versions (%s)%s".formatted(data.path("purged_versions"), size, rest));
   }
 
   private int put(String name, JsonNode body) {
@@ -95,8 +129,16 @@ public final class BucketsCommand extends CollectionCommand {
             .column("CLASS", "class")
             .column("STRATEGY", "strategy")
             .column("VERSIONING", "versioning")
+            .column("SOFT DELETE", BucketsCommand::formatSoftDelete)
             .column("WARNING", "warning");
     return printTable(data, table, "No buckets. Create one with 'buckets add'.");
+  }
+
+  private static String formatSoftDelete(JsonNode bucket) {
+    long millis = bucket.at("/soft_delete/seconds").asLong() * 1000;
+    long bytes = bucket.at("/usage/retained_bytes").asLong();
+    return (millis == 0 ? "off" : DurationFormat.formatExact(millis))
+        + (bytes == 0 ? "" : ", retains " + UnitFormat.bytes(bytes));
   }
 
   private static String formatObjects(JsonNode bucket) {
@@ -104,6 +146,7 @@ public final class BucketsCommand extends CollectionCommand {
     long count = bucket.at("/usage/objects").asLong();
     if (limit.isNumber()) {
       count += bucket.at("/usage/delete_markers").asLong() + bucket.at("/usage/uploads").asLong();
+      count += bucket.at("/usage/retained_objects").asLong();
     }
     return QuotaFormat.formatUsage(count, limit, Long::toString);
   }
@@ -132,6 +175,15 @@ public final class BucketsCommand extends CollectionCommand {
         names = "--versioning",
         description = "Enabled (keeps overwritten and deleted objects) or Suspended.")
     private @Nullable String versioning;
+
+    @Option(
+        names = "--soft-delete",
+        paramLabel = "DURATION",
+        description = "How long deleted and overwritten data can be restored, such as 7d, or 'off'.")
+    private @Nullable String softDelete;
+
+    @Option(names = "--confirm-purge", description = "Accepts that retained data is purged sooner.")
+    private boolean confirmPurge;
 
     @Option(
         names = "--on-shortage",
@@ -185,6 +237,9 @@ public final class BucketsCommand extends CollectionCommand {
       }
       body.put("class", bucketClass).put("strategy", strategy);
       body.put("versioning", versioning).put("on_shortage", onShortage);
+      if (softDelete != null) {
+        body.put("soft_delete", softDelete).put("confirm_purge", confirmPurge);
+      }
       if (remoteWrites != null) {
         body.withObjectProperty("remote_writes").put("mode", remoteWrites);
       }

@@ -57,7 +57,7 @@ class BucketResourceTest extends RestFixture {
             bucket.usage(),
             null,
             bucket.layoutMode(),
-            null));
+            null, null, null));
     var path = "/api/v1/buckets/user-uploads";
     var response = client.call("PUT", path, "{\"versioning\":\"Suspended\"}");
     openApi.assertConforms("PUT", "/api/v1/buckets/{name}", 200, response.json());
