@@ -114,6 +114,8 @@ BEGIN
   END LOOP;
   IF newest IS NOT NULL THEN
     UPDATE version SET retained = false WHERE version_id = ANY(ids);
+    -- A date from when the clock was ahead must not rule out restores until then.
+    newest := least(newest, clock_timestamp());
     UPDATE bucket SET retained_since = newest WHERE bucket_id = v.bucket_id AND retained_since < newest;
   END IF;
 END $$;
@@ -212,15 +214,4 @@ CREATE FUNCTION rebuild_retention_state() RETURNS void LANGUAGE sql AS $$
   UPDATE database_identity SET level = 3 WHERE level < 3
      AND (EXISTS (SELECT FROM bucket WHERE soft_delete_seconds IS NOT NULL)
           OR EXISTS (SELECT FROM version WHERE retained OR live_references IS NOT NULL));
-$$;
-
--- As before, with the retained usage.
-CREATE OR REPLACE FUNCTION bucket_totals(small_bytes bigint)
-RETURNS TABLE (first_name text, members bigint, usage bigint[]) LANGUAGE sql STABLE AS $$
-  SELECT min(name), count(*), ARRAY[sum(objects), sum(bytes), sum(part_bytes), sum(markers),
-                                    sum(uploads), sum(parts), sum(extra_entries),
-                                    sum(retained_versions), sum(retained_bytes)]::bigint[]
-    FROM bucket LEFT JOIN bucket_usage USING (bucket_id)
-   GROUP BY k, m, strategy, settings ->> 'on_shortage', settings ->> 'layout_mode', name ^@ '.',
-            bytes / nullif(objects, 0) <= small_bytes
 $$;

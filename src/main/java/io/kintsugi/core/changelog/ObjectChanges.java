@@ -9,6 +9,19 @@ import org.jspecify.annotations.Nullable;
 /// The bodies of changes to versions, multipart uploads and write sessions.
 
 public final class ObjectChanges {
+  /// A change that gives a key a new current version or delete marker.
+  public interface VersionAdded {
+    String bucket();
+
+    String key();
+
+    String versionId();
+
+    boolean nullVersion();
+
+    List<String> deletedVersionIds();
+  }
+
   /// A committed object.
   ///
   /// @param nullVersion whether it was written while versioning was off
@@ -22,7 +35,8 @@ public final class ObjectChanges {
       List<StoredSegment> segments,
       boolean nullVersion,
       List<String> deletedVersionIds,
-      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event) {
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event)
+      implements VersionAdded {
     public ObjectCommitted(
         String bucket,
         String key,
@@ -49,7 +63,8 @@ public final class ObjectChanges {
       boolean nullVersion,
       List<String> deletedVersionIds,
       @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String event,
-      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Map<String, String> attributes) {}
+      @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Map<String, String> attributes)
+      implements VersionAdded {}
 
   /// A deleted version or delete marker.
   ///
@@ -73,7 +88,8 @@ public final class ObjectChanges {
       String dataId,
       StoredObjectInfo info,
       boolean nullVersion,
-      List<String> deletedVersionIds) {}
+      List<String> deletedVersionIds)
+      implements VersionAdded {}
 
   /// Versions of one bucket that are no longer retained, or else an empty deleted bucket.
   public record VersionsPurged(List<String> versionIds, @Nullable Long droppedBucketSeq) {}
@@ -120,7 +136,8 @@ public final class ObjectChanges {
       StoredObjectInfo info,
       List<CompletedPart> parts,
       boolean nullVersion,
-      List<String> deletedVersionIds) {
+      List<String> deletedVersionIds)
+      implements VersionAdded {
     public record CompletedPart(int number, String partId) {}
   }
 

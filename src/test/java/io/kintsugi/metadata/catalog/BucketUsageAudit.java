@@ -33,7 +33,7 @@ public final class BucketUsageAudit {
   private static final String EXTRA_ENTRY_MISMATCHES =
       """
       SELECT 'bucket ' || bucket_id || ' lacks ' || sum(entries) || ' extra entries' FROM (
-        SELECT bucket_id, %1$s AS entries FROM version v WHERE deleted_seq IS NULL
+        SELECT bucket_id, %1$s AS entries FROM version v WHERE deleted_seq IS NULL OR retained
         UNION ALL SELECT bucket_id, %2$s FROM upload u WHERE state = 'open'
         UNION ALL SELECT bucket_id, %2$s FROM upload u JOIN part USING (upload_id)
         UNION ALL SELECT bucket_id, -extra_entries FROM bucket_usage) extra
@@ -41,10 +41,31 @@ public final class BucketUsageAudit {
       """
           .formatted(MetadataEntries.ofVersionRow("v"), MetadataEntries.ofUploadRow("u"));
 
+  /// Searches for the users of all data, and compares them with the counters and the segments.
+  public static final String RETAINED_MISMATCHES =
+      """
+      WITH used AS (
+        SELECT coalesce(data_id, version_id) AS id, bucket_id, size_bytes,
+               count(*) FILTER (WHERE deleted_seq IS NULL) AS lives, count(deleted_seq) AS kept
+          FROM version WHERE deleted_seq IS NULL OR version_id IN (SELECT version_id FROM retained_version)
+         GROUP BY 1, 2, 3)
+      SELECT format('bucket %s lacks %s retained versions and %s bytes', bucket_id, sum(kept), sum(bytes))
+        FROM (SELECT bucket_id, kept, size_bytes * (lives = 0)::int AS bytes FROM used
+              UNION ALL SELECT bucket_id, -retained_versions, -retained_bytes FROM bucket_usage) item
+       GROUP BY bucket_id HAVING sum(kept) <> 0 OR sum(bytes) <> 0
+      UNION ALL
+      SELECT format('version %s has wrong references or segments', coalesce(id, version_id))
+        FROM used FULL JOIN version ON version_id = id
+        LEFT JOIN (SELECT DISTINCT owner_id FROM segment WHERE live) s ON owner_id = version_id
+       WHERE version_id IS NULL OR (id IS NOT NULL AND NOT marker) <> (owner_id IS NOT NULL)
+          OR live_references <> coalesce(lives, 0) OR retained_references <> coalesce(kept, 0)
+      """;
+
   private BucketUsageAudit() {}
 
   static long countMismatches(CatalogFixture catalog) {
     return catalog.sql(
-        "SELECT count(*) FROM (" + MISMATCHES + " UNION ALL " + EXTRA_ENTRY_MISMATCHES + ") m");
+        "SELECT count(*) FROM (%s UNION ALL %s UNION ALL (%s)) m"
+            .formatted(MISMATCHES, EXTRA_ENTRY_MISMATCHES, RETAINED_MISMATCHES));
   }
 }

@@ -78,6 +78,10 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.JournalSynced;
@@ -136,6 +140,7 @@ class CatalogRebuildIT {
               Map.entry("origin", "SELECT to_jsonb(r)::text FROM origin r"),
               Map.entry("policy", "SELECT to_jsonb(r)::text FROM policy r"),
               Map.entry("version", selectWithBucketName("version")),
+              Map.entry("retained_version", selectWithBucketName("retained_version")),
               Map.entry("object", selectWithBucketName("object")),
               Map.entry("upload", selectWithBucketName("upload")),
               Map.entry("part", "SELECT to_jsonb(r)::text FROM part r"),
@@ -175,6 +180,8 @@ class CatalogRebuildIT {
     private final Random random;
     private final List<String> sessions = new ArrayList<>();
     private int bucketCounter;
+    private int historySteps;
+    private boolean softDelete;
 
     RandomWorkload(CatalogFixture catalog, long seed) {
       this.catalog = catalog;
@@ -251,6 +258,47 @@ class CatalogRebuildIT {
       for (int i = 0; i < steps; i++) {
         runOperation(random.nextInt(24));
       }
+    }
+
+    /// Also changes soft delete and versioning, and shares and purges versions.
+    void runWithHistory(int steps) {
+      for (int i = 0; i < steps; i++) {
+        run(1);
+        int step = historySteps++;
+        if (step % 20 == 0) {
+          softDelete = step % 60 != 40;
+          catalog.call(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos", softDelete ? 600 : 0, true));
+        } else if (step == 70 || step == 95) {
+          RetainedVersionIT.setVersioning(catalog, "photos", step == 70 ? "Enabled" : "Suspended");
+        } else if (step % 15 == 0) {
+          long seq = catalog.sql("SELECT avg(deleted_seq)::bigint FROM retained_version");
+          catalog.call(CatalogRetainedContract.PURGE_RETAINED, new PurgeRetained("photos", null, null, seq));
+        } else if (step % 2 == 0) {
+          share();
+        }
+      }
+    }
+
+    /// Some of the sources are purged, or delete markers.
+    private void share() {
+      var versions = new ArrayList<SharedVersion>();
+      try (var connection = catalog.connect();
+          var statement = connection.createStatement()) {
+        var rows =
+            statement.executeQuery(
+                """
+                SELECT key, replace(v.version_id::text, '-', ''), replace(o.version_id::text, '-', '')
+                  FROM version v LEFT JOIN object o USING (bucket_id, key) ORDER BY md5((seq + %s)::text) LIMIT 4
+                """
+                    .formatted(random.nextInt(100_000)));
+        while (rows.next()) {
+          var source = random.nextInt(6) == 0 ? null : rows.getString(2);
+          versions.add(new SharedVersion(rows.getString(1), source, rows.getString(3), null));
+        }
+      } catch (SQLException e) {
+        throw new AssertionError(e);
+      }
+      catalog.call(CatalogRetainedContract.SHARE_VERSIONS, new ShareVersions("photos", versions, softDelete));
     }
 
     private void runOperation(int operation) {
@@ -612,12 +660,12 @@ class CatalogRebuildIT {
         var fromChanges = new CatalogFixture(FENCED_CONFIG);
         var fromSnapshot = new CatalogFixture(FENCED_CONFIG)) {
       var workload = new RandomWorkload(original, seed);
-      workload.run(CHANGES / 2);
+      workload.runWithHistory(CHANGES / 2);
       var rowsAtSnapshot = dumpTables(original);
       var pages = new AtomicInteger();
       var taken =
           CatalogSnapshots.take(
-              original, 10, () -> workload.run(pages.incrementAndGet() <= CHANGES / 6 ? 3 : 0));
+              original, 10, () -> workload.runWithHistory(pages.incrementAndGet() <= CHANGES / 6 ? 3 : 0));
       assertThat(pages).as("pages, with writes and deletes between them").hasValueGreaterThan(15);
       long seq = taken.seq();
       var snapshot = taken.rows();
@@ -653,6 +701,30 @@ class CatalogRebuildIT {
         catalog.createBucket("after");
         catalog.put(catalog.openSession(), "after", "k");
       }
+    }
+  }
+
+  @Test
+  void retainedDeleteSupersedesAnUnjournaledWriteButAPurgeDoesNot() {
+    try (var original = new CatalogFixture();
+        var rebuilt = new CatalogFixture(FENCED_CONFIG)) {
+      original.createBucket("bbb");
+      original.call(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("bbb", 600, true));
+      var session = original.openSession();
+      List.of("purged", "purged", "deleted").forEach(key -> original.put(session, "bbb", key));
+      var startedAt = Instant.now();
+      original.call(CatalogRetainedContract.PURGE_RETAINED, new PurgeRetained("bbb", null, null, null));
+      var keys = List.of(new DeleteKey("deleted", null, WritePrecondition.NONE));
+      original.call(DELETE_OBJECTS, new DeleteObjects("bbb", keys));
+      var purged = original.commitRequest(session, "bbb", "purged", WritePrecondition.NONE);
+      var deleted = original.commitRequest(session, "bbb", "deleted", WritePrecondition.NONE);
+
+      rebuilt.call(BEGIN_REBUILD, new BeginRebuild(true));
+      replay(rebuilt, changes(original, 0), new Random(1));
+
+      assertThat(rebuilt.call(IMPORT_VERSION, importRequest(purged, startedAt)).reason()).isNull();
+      assertThat(rebuilt.call(IMPORT_VERSION, importRequest(deleted, startedAt)).reason())
+          .contains("modified later");
     }
   }
 

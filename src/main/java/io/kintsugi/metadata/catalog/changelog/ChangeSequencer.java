@@ -119,8 +119,10 @@ public final class ChangeSequencer {
   public void addVersion(NewVersion newVersion, @Nullable UUID dataId) {
     dataWritten |= !newVersion.marker();
     var info = newVersion.info();
-    if (dataId == null && newVersion.partSizes().isEmpty()) {
-      usage.addWritten(newVersion.bucketId(), newVersion.usage());
+    if (newVersion.partSizes().isEmpty()) {
+      var shared = new BucketUsage(0, dataId == null ? 0 : info.sizeBytes(), 0, 0, 0, 0);
+      usage.addWritten(newVersion.bucketId(), newVersion.usage().minus(shared));
+      usage.add(newVersion.bucketId(), shared);
     } else {
       usage.add(newVersion.bucketId(), newVersion.usage());
     }

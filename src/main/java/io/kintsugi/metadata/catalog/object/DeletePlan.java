@@ -16,14 +16,17 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
 import io.kintsugi.core.changelog.ObjectChanges.VersionDeleted;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer.NewVersion;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.metadata.catalog.object.VersioningMode.VersionTransition;
+import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -41,14 +44,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Computes the effects of a multi-key delete in memory: the versions to delete, the delete markers
 /// to add and the keys that need a new current version. Each entry sees the effects of the earlier
-/// ones. A [ShareTransaction] adds its versions in the same way as delete markers.
+/// ones. Completed uploads and shared versions are added in the same way as delete markers.
 public final class DeletePlan {
   private static final class KeyState {
     @Nullable VersionRef head;
     @Nullable VersionRef noncurrentNull;
     final Map<UUID, VersionRef> noncurrent = new HashMap<>();
     final Map<String, UUID> importedIds = new HashMap<>();
-    ChangeSequencer.@Nullable NewVersion newHead;
+    @Nullable NewVersion newHead;
     boolean cyclesMarkers;
   }
 
@@ -85,6 +88,33 @@ public final class DeletePlan {
     now = ObjectRowMapper.truncateToMicros(env.clock().instant());
   }
 
+  /// Locks one key and starts a plan for it.
+  static Future<DeletePlan> lock(
+      SqlConnection tx, LockedBucket bucket, BucketKey key, RuntimeEnvironment env) {
+    var plan = new DeletePlan(key.bucket(), bucket, env, /* expiry= */ false, _ -> true);
+    var heads = ObjectRowMapper.lockHeads(tx, Stream.of(key));
+    var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, Stream.of(key));
+    return Future.all(heads, noncurrentNulls)
+        .map(_ -> {
+          plan.setVersions(heads.result(), noncurrentNulls.result());
+          return plan;
+        });
+  }
+
+  /// Returns the effect of a write, which may be an import, or throws why it cannot be committed.
+  VersionTransition admit(String key, ObjectInfo info, WritePrecondition condition) {
+    var state = stateOf(key);
+    var etag = state.head == null ? null : state.head.etag();
+    var failure =
+        condition.matchesEtag(etag)
+            ? ImportedVersionRules.check(bucket, info, state.head, state.noncurrentNull)
+            : WritePrecondition.notMet(key, etag != null);
+    if (failure != null) {
+      throw failure;
+    }
+    return ImportedVersionRules.transition(bucket, info.attributes(), state.head, state.noncurrentNull);
+  }
+
   /// A version without segments has no write id, so it gets a random id.
   UUID newVersionId() {
     return new UUID(env.random().nextLong(), env.random().nextLong());
@@ -116,7 +146,7 @@ public final class DeletePlan {
   }
 
   /// Makes a version current, as part of the change that the sequencer got last.
-  void addHead(ChangeSequencer.NewVersion version, @Nullable UUID dataId, VersionTransition transition) {
+  void addHead(NewVersion version, @Nullable UUID dataId, VersionTransition transition) {
     stateOf(version.key()).newHead = version;
     sequencer.addVersion(version, dataId);
     transition.deleted().forEach(sequencer::deleteVersion);
@@ -252,26 +282,31 @@ public final class DeletePlan {
             new DeletedKey(request.key(), false, FailureCode.QUOTA_EXCEEDED.name(), null, null));
         return;
       }
-      sequencer.addChange(
-          ChangeKind.DELETE_MARKER_ADDED,
-          new DeleteMarkerAdded(
-              bucketName,
-              request.key(),
-              SqlIds.hex(marker.versionId()),
-              now,
-              transition.nullVersion(),
-              transition.deleted().stream().map(SqlIds::hex).toList(),
-              expiry ? BucketEventType.EXPIRY_MARKER.label() : null,
-              null));
-      addHead(marker, null, transition);
+      addMarker(marker, transition);
     }
     var markerId = VersioningMode.formatId(marker.versionId(), marker.nullVersion());
     results.add(new DeletedKey(request.key(), existed, null, null, markerId));
   }
 
-  private ChangeSequencer.NewVersion newDeleteMarker(String key, boolean nullVersion) {
+  void addMarker(NewVersion marker, VersionTransition transition) {
+    var info = marker.info();
+    sequencer.addChange(
+        ChangeKind.DELETE_MARKER_ADDED,
+        new DeleteMarkerAdded(
+            bucketName,
+            marker.key(),
+            SqlIds.hex(marker.versionId()),
+            info.created(),
+            transition.nullVersion(),
+            transition.deleted().stream().map(SqlIds::hex).toList(),
+            expiry ? BucketEventType.EXPIRY_MARKER.label() : null,
+            info.attributes().isEmpty() ? null : info.attributes()));
+    addHead(marker, null, transition);
+  }
+
+  private NewVersion newDeleteMarker(String key, boolean nullVersion) {
     var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), now);
-    return new ChangeSequencer.NewVersion(
+    return new NewVersion(
         newVersionId(), bucket.id(), key, info, 0, List.of(), true, nullVersion);
   }
 
@@ -302,7 +337,7 @@ public final class DeletePlan {
     return result;
   }
 
-  /// Returns the versions that a new delete marker makes noncurrent.
+  /// Returns the versions that a new head makes noncurrent.
   List<UUID> supersededVersions() {
     var superseded = new ArrayList<UUID>();
     for (var state : keys.values()) {
@@ -314,17 +349,17 @@ public final class DeletePlan {
     return superseded;
   }
 
-  /// Returns the delete markers of keys that had no version.
+  /// Returns the new heads of keys that had no version.
   UnnestParameters headsToCreate() {
-    return markers(false);
+    return newHeads(false);
   }
 
-  /// Returns the delete markers of keys that had a current version.
+  /// Returns the new heads of keys that had a current version.
   UnnestParameters headsToReplace() {
-    return markers(true);
+    return newHeads(true);
   }
 
-  private UnnestParameters markers(boolean hadHead) {
+  private UnnestParameters newHeads(boolean hadHead) {
     var params = ObjectRowMapper.newHeadParameters();
     keys.entrySet().stream()
         .filter(entry -> entry.getValue().newHead != null)

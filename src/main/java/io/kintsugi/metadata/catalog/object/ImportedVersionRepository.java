@@ -10,16 +10,15 @@ import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.changelog.ChangeKind;
-import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
-import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer.NewVersion;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
-import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.vertx.core.Future;
@@ -30,9 +29,6 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /// Reads the histories of keys for an import, and adds its delete markers.
 final class ImportedVersionRepository {
@@ -130,65 +126,32 @@ final class ImportedVersionRepository {
     SqlIds.requireKey(request.key());
     CommitDecision.requireAttributes(request.attributes());
     var key = new BucketKey(request.bucket(), request.key());
-    return db.inTransaction(tx -> {
-      var buckets = ObjectRowMapper.lockBucket(tx, request.bucket());
-      var heads = ObjectRowMapper.lockHeads(tx, Stream.of(key));
-      var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, Stream.of(key));
-      return Future.all(buckets, heads, noncurrentNulls)
-          .compose(_ -> {
-            var bucket = buckets.result().get(request.bucket());
-            if (bucket == null) {
-              throw CatalogErrors.bucketNotFound(request.bucket());
-            }
-            var head = heads.result().stream().map(ObjectRowMapper::toVersionRef).findFirst();
-            return addMarker(
-                tx, request, bucket, head.orElse(null), noncurrentNulls.result().get(key));
-          });
-    });
+    return db.inTransaction(tx ->
+        ObjectRowMapper.lockBucket(tx, request.bucket())
+            .compose(buckets -> {
+              var bucket = buckets.get(request.bucket());
+              if (bucket == null) {
+                throw CatalogErrors.bucketNotFound(request.bucket());
+              }
+              return DeletePlan.lock(tx, bucket, key, env)
+                  .compose(plan -> addMarker(tx, request, bucket, plan));
+            }));
   }
 
-  private Future<ImportedMarker> addMarker(
-      SqlConnection tx,
-      ImportDeleteMarker request,
-      LockedBucket bucket,
-      @Nullable VersionRef head,
-      @Nullable VersionRef noncurrentNull) {
+  private static Future<ImportedMarker> addMarker(
+      SqlConnection tx, ImportDeleteMarker request, LockedBucket bucket, DeletePlan plan) {
     if (bucket.versioning() == VersioningMode.NEVER) {
       throw KintsugiException.invalid("A bucket without versioning has no delete markers");
     }
     var given =
         new ObjectInfo(0, "", null, Map.of(), Map.of(), Instant.EPOCH, request.attributes());
-    var failure = ImportedVersionRules.check(bucket, given, head, noncurrentNull);
-    if (failure != null) {
-      throw failure;
-    }
-    var transition =
-        ImportedVersionRules.transition(bucket, given.attributes(), head, noncurrentNull);
+    var transition = plan.admit(request.key(), given, WritePrecondition.NONE);
     var info = ImportedVersionRules.toStored(bucket, given);
-    var id = new UUID(env.random().nextLong(), env.random().nextLong());
-    var marker =
-        new ChangeSequencer.NewVersion(
-            id, bucket.id(), request.key(), info, 0, List.of(), true, transition.nullVersion());
-    var sequencer = new ChangeSequencer();
-    sequencer.addChange(
-        ChangeKind.DELETE_MARKER_ADDED,
-        new DeleteMarkerAdded(
-            request.bucket(),
-            request.key(),
-            SqlIds.hex(id),
-            info.created(),
-            transition.nullVersion(),
-            transition.deleted().stream().map(SqlIds::hex).toList(),
-            null,
-            info.attributes()));
-    sequencer.addVersion(marker);
-    transition.deleted().forEach(sequencer::deleteVersion);
-    var superseded =
-        transition.superseded() == null ? List.<UUID>of() : List.of(transition.superseded());
-    return MultipartCompleter.setHead(tx, head != null, marker)
-        .compose(_ -> ObjectRowMapper.supersede(tx, superseded))
-        .compose(_ -> DeadSegmentMarker.releaseVersions(tx, transition.deleted(), sequencer))
-        .compose(_ -> sequencer.append(tx))
+    var id = plan.newVersionId();
+    plan.addMarker(
+        new NewVersion(id, bucket.id(), request.key(), info, 0, List.of(), true, transition.nullVersion()),
+        transition);
+    return ObjectDeleter.write(tx, bucket, plan, CrashPoint.DELETE_COMMITTING)
         .map(new ImportedMarker(SqlIds.hex(id)));
   }
 }

@@ -17,7 +17,6 @@ import io.kintsugi.contract.model.object.ChecksumScheme;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
-import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.UploadCompleted;
@@ -26,9 +25,7 @@ import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
-import io.kintsugi.metadata.catalog.db.TransactionConflictException;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
-import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.metadata.catalog.object.MultipartPartValidator.StoredPart;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
 import io.vertx.core.Future;
@@ -211,33 +208,12 @@ public final class MultipartCompleter {
       throw failure;
     }
     var key = new ObjectRowMapper.BucketKey(request.bucket(), request.key());
-    var heads = ObjectRowMapper.lockHeads(tx, Stream.of(key));
-    var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, Stream.of(key));
-    return Future.all(heads, noncurrentNulls)
-        .compose(_ -> {
-          var head = toHead(heads.result());
-          if (!request.condition().matchesEtag(head == null ? null : head.etag())) {
-            throw WritePrecondition.notMet(request.key(), head != null && head.etag() != null);
-          }
-          var bucket = locked.bucket();
+    return DeletePlan.lock(tx, locked.bucket(), key, env)
+        .compose(plan -> {
           var info = toObjectInfo(locked, etag);
-          var noncurrentNull = noncurrentNulls.result().get(key);
-          var importFailure = ImportedVersionRules.check(bucket, info, head, noncurrentNull);
-          if (importFailure != null) {
-            throw importFailure;
-          }
-          var transition =
-              ImportedVersionRules.transition(bucket, info.attributes(), head, noncurrentNull);
-          return write(
-              tx, locked, head != null, transition, toNewVersion(locked, transition, info));
+          var transition = plan.admit(request.key(), info, request.condition());
+          return write(tx, locked, plan, transition, toNewVersion(locked, transition, info));
         });
-  }
-
-  private static @Nullable VersionRef toHead(RowSet<Row> rows) {
-    for (var row : rows) {
-      return ObjectRowMapper.toVersionRef(row);
-    }
-    return null;
   }
 
   private ObjectInfo toObjectInfo(LockedUpload locked, String etag) {
@@ -278,25 +254,21 @@ public final class MultipartCompleter {
   private static Future<CommitResult> write(
       SqlConnection tx,
       LockedUpload locked,
-      boolean replaces,
+      DeletePlan plan,
       VersioningMode.VersionTransition transition,
       ChangeSequencer.NewVersion newVersion) {
     var parts = locked.parts();
     var versionId = newVersion.versionId();
     var partPositions = partPositions(parts, newVersion.info());
-    var superseded =
-        transition.superseded() == null ? List.<UUID>of() : List.of(transition.superseded());
-    var sequencer = collectChanges(locked, transition, newVersion);
-    return setHead(tx, replaces, newVersion)
-        .compose(_ -> ObjectRowMapper.supersede(tx, superseded))
-        .compose(_ -> Database.run(tx, REASSIGN_SEGMENTS, partPositions.values(versionId)))
+    var sequencer = plan.sequencer();
+    logCompletion(sequencer, locked, transition, newVersion);
+    plan.addHead(newVersion, null, transition);
+    return Database.run(tx, REASSIGN_SEGMENTS, partPositions.values(versionId))
         .compose(_ -> MultipartUploadRepository.removeParts(tx, sequencer, locked.uploadId()))
         .compose(ids -> {
           var deleted = new ArrayList<>(ids);
           deleted.removeAll(parts.stream().map(StoredPart::partId).collect(Collectors.toSet()));
-          return Future.all(
-              DeadSegmentMarker.releaseParts(tx, deleted),
-              DeadSegmentMarker.releaseVersions(tx, transition.deleted(), sequencer));
+          return DeadSegmentMarker.releaseParts(tx, deleted);
         })
         .compose(_ ->
             Database.run(
@@ -308,8 +280,7 @@ public final class MultipartCompleter {
                 checksumsToKeep(
                     newVersion.info(),
                     parts.stream().map(part -> BodyChecksum.encode(part.checksum())))))
-        .compose(_ -> sequencer.append(tx))
-        .onSuccess(_ -> CrashPoint.UPLOAD_COMMITTING.hit())
+        .compose(_ -> ObjectDeleter.write(tx, locked.bucket(), plan, CrashPoint.UPLOAD_COMMITTING))
         .map(baseSeq ->
             new CommitResult(
                 SqlIds.hex(versionId),
@@ -338,28 +309,12 @@ public final class MultipartCompleter {
     return params;
   }
 
-  static Future<Void> setHead(
-      SqlConnection tx, boolean replaces, ChangeSequencer.NewVersion newVersion) {
-    var params = ObjectRowMapper.newHeadParameters();
-    ObjectRowMapper.addHead(params, newVersion);
-    if (replaces) {
-      return Database.run(tx, ObjectRowMapper.REPLACE_HEADS, params.values()).mapEmpty();
-    }
-    return Database.run(tx, ObjectRowMapper.CREATE_HEADS, params.values())
-        .map(rows -> {
-          if (rows.size() == 0) {
-            throw new TransactionConflictException();
-          }
-          return null;
-        });
-  }
-
-  private static ChangeSequencer collectChanges(
+  private static void logCompletion(
+      ChangeSequencer sequencer,
       LockedUpload locked,
       VersioningMode.VersionTransition transition,
       ChangeSequencer.NewVersion newVersion) {
     var request = locked.request();
-    var sequencer = new ChangeSequencer();
     sequencer.addChange(
         ChangeKind.UPLOAD_COMPLETED,
         new UploadCompleted(
@@ -374,14 +329,11 @@ public final class MultipartCompleter {
                 .toList(),
             transition.nullVersion(),
             transition.deleted().stream().map(SqlIds::hex).toList()));
-    sequencer.addVersion(newVersion);
     sequencer.subtractUsage(
         newVersion.bucketId(),
         BucketUsage.UPLOAD.withExtraEntries(
             MultipartUploadRepository.extraEntriesOf(locked.upload())));
     // A completion always fits, although it can add a checksum and a retention.
     sequencer.exempt(BucketUsage.ZERO.withExtraEntries(newVersion.usage().extraEntries()));
-    transition.deleted().forEach(sequencer::deleteVersion);
-    return sequencer;
   }
 }

@@ -17,6 +17,7 @@ import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
 import io.kintsugi.core.changelog.ObjectChanges.ObjectCommitted;
 import io.kintsugi.core.changelog.ObjectChanges.PartCommitted;
 import io.kintsugi.core.changelog.ObjectChanges.SessionAdvanced;
+import io.kintsugi.core.changelog.ObjectChanges.VersionAdded;
 import io.kintsugi.core.changelog.ObjectChanges.VersionDeleted;
 import io.kintsugi.core.changelog.ObjectChanges.VersionShared;
 import io.kintsugi.metadata.catalog.db.Database;
@@ -24,7 +25,6 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.object.SegmentRowMapper;
 import io.kintsugi.metadata.catalog.object.WriteSessionRepository;
-import io.kintsugi.metadata.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.OffsetDateTime;
@@ -95,43 +95,17 @@ final class ReplayBatch {
   }
 
   private boolean tryAdd(Change change, ObjectCommitted entry) {
-    if (!claim(entry.bucket(), entry.key())) {
+    var info = StoredObjectMapper.fromStored(entry.info());
+    if (!tryAddVersion(change, entry, info, entry.segments().size())) {
       return false;
     }
-    versions.add(
-        change,
-        new ReplayedVersion(
-            entry.bucket(),
-            entry.key(),
-            entry.versionId(),
-            StoredObjectMapper.fromStored(entry.info()),
-            entry.segments().size(),
-            List.of(),
-            false,
-            entry.nullVersion(),
-            entry.deletedVersionIds()));
     var versionId = SqlIds.uuid(entry.versionId());
     segments.add(versionId, StoredObjectMapper.fromStored(entry.segments()), timeOf(change));
     return true;
   }
 
   private boolean tryAdd(Change change, VersionShared entry) {
-    if (!claim(entry.bucket(), entry.key())) {
-      return false;
-    }
-    var version =
-        new ReplayedVersion(
-            entry.bucket(),
-            entry.key(),
-            entry.versionId(),
-            StoredObjectMapper.fromStored(entry.info()),
-            0,
-            List.of(),
-            false,
-            entry.nullVersion(),
-            entry.deletedVersionIds());
-    versions.add(change, version, SqlIds.uuid(entry.dataId()));
-    return true;
+    return tryAddVersion(change, entry, StoredObjectMapper.fromStored(entry.info()), 0);
   }
 
   private boolean tryAdd(Change change, VersionDeleted entry) {
@@ -143,23 +117,9 @@ final class ReplayBatch {
   }
 
   private boolean tryAdd(Change change, DeleteMarkerAdded marker) {
-    if (!claim(marker.bucket(), marker.key())) {
-      return false;
-    }
     var attributes = Objects.requireNonNullElse(marker.attributes(), Map.<String, String>of());
-    versions.add(
-        change,
-        new ReplayedVersion(
-            marker.bucket(),
-            marker.key(),
-            marker.versionId(),
-            new ObjectInfo(0, "", null, Map.of(), Map.of(), marker.created(), attributes),
-            0,
-            List.of(),
-            true,
-            marker.nullVersion(),
-            marker.deletedVersionIds()));
-    return true;
+    var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), marker.created(), attributes);
+    return tryAddVersion(change, marker, info, 0);
   }
 
   private boolean tryAdd(Change change, PartCommitted part) {
@@ -188,6 +148,14 @@ final class ReplayBatch {
     }
     var state = new SessionState(session.lowWatermark(), session.closed(), timeOf(change));
     sessions.put(session.sessionId(), state);
+    return true;
+  }
+
+  private boolean tryAddVersion(Change change, VersionAdded entry, ObjectInfo info, int segments) {
+    if (!claim(entry.bucket(), entry.key())) {
+      return false;
+    }
+    versions.add(change, entry, info, segments, List.of());
     return true;
   }
 

@@ -17,7 +17,6 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.object.MultipartCompleter;
 import io.kintsugi.metadata.catalog.object.MultipartPartValidator;
-import io.kintsugi.metadata.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -105,19 +104,8 @@ final class UploadReplayer {
       ordinal += part.segments();
       offset += EncryptionMetadata.storedBytes(info.headers(), part.sizeBytes());
     }
-    var version =
-        new ReplayedVersion(
-            body.bucket(),
-            body.key(),
-            body.versionId(),
-            info,
-            ordinal,
-            parts.stream().map(StoredPart::sizeBytes).toList(),
-            false,
-            body.nullVersion(),
-            body.deletedVersionIds());
     return new VersionReplayer()
-        .add(change, version)
+        .add(change, body, info, ordinal, parts.stream().map(StoredPart::sizeBytes).toList())
         .apply(tx)
         .compose(_ -> run(MultipartCompleter.REASSIGN_SEGMENTS, partPositions.values(versionId)))
         .compose(_ ->

@@ -9,6 +9,9 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.core.changelog.ObjectChanges.DeleteMarkerAdded;
+import io.kintsugi.core.changelog.ObjectChanges.VersionAdded;
+import io.kintsugi.core.changelog.ObjectChanges.VersionShared;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
@@ -20,7 +23,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /// Inserts a batch of journaled versions and delete markers with distinct keys, and makes them
 /// current.
@@ -65,18 +67,6 @@ final class VersionReplayer {
         marker = excluded.marker, null_version = excluded.null_version
       """;
 
-  /// A version to insert.
-  record ReplayedVersion(
-      String bucket,
-      String key,
-      String versionId,
-      ObjectInfo info,
-      int segments,
-      List<Long> partSizes,
-      boolean marker,
-      boolean nullVersion,
-      List<String> deletedVersionIds) {}
-
   private final UnnestParameters keys = new UnnestParameters(TEXT, TEXT);
   private final UnnestParameters deletedVersions = new UnnestParameters(ID, LONG, TIME);
   private final UnnestParameters newVersions =
@@ -85,11 +75,9 @@ final class VersionReplayer {
           TIME, ID);
   private final List<UUID> sharedOwners = new ArrayList<>();
 
-  VersionReplayer add(Change change, ReplayedVersion version) {
-    return add(change, version, null);
-  }
-
-  VersionReplayer add(Change change, ReplayedVersion version, @Nullable UUID dataId) {
+  VersionReplayer add(
+      Change change, VersionAdded version, ObjectInfo info, int segments, List<Long> partSizes) {
+    var dataId = version instanceof VersionShared shared ? SqlIds.uuid(shared.dataId()) : null;
     if (dataId != null) {
       sharedOwners.add(dataId);
     }
@@ -98,7 +86,6 @@ final class VersionReplayer {
     version
         .deletedVersionIds()
         .forEach(id -> deletedVersions.add(SqlIds.uuid(id), change.seq(), at));
-    var info = version.info();
     newVersions.add(
         version.bucket(),
         version.key(),
@@ -110,11 +97,9 @@ final class VersionReplayer {
         ChangeSequencer.toSortedJson(info.headers()),
         ChangeSequencer.toSortedJson(info.metadata()),
         ChangeReplayer.toUtc(info.created()),
-        version.segments(),
-        version.partSizes().stream()
-            .map(String::valueOf)
-            .collect(Collectors.joining(",", "{", "}")),
-        version.marker(),
+        segments,
+        partSizes.stream().map(String::valueOf).collect(Collectors.joining(",", "{", "}")),
+        version instanceof DeleteMarkerAdded,
         version.nullVersion(),
         ChangeSequencer.toSortedJson(info.attributes()),
         at,

@@ -1,0 +1,275 @@
+package io.kintsugi.metadata.catalog;
+
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.GET_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogGcContract.RETIRE_SEGMENTS;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.ACQUIRE_LEASE;
+import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
+import static io.kintsugi.contract.catalog.CatalogRetainedContract.PURGE_RETAINED;
+import static io.kintsugi.contract.catalog.CatalogRetainedContract.SHARE_VERSIONS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
+import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.Purged;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResult;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
+import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.vertx.core.Future;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// Tests when the segments of retained and shared versions die, and what they count as until then.
+class RetainedVersionIT {
+  private static CatalogFixture catalog;
+  private static int bucketCount;
+
+  private String session = "";
+  private String bucket = "";
+
+  @BeforeAll
+  static void start() {
+    catalog = new CatalogFixture();
+  }
+
+  @AfterAll
+  static void stop() {
+    catalog.close();
+  }
+
+  @BeforeEach
+  void createBucket() {
+    session = catalog.openSession();
+    bucket = catalog.createBucket("bucket-" + ++bucketCount).name();
+    setPeriod(3600);
+  }
+
+  @AfterEach
+  void countersAndSegmentsMatchTheRows() {
+    assertThat(BucketUsageAudit.countMismatches(catalog)).isZero();
+  }
+
+  static void setVersioning(CatalogFixture on, String name, String status) {
+    on.call(UPDATE_BUCKET, new UpdateBucket(name, null, null, null, null, null, status));
+  }
+
+  private void setPeriod(long seconds) {
+    catalog.call(UPDATE_BUCKET, UpdateBucket.ofSoftDelete(bucket, seconds, true));
+  }
+
+  private void setQuota(String assignment) {
+    catalog.sql("UPDATE bucket SET %s WHERE name = '%s'".formatted(assignment, bucket));
+  }
+
+  private BucketUsage usage() {
+    return catalog.call(GET_BUCKET, new GetBucket(bucket)).usage();
+  }
+
+  private String put(String key) {
+    return catalog.put(session, bucket, key).versionId();
+  }
+
+  private DeletedKey delete(String key, @Nullable String versionId) {
+    var keys = List.of(new DeleteKey(key, versionId, WritePrecondition.NONE));
+    return catalog.call(DELETE_OBJECTS, new DeleteObjects(bucket, keys)).keys().getFirst();
+  }
+
+  private ShareVersions sharing(String key, String source, @Nullable String head, boolean restore) {
+    return new ShareVersions(bucket, List.of(new SharedVersion(key, source, head, null)), restore);
+  }
+
+  private static ShareResult share(ShareVersions request) {
+    return catalog.call(SHARE_VERSIONS, request).results().getFirst();
+  }
+
+  private static String idOf(ShareResult result) {
+    return Objects.requireNonNull(result.committed()).versionId();
+  }
+
+  private Purged purge() {
+    return catalog.call(PURGE_RETAINED, new PurgeRetained(bucket, null, null, null));
+  }
+
+  private static boolean isLive(String owner) {
+    return catalog.sql("SELECT count(*) FROM segment WHERE live AND owner_id = '" + owner + "'") > 0;
+  }
+
+  private static void collect() {
+    long epoch = catalog.call(ACQUIRE_LEASE, new AcquireLease(GC_LEASE, "me")).epoch();
+    catalog.call(RETIRE_SEGMENTS, new RetireSegments(epoch, 500, true));
+  }
+
+  private static void runForTwoHours() {
+    collect();
+    catalog.sql("INSERT INTO run_clock SELECT max(run_millis) + 7200000, max(seq) FROM run_clock");
+    collect();
+  }
+
+  @Test
+  void segmentsDieWithTheLastLiveOrRetainedVersion() {
+    var first = put("k");
+    delete("k", null);
+    assertThat(usage()).isEqualTo(BucketUsage.ofRetained(1, 100));
+    assertThat(share(sharing("k", first, null, false)).outcome()).isEqualTo(ShareOutcome.SOURCE_GONE);
+    assertThat(share(sharing("other", first, null, true)).outcome()).isEqualTo(ShareOutcome.SOURCE_GONE);
+
+    var second = idOf(share(sharing("k", first, null, true)));
+    assertThat(share(sharing("k", first, null, true)).outcome()).isEqualTo(ShareOutcome.KEY_CHANGED);
+    assertThat(usage().retainedBytes()).isZero();
+    assertThat(purge().bytes()).isZero();
+    share(sharing("k", second, second, false));
+    delete("k", null);
+    assertThat(usage()).isEqualTo(BucketUsage.ofRetained(2, 100));
+    assertThat(isLive(first)).isTrue();
+
+    assertThat(purge().bytes()).isEqualTo(100);
+    assertThat(isLive(first)).isFalse();
+    assertThat(usage()).isEqualTo(BucketUsage.ZERO);
+    catalog.sql("UPDATE version_tombstone SET since = since - interval '2 hours'");
+    collect();
+    assertThat(catalog.sql("SELECT count(*) FROM version WHERE data_id = '" + first + "'")).isZero();
+  }
+
+  @Test
+  void lostRowOfASharingVersionReleasesNoData() {
+    var first = put("k");
+    var second = idOf(share(sharing("k", first, first, false)));
+    catalog.sql("CREATE TABLE lost AS SELECT * FROM version WHERE version_id = '" + second + "'");
+    catalog.sql("DELETE FROM version WHERE version_id = '" + second + "'");
+
+    assertThat(purge().versions()).isEqualTo(1);
+
+    assertThat(isLive(first)).isTrue();
+    catalog.sql("INSERT INTO version SELECT * FROM lost; DROP TABLE lost");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void restoreAndPurgeOfADeletedKeyTakeTurns(boolean restoreFirst) throws SQLException {
+    var id = put("k");
+    delete("k", null);
+    Supplier<Future<?>> restore = () -> catalog.bus.request(SHARE_VERSIONS, sharing("k", id, null, true));
+    Supplier<Future<?>> purge = () -> catalog.bus.request(PURGE_RETAINED, new PurgeRetained(bucket, null, null, null));
+    try (var connection = catalog.connect();
+        var statement = connection.createStatement()) {
+      statement.execute("BEGIN; SELECT FROM change_sequence FOR UPDATE");
+      var first = (restoreFirst ? restore : purge).get();
+      catalog.awaitLockWaiters(1);
+      var second = (restoreFirst ? purge : restore).get();
+      catalog.awaitLockWaiters(2);
+      statement.execute("COMMIT");
+      CatalogFixture.await(Future.all(first, second));
+    }
+
+    assertThat(isLive(id)).isEqualTo(restoreFirst);
+    assertThat(usage()).isEqualTo(restoreFirst ? BucketUsage.ofVersion(100) : BucketUsage.ZERO);
+  }
+
+  @Test
+  void periodEndsOnlyWhenBothClocksSaySo() {
+    var earlier = put("earlier");
+    delete("earlier", null);
+    runForTwoHours();
+    assertThat(isLive(earlier)).isTrue();
+
+    var later = put("later");
+    delete("later", null);
+    catalog.sql("UPDATE retained_version SET deleted_at = deleted_at - interval '1 year'");
+    collect();
+    assertThat(isLive(earlier)).isFalse();
+    assertThat(isLive(later)).isTrue();
+
+    setPeriod(0);
+    collect();
+    assertThat(isLive(later)).isFalse();
+  }
+
+  @Test
+  void deletedBucketIsDroppedAtTheEndOfItsPeriod() {
+    var count = "SELECT count(*) FROM bucket WHERE deleted_name = '" + bucket + "'";
+    catalog.call(DELETE_BUCKET, new DeleteBucket(bucket));
+    catalog.sql("UPDATE bucket SET deleted_at = deleted_at - interval '1 year'");
+    collect();
+    assertThat(catalog.sql(count)).isEqualTo(1);
+    runForTwoHours();
+    assertThat(catalog.sql(count)).isZero();
+  }
+
+  @Test
+  void runClockStaysSmallAndAddsEachIntervalOnce() {
+    catalog.sql("DELETE FROM run_clock; INSERT INTO run_clock SELECT generate_series(0, 10000) * 60000, 0");
+    catalog.sql(
+        "SELECT count(advance_run_clock(tick_id, 7)) FROM run_clock, generate_series(1, 2)"
+            + " WHERE run_millis = 600000000");
+
+    assertThat(catalog.sql("SELECT max(run_millis) FROM run_clock")).isEqualTo(600_000_007);
+    assertThat(catalog.sql("SELECT count(*) FROM run_clock")).isBetween(500L, 1500L);
+  }
+
+  @Test
+  void fullQuotaRefusesOverwritesButNoDeleteOrRestore() {
+    setQuota("quota_bytes = 200, quota_objects = 2");
+    var first = put("k");
+    put("k");
+
+    var third = catalog.commitRequest(session, bucket, "k", WritePrecondition.NONE);
+    assertThat(catalog.expectFailure(COMMIT_OBJECT, third).code()).isEqualTo(FailureCode.QUOTA_EXCEEDED);
+    delete("k", null);
+    assertThat(usage()).isEqualTo(BucketUsage.ofRetained(2, 200));
+    assertThat(share(sharing("k", first, null, true)).outcome()).isEqualTo(ShareOutcome.COMMITTED);
+  }
+
+  @Test
+  void repeatedDeletesRetainFewMarkersBeyondAQuota() {
+    setVersioning(catalog, bucket, "Suspended");
+    setQuota("quota_objects = 1");
+    put("k");
+    assertThat(delete("k", null).existed()).isTrue();
+
+    for (int i = 0; i < 15; i++) {
+      delete("k", null);
+    }
+
+    assertThat(usage().retainedVersions()).isEqualTo(11);
+  }
+
+  @Test
+  void hugeVersionsArePurgedInSeveralTransactionsThatSpareLaterDeletes() {
+    for (int i = 0; i < 3; i++) {
+      catalog.sql("UPDATE version SET segments = 10000 WHERE version_id = '" + put("k") + "'");
+    }
+    var last = put("k");
+
+    var page = purge();
+    delete("k", null);
+    var rest = catalog.call(PURGE_RETAINED, new PurgeRetained(bucket, null, null, page.throughSeq()));
+
+    assertThat(page.versions()).isEqualTo(2);
+    assertThat(rest.versions()).isEqualTo(1);
+    assertThat(isLive(last)).isTrue();
+  }
+}
