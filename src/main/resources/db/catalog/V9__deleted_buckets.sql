@@ -48,14 +48,15 @@ LANGUAGE sql AS $$
    WHERE deleted_seq = seq AND soft_delete_seconds IS NULL;
 $$;
 
-CREATE FUNCTION revive_bucket(seq bigint, new_name text, at timestamptz) RETURNS void
+-- Returns NULL if there is no such deleted bucket.
+CREATE FUNCTION revive_bucket(seq bigint, new_name text, at timestamptz) RETURNS integer
 LANGUAGE sql AS $$
   INSERT INTO bucket_document (bucket, kind, content)
   SELECT new_name, key, value FROM bucket, jsonb_each_text(deleted_documents) WHERE deleted_seq = seq;
   UPDATE bucket SET name = new_name, version = version + 1, revived_at = at,
          former_names = coalesce(former_names, '{}') || jsonb_build_object(seq, deleted_name),
          deleted_name = NULL, deleted_seq = NULL, deleted_at = NULL, deleted_documents = NULL
-   WHERE deleted_seq = seq;
+   WHERE deleted_seq = seq RETURNING bucket_id;
 $$;
 
 -- A wrapped data key is bound to the name that its bucket had at the change `seq`. If the bucket has

@@ -12,6 +12,7 @@ import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -214,6 +215,54 @@ class MinioAdminIT {
 
     assertThat(mc(login + body.formatted("chosen by a thief", ""))).contains("AUTH_ERROR");
     assertThat(mc(login + body.formatted("erin-secret-key", ""))).contains("session_key");
+  }
+
+  @Test
+  void rootKeyCannotBecomeAnAdministratorOfTheRestApi() throws Exception {
+    mc("for u in Boss deputy thief; do mc admin user add s $u $u-secret-key; done");
+    cli("users set boss --permission admin");
+    cli("users groups add chiefs --member deputy --permission admin");
+    cli("users groups disable chiefs");
+
+    for (var call :
+        List.of(
+            "user add s Boss stolen-secret-key",
+            "user add s deputy stolen-secret-key",
+            "user enable s Boss",
+            "user remove s Boss",
+            "group add s chiefs thief",
+            "group enable s chiefs")) {
+      assertThat(refusal(ROOT, "mc admin " + call)).contains("permission admin");
+    }
+    refusal(ROOT, "mc admin accesskey edit s Boss --secret-key stolen-secret-key");
+    assertThat(mc("mc admin group info s chiefs")).contains("deputy");
+  }
+
+  @Test
+  void onlyAnAdministratorEndsSoftDeleteAndIsAudited() throws Exception {
+    cli("buckets add guarded --soft-delete 7d");
+    mc("mc rb s/guarded; mc mb s/guarded; mc cp $INIT s/guarded/a; mc quota clear s/guarded");
+    mc("mc rb --force s/guarded");
+
+    assertThat(mc("mc ls s")).doesNotContain("guarded");
+    assertThat(cli("buckets list --deleted")).containsOnlyOnce("guarded").contains("7d, retains");
+    mc("mc mb s/guarded; mc cp $INIT s/guarded/b; mc rm s/guarded/b");
+    for (var command : List.of("buckets set guarded --soft-delete 1h", "buckets purge guarded")) {
+      assertThat(RunningMinio.cli(node, command).err()).contains("--confirm-purge");
+    }
+    assertThat(cli("buckets purge guarded --confirm-purge")).contains("Purged 1 ");
+    cli("buckets set guarded --soft-delete off");
+    cli("buckets remove guarded");
+    assertThat(cli("buckets purge guarded --before 1h --confirm-purge")).contains("Purged 0 ");
+    assertThat(cli("buckets purge guarded --confirm-purge")).contains("Purged 1 ");
+    assertThat(cli("buckets list --deleted")).doesNotContain("guarded");
+    assertThat(cli("system audit")).contains("soft_delete_change=off", "purged_versions=1");
+  }
+
+  private static String cli(String command) {
+    var result = RunningMinio.cli(node, command);
+    assertThat(result.exitCode()).as("%s: %s", command, result.err()).isZero();
+    return result.out();
   }
 
   @Test

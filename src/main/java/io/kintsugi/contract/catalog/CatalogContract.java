@@ -156,16 +156,10 @@ public final class CatalogContract {
   /// The change that deleted a bucket. Reports label such a bucket `name~seq`.
   public record BucketDeletion(long seq, Instant at) {}
 
-  /// Selects the live bucket of a name, unless `deletedSeq` is set.
-  public record GetBucket(String name, @Nullable Long deletedSeq) {
+  /// Selects a bucket by name or, if `byLabel` is true, also a deleted one by its label.
+  public record GetBucket(String name, @Nullable Boolean byLabel) {
     public GetBucket(String name) {
       this(name, null);
-    }
-
-    /// Also finds a deleted bucket, so the label must come from the catalog and not from a client.
-    public static GetBucket ofLabel(String label) {
-      var parts = label.split("~", 2);
-      return new GetBucket(parts[0], parts.length == 1 ? null : Long.valueOf(parts[1]));
     }
   }
 
@@ -215,6 +209,7 @@ public final class CatalogContract {
   /// NOT_FOUND (`what=bucket`), PRECONDITION_FAILED, or CONFLICT (`what=bucket-state`) if it
   /// suspends the versioning of a bucket with Object Lock. A quota on a tree is INVALID_REQUEST.
   ///
+  /// @param name with a layout, this may also be the label of a deleted bucket
   /// @param ifVersion the expected version, or null to update unconditionally
   /// @param versioning `Enabled` or `Suspended`
   /// @param layoutMode if null, a given layout becomes fixed

@@ -108,7 +108,7 @@ final class RestripeHandler {
             context
                 .env()
                 .bus()
-                .request(CatalogContract.GET_BUCKET, GetBucket.ofLabel(request.bucket())))
+                .request(CatalogContract.GET_BUCKET, new GetBucket(request.bucket(), true)))
         .compose(bucket -> {
           var redundancy = RedundancyPolicy.of(bucket);
           var geometry = redundancy.geometry(request.segment().sizeBytes());

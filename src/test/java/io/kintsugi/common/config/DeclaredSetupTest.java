@@ -33,6 +33,7 @@ class DeclaredSetupTest {
             """
             [[buckets]]
             name = "photos"
+            soft_delete = "2m"
             [[users]]
             name = "web-app"
             policies = ["readonly"]
@@ -40,14 +41,14 @@ class DeclaredSetupTest {
             """
                 .formatted(secret),
             Map.of(
-                "KINTSUGI_BUCKETS", "logs, photos:versioning",
+                "KINTSUGI_BUCKETS", "logs:soft-delete=5s, photos:versioning:soft-delete=1m",
                 "KINTSUGI_USER_WEB_APP_POLICIES", "writeonly",
                 "KINTSUGI_USER_WEB_APP_SECRET_KEY_FILE", secret.toString(),
                 "KINTSUGI_USER_2_NAME", "a.b",
                 "KINTSUGI_USER_UNSET_SECRET_KEY", ""));
 
     assertThat(setup.buckets())
-        .containsExactly(new DeclaredBucket("logs", false, 0), new DeclaredBucket("photos", true, 0));
+        .containsExactly(new DeclaredBucket("logs", false, 5), new DeclaredBucket("photos", true, 120));
     var keys =
         List.of(
             new DeclaredKey("WEB", "hunter2-file", Map.of("photos", GrantLevel.WRITE)),

@@ -11,6 +11,7 @@ import io.kintsugi.core.format.KeyRing;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.util.Base64;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import javax.crypto.AEADBadTagException;
@@ -73,6 +74,18 @@ class DataKeyTest {
         .hasMessageContaining("Cannot unwrap");
     assertThatThrownBy(() -> DataKey.open(CLUSTER_KEY, null, "bucket", "other", headers))
         .hasMessageContaining("Cannot unwrap");
+  }
+
+  @Test
+  void keyWithAFormerNameOpensInTheRenamedBucket() {
+    var customer = new CustomerKey("A".repeat(43) + "=");
+    for (var request : List.of(EncryptionRequest.SSE_S3, new EncryptionRequest(customer))) {
+      var wrapped = DataKey.generate(CLUSTER_KEY, request, "old.name", "key").wrapped();
+      var headers = EncryptionMetadata.withKey(Map.of(), wrapped + "@old.name");
+
+      assertThat(DataKey.open(CLUSTER_KEY, request.customerKey(), "new", "key", headers))
+          .isNotNull();
+    }
   }
 
   @Test

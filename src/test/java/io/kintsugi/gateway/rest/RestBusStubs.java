@@ -21,6 +21,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.CauseBacklog;
 import io.kintsugi.contract.catalog.CatalogRepairHistoryContract.HealBacklog;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
@@ -604,6 +605,7 @@ public final class RestBusStubs {
                         "health_issues_total", 3, "count", Map.of("severity", "high")))));
     stub(CatalogContract.LIST_BUCKETS, _ -> new BucketList(List.of(bucket()), Map.of()));
     stub(CatalogContract.GET_BUCKET, _ -> bucket());
+    stub(CatalogRetainedContract.PURGE_RETAINED, _ -> new CatalogRetainedContract.Purged(0, 0, 9));
     stub(CatalogContract.UPDATE_BUCKET, _ -> bucket());
     stub(CatalogContract.CREATE_BUCKET, _ -> bucket());
     stub(CatalogContract.DELETE_BUCKET, _ -> new EmptyResponse());

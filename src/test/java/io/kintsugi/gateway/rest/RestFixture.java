@@ -22,6 +22,7 @@ public abstract class RestFixture {
   static final Map<String, String> BODIES =
       Map.of(
           "PUT /admin/policy/scan", "{}",
+          "POST /api/v1/buckets/{name}/purge", "{\"confirm_purge\":true}",
           "PUT /api/v1/trees/{name}", "{\"sources\":[{\"origin\":\"nas\"}]}",
           "POST /api/v1/origins",
               "{\"id\":\"d\",\"origin_type\":\"sftp\",\"port\":22,\"credentials\":{\"password\":\"p\"}}",

@@ -107,7 +107,7 @@ final class LayoutFollower {
 
   private Future<Void> follow(
       Bucket bucket, LayoutAdvisor advisor, long scheduled, boolean settled) {
-    if (scheduled == generation && bucket.deletion() == null) {
+    if (scheduled == generation) {
       var next = bucket.layoutMode() == LayoutMode.AUTO ? advisor.findNext(bucket) : null;
       if (next == null) {
         warnOnce(bucket, advisor);

@@ -49,7 +49,6 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -64,8 +63,7 @@ public final class BucketRepository {
           + " settings::text, owner, soft_delete_seconds, retained_since, deleted_seq, deleted_at, ";
   private static final String COLUMNS = LABEL + ", " + SETTINGS + BucketUsageCounters.COLUMNS;
 
-  private static final String DELETE_AT_LAST_CHANGE =
-      "SELECT delete_bucket($1, seq, at) FROM change WHERE seq = (SELECT seq FROM change_sequence)";
+  private static final String DELETE = "SELECT delete_bucket($1, seq, now()) FROM change_sequence";
 
   /// A longer list is converted off the event loop, which all commits share.
   private static final int MAX_INLINE_ROWS = 500;
@@ -96,22 +94,18 @@ public final class BucketRepository {
     var bucketClass = request.bucketClass() == null ? "standard" : request.bucketClass();
     BucketValidator.requireClass(bucketClass);
     request.documents().forEach(BucketDocumentRepository::requireValid);
-    return requestedOrClusterLayout(request)
-        .compose(given -> create(request, given.orElse(null), bucketClass));
+    return request.layout() != null
+        ? create(request, request.layout(), bucketClass)
+        : listOrigins().compose(origins -> create(request, clusterLayout(origins), bucketClass));
   }
 
-  /// Returns empty if the origins are independent local origins of a single node.
-  private Future<Optional<ErasureLayout>> requestedOrClusterLayout(CreateBucket request) {
-    if (request.layout() != null) {
-      return Future.succeededFuture(Optional.of(request.layout()));
-    }
-    return listOrigins()
-        .map(origins ->
-            PoolTopology.of(origins).hasGroups()
-                    || origins.stream().anyMatch(OriginState::remote)
-                    || origins.stream().map(OriginState::domain).distinct().count() < origins.size()
-                ? Optional.of(PoolTopology.defaultLayout(origins))
-                : Optional.empty());
+  /// Returns null if the origins are independent local origins of a single node.
+  private static @Nullable ErasureLayout clusterLayout(List<OriginState> origins) {
+    return PoolTopology.of(origins).hasGroups()
+            || origins.stream().anyMatch(OriginState::remote)
+            || origins.stream().map(OriginState::domain).distinct().count() < origins.size()
+        ? PoolTopology.defaultLayout(origins)
+        : null;
   }
 
   private Future<List<OriginState>> listOrigins() {
@@ -126,7 +120,8 @@ public final class BucketRepository {
         request.documents().entrySet().stream()
             .collect(Collectors.toMap(entry -> entry.getKey().storedName(), Map.Entry::getValue));
     return db.inTransaction(tx ->
-        requireNoTree(tx, request.name())
+        lockName(tx, request.name())
+            .compose(_ -> failIfTree(tx, request.name(), nameTaken(request.name())))
             .compose(_ -> chooseLayout(tx, given))
             .compose(layout -> insert(tx, request, layout, bucketClass))
             .map(rows -> requireInserted(rows, request.name()))
@@ -189,11 +184,14 @@ public final class BucketRepository {
   public Future<Bucket> get(GetBucket request) {
     var name = requireStorableName(request.name());
     var select = "SELECT " + COLUMNS + ", " + BucketUsageCounters.OWNER_QUOTA + " FROM bucket";
-    var found =
-        request.deletedSeq() == null
-            ? db.query(select + " WHERE name = $1", name)
-            : db.query(select + " WHERE deleted_seq = $1", request.deletedSeq());
-    return found.map(rows -> toBucket(requireRow(rows, name)));
+    return db.query(select + whereNamed(Boolean.TRUE.equals(request.byLabel())), name)
+        .map(rows -> toBucket(requireRow(rows, name)));
+  }
+
+  /// Selects the bucket with the name or label `$1`.
+  public static String whereNamed(boolean orDeleted) {
+    var deleted = "OR (deleted_name = split_part($1, '~', 1) AND bucket_label(bucket) = $1) ";
+    return " WHERE name = $1 " + (orDeleted ? deleted : "");
   }
 
   public Future<CatalogContract.BucketList> list(ListBuckets request) {
@@ -252,10 +250,11 @@ public final class BucketRepository {
     // was made under the old mode. A replay relies on that.
     var lock =
         request.versioning() == null && softDelete == null ? "FOR NO KEY UPDATE" : "FOR UPDATE";
+    // A deleted bucket has to fit a changed pool too. No S3 request sets a layout.
+    var where = whereNamed(layout != null && softDelete == null);
     return db.inTransaction(tx -> {
       AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
-      return Database.run(
-              tx, "SELECT " + COLUMNS + " FROM bucket WHERE name = $1 " + lock, request.name())
+      return Database.run(tx, "SELECT " + COLUMNS + " FROM bucket" + where + lock, request.name())
           .compose(rows ->
               rows.size() == 0 && (quota != null || softDelete != null)
                   ? rejectTree(tx, request).map(rows)
@@ -281,7 +280,8 @@ public final class BucketRepository {
                     + " quota_objects = nullif(coalesce($9, quota_objects), $10),"
                     + " soft_delete_seconds = nullif($11::bigint, 0), retained_since ="
                     + " CASE WHEN $11 > 0 THEN coalesce(retained_since, clock_timestamp()) END"
-                    + " WHERE name = $1 RETURNING "
+                    + where
+                    + "RETURNING "
                     + COLUMNS,
                 request.name(),
                 layout == null ? null : layout.k(),
@@ -359,7 +359,7 @@ public final class BucketRepository {
                 sequencer.addChange(ChangeKind.BUCKET_DELETED, new BucketDeleted(request.name()));
                 return sequencer.append(tx);
               })
-              .compose(_ -> Database.run(tx, DELETE_AT_LAST_CHANGE, request.name()))
+              .compose(_ -> Database.run(tx, DELETE, request.name()))
               .compose(_ -> BucketDocumentRepository.deleteAll(tx, request.name()))
               .compose(_ -> RetentionPolicyRepository.delete(tx, request.name()))
               .map(_ -> new EmptyResponse());
@@ -455,15 +455,9 @@ public final class BucketRepository {
     return name;
   }
 
-  /// Serializes the creation of trees and buckets, and the deletion of buckets, with the same name.
+  /// Serializes the creation of a tree or bucket with other creations and deletions of its name.
   public static Future<?> lockName(SqlConnection tx, String name) {
     return Database.run(tx, "SELECT pg_advisory_xact_lock(hashtextextended($1, 7))", name);
-  }
-
-  /// Locks the name and fails with CONFLICT if a tree has it. Must run first when creating a
-  /// bucket.
-  private static Future<?> requireNoTree(SqlConnection tx, String name) {
-    return lockName(tx, name).compose(_ -> failIfTree(tx, name, nameTaken(name)));
   }
 
   private static KintsugiException nameTaken(String name) {

@@ -23,9 +23,6 @@ public final class DeletedBuckets {
   static final String FROM_PREDECESSOR =
       " FROM bucket WHERE deleted_name = $1 ORDER BY deleted_seq DESC LIMIT 1 FOR UPDATE";
 
-  private static final String LOCK = "SELECT FROM bucket WHERE deleted_seq = $1 FOR UPDATE";
-  private static final String REVIVE =
-      "SELECT revive_bucket($1, $2, at) FROM change WHERE seq = (SELECT seq FROM change_sequence)";
   private static final long MAX_PER_USER = 1_000;
   private static final long MAX_WITHOUT_OWNER = 10_000;
 
@@ -51,12 +48,11 @@ public final class DeletedBuckets {
           }
           return BucketDocumentRepository.awaitNameReleased(tx, name);
         })
-        .compose(_ -> Database.run(tx, LOCK, deletedSeq))
+        .compose(_ -> Database.run(tx, "SELECT revive_bucket($1, $2, now())", deletedSeq, name))
         .compose(rows ->
-            rows.size() == 0
+            rows.iterator().next().getValue(0) == null
                 ? Future.failedFuture(CatalogErrors.bucketNotFound(name))
-                : ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_REVIVED, change))
-        .compose(_ -> Database.run(tx, REVIVE, deletedSeq, name));
+                : ChangeSequencer.appendOne(tx, ChangeKind.BUCKET_REVIVED, change));
   }
 
   /// Forgets the predecessor of a new bucket, unless it retains versions.

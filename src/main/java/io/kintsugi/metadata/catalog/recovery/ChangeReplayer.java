@@ -33,6 +33,7 @@ import io.kintsugi.core.changelog.TreeChanges.IntentCompleted;
 import io.kintsugi.core.changelog.TreeChanges.IntentRetained;
 import io.kintsugi.core.changelog.TreeChanges.TreeObjectSaved;
 import io.kintsugi.metadata.catalog.bucket.BucketDocumentRepository;
+import io.kintsugi.metadata.catalog.bucket.BucketRepository;
 import io.kintsugi.metadata.catalog.bucket.DeletedBuckets;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.changelog.JournaledTables;
@@ -225,22 +226,11 @@ public final class ChangeReplayer {
   }
 
   private Future<?> createBucket(BucketSaved bucket) {
-    return run(
-            "INSERT INTO bucket (name, k, m, class, strategy, created, version, versioning, settings,"
-                + " owner, soft_delete_seconds, retained_since)"
-                + " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9::text::jsonb, $10, $11, $12)",
-            bucket.name(),
-            bucket.layout().k(),
-            bucket.layout().m(),
-            bucket.bucketClass(),
-            bucket.strategy(),
-            bucket.created().atOffset(ZoneOffset.UTC),
-            bucket.version(),
-            bucket.versioning(),
-            ChangeSequencer.toSortedJson(bucket.settings()),
-            bucket.owner(),
-            bucket.softDeleteSeconds(),
-            bucket.retainedSince() == null ? null : toUtc(bucket.retainedSince()))
+    var insert =
+        "INSERT INTO bucket (name, created, owner, k, m, class, strategy)"
+            + " VALUES ($1, $2, $3, 0, 0, 'standard', '')";
+    return run(insert, bucket.name(), toUtc(bucket.created()), bucket.owner())
+        .compose(_ -> updateBucket(bucket))
         .compose(_ -> DeletedBuckets.dropEmptyPredecessor(tx, bucket.name()))
         .compose(_ -> BucketDocumentRepository.insertAll(tx, bucket.name(), bucket.documents()));
   }
@@ -259,7 +249,8 @@ public final class ChangeReplayer {
     return run(
         "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, version = $6, versioning = $7,"
             + " quota_bytes = $8, quota_objects = $9, settings = $10::text::jsonb,"
-            + " soft_delete_seconds = $11, retained_since = $12 WHERE name = $1",
+            + " soft_delete_seconds = $11, retained_since = $12"
+            + BucketRepository.whereNamed(bucket.name().contains("~")),
         bucket.name(),
         bucket.layout().k(),
         bucket.layout().m(),

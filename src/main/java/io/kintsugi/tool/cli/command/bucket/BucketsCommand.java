@@ -71,9 +71,11 @@ public final class BucketsCommand extends CollectionCommand {
   @Command(description = "Changes a bucket's settings.")
   int set(@Parameters(paramLabel = "BUCKET") String name, @Mixin BucketSettings settings) {
     var body = settings.toJson();
-    // A mistyped name must not create a bucket.
+    // A mistyped name must not create a bucket. The label of a deleted one cannot.
     try {
-      api().get(path(name));
+      if (!name.contains("~")) {
+        api().get(path(name));
+      }
     } catch (CliException e) {
       var setting = body.has("quota") ? "quotas" : "soft delete";
       throw e.code().equals("NOT_FOUND") && (body.has("quota") || body.has("soft_delete"))

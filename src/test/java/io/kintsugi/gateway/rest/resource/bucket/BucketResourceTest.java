@@ -70,6 +70,26 @@ class BucketResourceTest extends RestFixture {
     assertThat(client.call("PUT", path, "{\"versioning\":\"Off\"}").status()).isEqualTo(400);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"0s", "999ms", "7", "36501d", "on", ""})
+  void rejectsInvalidSoftDelete(String period) {
+    var response = client.call("PUT", "/api/v1/buckets/b-1", "{\"soft_delete\":\"" + period + "\"}");
+
+    assertThat(response.status()).isEqualTo(400);
+  }
+
+  @Test
+  void purgeNeedsConfirmationAndTheExactBucket() {
+    var path = "/api/v1/buckets/user-uploads/purge";
+    var confirmed = "{\"confirm_purge\":true}";
+
+    assertThat(client.call("POST", path, "{}").status()).isEqualTo(409);
+    assertThat(client.call("POST", "/api/v1/buckets/*/purge", confirmed).status()).isIn(400, 404);
+    assertThat(client.call("POST", path, "{\"deleted_id\":5,\"confirm_purge\":true}").status())
+        .isEqualTo(404);
+    assertThat(client.call("POST", path, confirmed).data().getBoolean("done")).isTrue();
+  }
+
   private @Nullable QuotaChange putQuota(String quota) {
     var response = client.call("PUT", "/api/v1/buckets/b-1", "{\"quota\":" + quota + "}");
     openApi.assertConforms("PUT", "/api/v1/buckets/{name}", 200, response.json());
@@ -106,7 +126,7 @@ class BucketResourceTest extends RestFixture {
     assertThat(response.response().body())
         .contains("\"quota\":{\"max_bytes\":100,\"max_objects\":null}")
         .contains(
-            "\"usage\":{\"bytes\":80,\"objects\":2,\"part_bytes\":30,\"delete_markers\":4,\"uploads\":1}");
+            "\"usage\":{\"bytes\":80,\"objects\":2,\"part_bytes\":30,\"delete_markers\":4,\"uploads\":1,");
   }
 
   @Test

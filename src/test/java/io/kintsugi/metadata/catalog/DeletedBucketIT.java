@@ -1,0 +1,183 @@
+package io.kintsugi.metadata.catalog;
+
+import static io.kintsugi.contract.catalog.CatalogContract.CREATE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.GET_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.common.sql.PgPoolFactory;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
+import io.kintsugi.contract.catalog.CatalogContract.ListUserQuotas;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
+import io.kintsugi.contract.metadata.KeyRingContract;
+import io.kintsugi.contract.metadata.KeyRingContract.ListDataKeys;
+import io.kintsugi.contract.metadata.KeyRingContract.StoredDataKey;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.model.shard.ErasureLayout;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.metadata.catalog.bucket.DeletedBuckets;
+import io.kintsugi.metadata.catalog.db.CatalogRollbackDetector;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.testing.TestVerticles;
+import io.vertx.core.json.JsonObject;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+
+/// Tests the setting of soft delete, and the buckets that it keeps after their deletion.
+class DeletedBucketIT {
+  @AutoClose
+  private final CatalogFixture catalog =
+      new CatalogFixture(JsonObject.of("defaultSoftDeleteSeconds", 60));
+
+  private void writeAndDelete(String bucket) {
+    catalog.put(catalog.openSession(), bucket, "k");
+    var key = new DeleteKey("k", null, WritePrecondition.NONE);
+    catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, List.of(key)));
+  }
+
+  private long deleteBucket(String name) {
+    catalog.call(CatalogContract.DELETE_BUCKET, new DeleteBucket(name));
+    return catalog.sql("SELECT max(deleted_seq) FROM bucket");
+  }
+
+  private List<Bucket> list(Selection selection, String name) {
+    var request = new ListBuckets(selection, List.of(name), null);
+    return catalog.call(CatalogContract.LIST_BUCKETS, request).buckets();
+  }
+
+  private void revive(long seq, String name) {
+    var env = VertxEnvironment.of(catalog.vertx, TestVerticles.PROCESS);
+    var pool = PgPoolFactory.open(catalog.vertx, catalog.address, 1);
+    var db = new Database(pool, env, new CatalogRollbackDetector());
+    CatalogFixture.await(db.inTransaction(tx -> DeletedBuckets.revive(tx, seq, name).map(true)));
+  }
+
+  @Test
+  void deletedBucketIsUnreachableButStillCountedAndMaintained() {
+    catalog.call(CREATE_BUCKET, new CreateBucket("photos", null, null, null, Map.of(), "ann"));
+    writeAndDelete("photos");
+    catalog.sql("UPDATE version SET headers = '{\"x-kintsugi-data-key\": \"s1.a.b\"}'");
+    long seq = deleteBucket("photos");
+    var label = "photos~" + seq;
+
+    for (var name : List.of("photos", label, "photos*", "*")) {
+      assertThat(list(Selection.ALL, name)).isEmpty();
+      var off = UpdateBucket.ofSoftDelete(name, 0, true);
+      assertThat(
+              List.of(
+                  catalog.expectFailure(GET_BUCKET, new GetBucket(name)),
+                  catalog.expectFailure(UPDATE_BUCKET, off),
+                  catalog.expectFailure(CatalogContract.DELETE_BUCKET, new DeleteBucket(name))))
+          .allMatch(failure -> failure.is(FailureCode.NOT_FOUND));
+    }
+    long bytes = catalog.call(GET_BUCKET, new GetBucket(label, true)).usage().retainedBytes();
+    var quotas = catalog.call(CatalogContract.LIST_USER_QUOTAS, new ListUserQuotas("ann"));
+    assertThat(requireNonNull(quotas.users().get("ann")).bytes()).isPositive().isEqualTo(bytes);
+    assertThat(list(Selection.TOTALS, "*").getFirst().usage().retainedBytes()).isEqualTo(bytes);
+    assertThat(catalog.freshDurability().buckets().getFirst().bucket()).isEqualTo(label);
+    assertThat(dataKey().bucket()).isEqualTo("photos");
+
+    revive(seq, "second");
+    revive(deleteBucket("second"), "third");
+    assertThat(dataKey().wrapped()).isEqualTo("s1.a.b@photos");
+  }
+
+  private StoredDataKey dataKey() {
+    return catalog.call(KeyRingContract.LIST_DATA_KEYS, new ListDataKeys(null)).keys().getFirst();
+  }
+
+  @Test
+  void bucketComesBackPrivateAndReplaysToTheSameRows() throws SQLException {
+    var documents =
+        Map.of(
+            BucketDocumentKind.ACL, "ann;ann=FULL_CONTROL,thief=READ",
+            BucketDocumentKind.POLICY, "{}",
+            BucketDocumentKind.CORS, "rules",
+            BucketDocumentKind.ENCRYPTION, "AES256");
+    catalog.call(CREATE_BUCKET, new CreateBucket("photos", null, null, null, documents, "ann"));
+    catalog.call(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos", 900, false));
+    writeAndDelete("photos");
+    long seq = deleteBucket("photos");
+    for (int i = 0; i < 3; i++) {
+      assertThat(catalog.createBucket("photos").softDeleteSeconds()).isEqualTo(900);
+      deleteBucket("photos");
+    }
+    assertThat(list(Selection.DELETED, "photos")).hasSize(2);
+    var layout = new ErasureLayout(2, 2);
+    catalog.call(
+        UPDATE_BUCKET, new UpdateBucket("photos~" + seq, layout, null, null, null, null, null));
+    catalog.createBucket("photos");
+
+    assertThatThrownBy(() -> revive(seq, "photos")).hasMessageContaining("--as");
+    revive(seq, "saved");
+    deleteBucket("photos");
+
+    assertThat(catalog.call(GET_BUCKET, new GetBucket("saved")).layout()).isEqualTo(layout);
+    var stored =
+        catalog.call(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments("saved"));
+    assertThat(stored.documents())
+        .containsOnlyKeys(BucketDocumentKind.ACL, BucketDocumentKind.ENCRYPTION)
+        .containsValue("ann;ann=FULL_CONTROL");
+    try (var rebuilt = new CatalogFixture(JsonObject.of("journal", true))) {
+      var log = catalog.call(CatalogJournalContract.READ_CHANGES, new ReadChanges(0, 1000, 1 << 20));
+      rebuilt.call(CatalogJournalContract.REPLAY_CHANGES, new ReplayChanges(log.changes(), false));
+      assertThat(CatalogRebuildIT.dumpTables(rebuilt))
+          .isEqualTo(CatalogRebuildIT.dumpTables(catalog));
+    }
+  }
+
+  @Test
+  void changeOfThePeriodWaitsForCommitsAndNeedsConfirmationToShorten() throws SQLException {
+    catalog.createBucket("photos");
+    writeAndDelete("photos");
+    assertThat(catalog.expectFailure(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos", 59, false)))
+        .hasMessageContaining("--confirm-purge");
+
+    try (var commit = catalog.connect();
+        var statement = commit.createStatement()) {
+      commit.setAutoCommit(false);
+      statement.execute("SELECT FROM bucket FOR KEY SHARE");
+      var off = catalog.bus.request(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos", 0, true));
+      catalog.awaitLockWaiters(1);
+      commit.commit();
+      assertThat(CatalogFixture.await(off).softDelete()).isNull();
+    }
+  }
+
+  @Test
+  void creationIsRefusedBesideAnOldNodeAndAfterTooManyDeletions() {
+    var request = new CreateBucket("photos", null, null, null, Map.of(), "ann");
+    catalog.sql(
+        "INSERT INTO node (name, generation, location, version, started, last_seen, running, level)"
+            + " VALUES ('old', 1, 'there', '1.0.0-rc.2', now(), now(), true, 1)");
+    assertThat(catalog.expectFailure(CREATE_BUCKET, request)).hasMessageContaining("rc.2");
+    assertThat(catalog.createBucket(".blocks").softDelete()).isNull();
+
+    catalog.sql("DELETE FROM node");
+    catalog.sql(
+        "INSERT INTO bucket (deleted_name, deleted_seq, k, m, class, strategy, owner)"
+            + " SELECT 'old', -i, 1, 1, 'standard', '', 'ann' FROM generate_series(1, 1000) i");
+    assertThat(catalog.expectFailure(CREATE_BUCKET, request)).hasMessageContaining("buckets purge");
+    assertThat(catalog.createBucket("others").softDeleteSeconds()).isEqualTo(60);
+  }
+}
