@@ -280,10 +280,7 @@ public final class CommitTransaction {
     if (!replaced.isEmpty() || !missed.isEmpty()) {
       Database.useCustomPlans(tx);
     }
-    var heads =
-        replaced.isEmpty()
-            ? Future.succeededFuture()
-            : Database.run(tx, ObjectRowMapper.REPLACE_HEADS, replaced.values());
+    var heads = ObjectRowMapper.replaceHeads(tx, replaced);
     var oldVersionUpdates =
         Future.all(
             ObjectRowMapper.supersede(tx, superseded),

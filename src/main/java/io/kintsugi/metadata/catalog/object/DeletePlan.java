@@ -349,17 +349,8 @@ public final class DeletePlan {
     return superseded;
   }
 
-  /// Returns the new heads of keys that had no version.
-  UnnestParameters headsToCreate() {
-    return newHeads(false);
-  }
-
-  /// Returns the new heads of keys that had a current version.
-  UnnestParameters headsToReplace() {
-    return newHeads(true);
-  }
-
-  private UnnestParameters newHeads(boolean hadHead) {
+  /// Returns the new heads of the keys that had a current version, or of those that had none.
+  UnnestParameters newHeads(boolean hadHead) {
     var params = ObjectRowMapper.newHeadParameters();
     keys.entrySet().stream()
         .filter(entry -> entry.getValue().newHead != null)

@@ -127,15 +127,10 @@ final class ImportedVersionRepository {
     CommitDecision.requireAttributes(request.attributes());
     var key = new BucketKey(request.bucket(), request.key());
     return db.inTransaction(tx ->
-        ObjectRowMapper.lockBucket(tx, request.bucket())
-            .compose(buckets -> {
-              var bucket = buckets.get(request.bucket());
-              if (bucket == null) {
-                throw CatalogErrors.bucketNotFound(request.bucket());
-              }
-              return DeletePlan.lock(tx, bucket, key, env)
-                  .compose(plan -> addMarker(tx, request, bucket, plan));
-            }));
+        ObjectRowMapper.lockExistingBucket(tx, request.bucket())
+            .compose(bucket ->
+              DeletePlan.lock(tx, bucket, key, env)
+                  .compose(plan -> addMarker(tx, request, bucket, plan))));
   }
 
   private static Future<ImportedMarker> addMarker(

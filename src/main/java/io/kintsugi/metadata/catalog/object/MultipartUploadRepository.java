@@ -137,12 +137,8 @@ public final class MultipartUploadRepository {
             env.clock().millis() << 16 | env.random().nextInt(0x10000), env.random().nextLong());
     return db.inTransaction(tx -> {
       var sequencer = new ChangeSequencer();
-      return ObjectRowMapper.lockBucket(tx, request.bucket())
-          .compose(buckets -> {
-            var bucket = buckets.get(request.bucket());
-            if (bucket == null) {
-              throw CatalogErrors.bucketNotFound(request.bucket());
-            }
+      return ObjectRowMapper.lockExistingBucket(tx, request.bucket())
+          .compose(bucket -> {
             ObjectLockDecision.requireSupported(bucket, info.attributes());
             retentionCap.requireNewVersion(bucket, info.attributes());
             return Database.run(

@@ -159,19 +159,14 @@ public final class ObjectDeleter {
   private Future<DeleteResult> runTransaction(DeleteObjects request, long receivedNanos) {
     // A retry after an in-doubt commit could delete an object written since.
     return db.inTransactionAtMostOnce(tx ->
-            ObjectRowMapper.lockBucket(tx, request.bucket())
-                .compose(buckets -> {
-                  var bucket = buckets.get(request.bucket());
-                  if (bucket == null) {
-                    throw CatalogErrors.bucketNotFound(request.bucket());
-                  }
-                  return plan(tx, bucket, request, /* expiry= */ false)
+            ObjectRowMapper.lockExistingBucket(tx, request.bucket())
+                .compose(bucket ->
+                  plan(tx, bucket, request, /* expiry= */ false)
                       .compose(plan ->
                           request.keys().size() > 1 && plan.deletedBytes() > MAX_TRANSACTION_BYTES
                               ? Future.succeededFuture(Optional.<DeleteResult>empty())
                               : execute(tx, bucket, plan)
-                                  .map(done -> Optional.of(requireInTime(done, receivedNanos))));
-                }))
+                                  .map(done -> Optional.of(requireInTime(done, receivedNanos))))))
         .onSuccess(_ -> CrashPoint.DELETE_COMMITTED.hit())
         // Another transaction took the room. The next plan refuses only the markers that need it.
         .recover(cause ->
@@ -324,7 +319,7 @@ public final class ObjectDeleter {
             promoted,
             superseded,
             createHeads(tx, plan),
-            replaceHeads(tx, plan),
+            ObjectRowMapper.replaceHeads(tx, plan.newHeads(/* hadHead= */ true)),
             DeadSegmentMarker.releaseVersions(tx, deleted, plan.sequencer()))
         .compose(_ -> plan.sequencer().append(tx))
         .onSuccess(_ -> committing.hit());
@@ -332,7 +327,7 @@ public final class ObjectDeleter {
 
   /// Retries the transaction if one of the keys was created concurrently.
   private static Future<Void> createHeads(SqlConnection tx, DeletePlan plan) {
-    var params = plan.headsToCreate();
+    var params = plan.newHeads(/* hadHead= */ false);
     if (params.isEmpty()) {
       return Future.succeededFuture();
     }
@@ -343,12 +338,5 @@ public final class ObjectDeleter {
           }
           return null;
         });
-  }
-
-  private static Future<Void> replaceHeads(SqlConnection tx, DeletePlan plan) {
-    var params = plan.headsToReplace();
-    return params.isEmpty()
-        ? Future.succeededFuture()
-        : Database.run(tx, ObjectRowMapper.REPLACE_HEADS, params.values()).mapEmpty();
   }
 }

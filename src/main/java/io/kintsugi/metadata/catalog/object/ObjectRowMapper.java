@@ -15,6 +15,7 @@ import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
@@ -30,6 +31,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -86,7 +88,7 @@ public final class ObjectRowMapper {
           + " $5::text[], $6::timestamptz[], $7::bool[], $8::bool[]) ON CONFLICT (bucket_id, key)"
           + " DO NOTHING RETURNING version_id";
 
-  static final String REPLACE_HEADS =
+  private static final String REPLACE_HEADS =
       "UPDATE object o SET version_id = u.v, size_bytes = u.s, etag = u.e, created = u.c,"
           + " marker = u.m, null_version = u.n"
           + " FROM unnest($1::int[], $2::text[], $3::uuid[], $4::bigint[], $5::text[],"
@@ -152,6 +154,13 @@ public final class ObjectRowMapper {
     return lockBuckets(tx, Stream.of(name));
   }
 
+  /// Like [#lockBucket], but fails with NOT_FOUND if there is none.
+  public static Future<LockedBucket> lockExistingBucket(SqlClient tx, String name) {
+    return lockBucket(tx, name)
+        .map(buckets -> Optional.ofNullable(buckets.get(name)))
+        .map(bucket -> bucket.orElseThrow(() -> CatalogErrors.bucketNotFound(name)));
+  }
+
   public static VersionRef toVersionRef(Row row) {
     return new VersionRef(
         row.getUUID("version_id"),
@@ -188,6 +197,10 @@ public final class ObjectRowMapper {
                   new BucketKey(row.getString("name"), row.getString("key")), toVersionRef(row)));
           return versions;
         });
+  }
+
+  static Future<?> replaceHeads(SqlClient tx, UnnestParameters heads) {
+    return heads.isEmpty() ? Future.succeededFuture() : Database.run(tx, REPLACE_HEADS, heads.values());
   }
 
   static Future<Void> supersede(SqlClient tx, List<UUID> versions) {

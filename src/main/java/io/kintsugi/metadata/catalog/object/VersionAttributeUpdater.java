@@ -14,7 +14,6 @@ import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges.AttributeEvent;
 import io.kintsugi.core.changelog.ObjectChanges.AttributesSet;
 import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
-import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.TransactionConflictException;
@@ -54,14 +53,9 @@ public final class VersionAttributeUpdater {
     SqlIds.requireText("key", request.key());
     // A retry after an in-doubt commit could change a version written since.
     return db.inTransactionAtMostOnce(tx ->
-        ObjectRowMapper.lockBucket(tx, request.bucket())
-            .compose(buckets -> {
-              var bucket = buckets.get(request.bucket());
-              if (bucket == null) {
-                throw CatalogErrors.bucketNotFound(request.bucket());
-              }
-              return lockVersion(tx, request).compose(row -> update(tx, bucket, request, row));
-            }));
+        ObjectRowMapper.lockExistingBucket(tx, request.bucket())
+            .compose(bucket ->
+              lockVersion(tx, request).compose(row -> update(tx, bucket, request, row))));
   }
 
   private static Future<Row> lockVersion(SqlConnection tx, UpdateVersionAttributes request) {

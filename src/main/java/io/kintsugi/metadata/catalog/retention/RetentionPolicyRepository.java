@@ -167,14 +167,7 @@ public final class RetentionPolicyRepository {
     if (name.startsWith(".")) {
       throw CatalogErrors.bucketNotFound(name);
     }
-    return ObjectRowMapper.lockBucket(tx, name)
-        .map(buckets -> {
-          var bucket = buckets.get(name);
-          if (bucket == null) {
-            throw CatalogErrors.bucketNotFound(name);
-          }
-          return bucket;
-        });
+    return ObjectRowMapper.lockExistingBucket(tx, name);
   }
 
   private Future<RetentionPolicy> lockBucketAndLoad(SqlConnection tx, @Nullable String bucket) {
