@@ -463,25 +463,42 @@ public final class CatalogContract {
   ///   while versioning was off
   /// @param range null for the entire object. In an encrypted object it may count plaintext or
   ///   stored bytes, because the segments for both are returned.
+  /// @param dataId lets a running read find its segments for as long as any version keeps them
   public record FindObject(
-      String bucket, String key, @Nullable String versionId, @Nullable ByteRange range) {
+      String bucket,
+      String key,
+      @Nullable String versionId,
+      @Nullable ByteRange range,
+      @Nullable String dataId) {
     public FindObject(String bucket, String key, @Nullable String versionId) {
-      this(bucket, key, versionId, null);
+      this(bucket, key, versionId, null, null);
     }
   }
 
   /// The metadata and shard locations needed to read an object.
   ///
   /// @param publicId see [ObjectHead]
+  /// @param dataId the version whose data this one shares, or null
   public record ObjectEntry(
       String bucket,
       String key,
       String versionId,
       ObjectInfo info,
       List<Segment> segments,
-      @Nullable String publicId) {
+      @Nullable String publicId,
+      @Nullable String dataId) {
     public ObjectEntry {
       segments = List.copyOf(segments);
+    }
+
+    /// Returns the id of the version that owns the segments.
+    public String ownerId() {
+      return dataId == null ? versionId : dataId;
+    }
+
+    /// Returns the request for the current locations of a range.
+    public FindObject lookupOf(ByteRange range) {
+      return new FindObject(bucket, key, versionId, range, ownerId());
     }
   }
 

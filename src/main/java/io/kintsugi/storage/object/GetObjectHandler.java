@@ -68,6 +68,7 @@ final class GetObjectHandler {
   private record Download(
       GetObject request,
       String versionId,
+      String ownerId,
       @Nullable String publicId,
       ObjectInfo info,
       @Nullable DataKey dataKey,
@@ -94,6 +95,7 @@ final class GetObjectHandler {
         new Download(
             request,
             entry.versionId(),
+            entry.ownerId(),
             entry.publicId(),
             entry.info(),
             dataKey,
@@ -152,7 +154,7 @@ final class GetObjectHandler {
   }
 
   private Future<ObjectOpened> readFromCache(Download download) {
-    var cached = new CacheContentSource(env, cache, download.versionId());
+    var cached = new CacheContentSource(env, cache, download.ownerId());
     return send(download, cached).map(_ -> download.toResponse(cached.storedAt()));
   }
 
@@ -185,7 +187,7 @@ final class GetObjectHandler {
     }
     long sizeBytes = EncryptionMetadata.storedBytes(download.info());
     return cache
-        .openTee(download.versionId(), sizeBytes, () -> isRemote(shards.entry()))
+        .openTee(download.ownerId(), sizeBytes, () -> isRemote(shards.entry()))
         .map(opened -> {
           if (opened.isEmpty()) {
             return shards;

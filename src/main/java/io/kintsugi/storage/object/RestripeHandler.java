@@ -267,7 +267,7 @@ final class RestripeHandler {
     var segment = request.segment();
     var info = new ObjectInfo(segment.sizeBytes(), "", null, Map.of(), Map.of(), Instant.EPOCH);
     return new ObjectEntry(
-        request.bucket(), request.key(), request.versionId(), info, List.of(segment), null);
+        request.bucket(), request.key(), request.versionId(), info, List.of(segment), null, null);
   }
 
   /// Packed segments are placed again when they are sent, which can narrow their layout.

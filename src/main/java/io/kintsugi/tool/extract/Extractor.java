@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Lists and copies the objects on the directories of local origins, without a node or a database.
@@ -103,35 +104,56 @@ public final class Extractor implements AutoCloseable {
     new FooterImporter(origins, map, index, decoder, listener).run(selection, incomplete);
     boolean anyIncomplete = tally.toSummary(journalProblems).notRestored() > 0;
     var bucket = selection.bucket();
-    if (bucket != null && !index.buckets.containsKey(bucket) && !anyIncomplete) {
+    if (bucket != null && selectedBuckets().isEmpty() && !anyIncomplete) {
       throw new ExtractException(
           ExtractException.Code.NO_SUCH_BUCKET,
           "Cannot extract: the disks hold no bucket \""
               + bucket
               + "\". Their buckets are "
               + index.buckets.keySet()
-              + ".");
+              + (index.deletedBuckets.isEmpty() ? "." : ". Use --at TIME for a deleted one."));
+    }
+    var at = selection.at();
+    for (var state : selectedBuckets()) {
+      if (at != null
+          && state.createdMillis <= at.toEpochMilli()
+          && (state.retainedSince == null || state.retainedSince.isAfter(at))) {
+        listener.onWarning(
+            "Soft delete does not cover %s in bucket %s, so what was deleted since may be missing."
+                .formatted(at, state.names.lastEntry().getValue()));
+      }
     }
   }
 
-  private void forEachSelected(Consumer<SelectedVersion> action) {
-    index.buckets.forEach((name, bucket) -> {
-      if (selection.includesBucket(name)) {
-        bucket.keys(selection.prefix()).forEach(key -> forEachSelected(name, key, action));
-      }
-    });
+  private List<StoreIndex.BucketState> selectedBuckets() {
+    if (selection.at() == null && !selection.allVersions()) {
+      return index.buckets.keySet().stream().filter(selection::includesBucket).map(index::bucket).toList();
+    }
+    return Stream.concat(index.buckets.values().stream(), index.deletedBuckets.values().stream())
+        .filter(bucket -> bucket.names.values().stream().anyMatch(selection::includesBucket))
+        .toList();
   }
 
-  private void forEachSelected(String name, String key, Consumer<SelectedVersion> action) {
-    var bucket = index.bucket(name);
-    var versions = bucket.history(key).versions().iterator();
-    for (boolean current = true; versions.hasNext(); current = false) {
+  private void forEachSelected(Consumer<SelectedVersion> action) {
+    for (var bucket : selectedBuckets()) {
+      bucket.keys(selection.prefix()).forEach(key -> forEachSelected(bucket, key, action));
+    }
+  }
+
+  private void forEachSelected(
+      StoreIndex.BucketState bucket, String key, Consumer<SelectedVersion> action) {
+    var versions = bucket.history(key).versions().filter(v -> bucket.exists(v, selection)).iterator();
+    boolean foundCurrent = false;
+    while ((selection.allVersions() || !foundCurrent) && versions.hasNext()) {
       var version = versions.next();
-      if (!selection.allVersions() && (!current || version.marker())) {
-        break;
+      var name = bucket.nameOf(version);
+      var deleted = index.retainedDeletion(version.id());
+      boolean current = !foundCurrent && (deleted == null || selection.at() != null);
+      foundCurrent |= current;
+      if (selection.includesBucket(name) && (selection.allVersions() || !version.marker())) {
+        boolean isAlsoDirectory = current && bucket.hasDataUnder(key + "/", selection);
+        action.accept(new SelectedVersion(name, key, version, deleted, current, isAlsoDirectory));
       }
-      boolean isAlsoDirectory = current && bucket.hasDataUnder(key + "/");
-      action.accept(new SelectedVersion(name, key, version, current, isAlsoDirectory));
     }
   }
 

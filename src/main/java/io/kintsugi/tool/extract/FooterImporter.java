@@ -182,7 +182,7 @@ final class FooterImporter {
           new Candidate(
               draft.bucket(),
               draft.key(),
-              IndexedVersion.of(id, List.of(), 0, info, false, false),
+              IndexedVersion.of(id, List.of(), 0, info.created(), info, false, false),
               etag == null ? "its last segment is missing" : null));
     }
     return write;
@@ -235,7 +235,7 @@ final class FooterImporter {
         new Candidate(
             upload.bucket(),
             upload.key(),
-            IndexedVersion.of(partIds.getFirst(), partIds, 0, info, false, false),
+            IndexedVersion.of(partIds.getFirst(), partIds, 0, created, info, false, false),
             sizes.lastKey() == partIds.size()
                 ? null
                 : "parts of its multipart upload are missing"));

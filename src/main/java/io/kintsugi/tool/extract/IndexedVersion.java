@@ -4,7 +4,6 @@ import com.fasterxml.jackson.annotation.JsonFormat;
 import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.format.WriteId;
-import io.kintsugi.metadata.catalog.object.VersioningMode;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -14,12 +13,14 @@ import org.jspecify.annotations.Nullable;
 /// An object version or delete marker.
 ///
 /// @param id names the owner of the segments, unless there are `partIds`
+/// @param partIds the owners of the segments: parts, or the version whose data this one shares
 /// @param order sorts the versions of a key from oldest to newest
 @JsonFormat(shape = JsonFormat.Shape.ARRAY)
 record IndexedVersion(
     WriteId id,
     List<WriteId> partIds,
     long order,
+    Instant committed,
     long sizeBytes,
     String etag,
     long createdMillis,
@@ -36,6 +37,7 @@ record IndexedVersion(
       WriteId id,
       List<WriteId> partIds,
       long order,
+      Instant committed,
       ObjectInfo info,
       boolean marker,
       boolean nullVersion) {
@@ -46,6 +48,7 @@ record IndexedVersion(
         id,
         List.copyOf(partIds),
         order,
+        committed,
         info.sizeBytes(),
         info.etag(),
         info.created().toEpochMilli(),
@@ -58,18 +61,14 @@ record IndexedVersion(
   /// Returns this version as one that the journal does not confirm.
   IndexedVersion asUncertain(long newOrder, boolean isNull) {
     return new IndexedVersion(
-        id, partIds, newOrder, sizeBytes, etag, createdMillis, attributes, marker, isNull, true);
+        id, partIds, newOrder, committed, sizeBytes, etag, createdMillis, attributes, marker, isNull, true);
   }
 
   IndexedVersion withDataKey(String wrapped) {
     var info = info();
     var headers = new TreeMap<>(info.headers());
     headers.put(EncryptionMetadata.KEY_HEADER, wrapped);
-    return of(id, partIds, order, info.withHeaders(headers), marker, nullVersion);
-  }
-
-  String publicId() {
-    return nullVersion ? VersioningMode.NULL_ID : id.toString();
+    return of(id, partIds, order, committed, info.withHeaders(headers), marker, nullVersion);
   }
 
   ObjectInfo info() {

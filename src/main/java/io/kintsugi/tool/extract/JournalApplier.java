@@ -1,6 +1,7 @@
 package io.kintsugi.tool.extract;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.common.journal.StoredObjectMapper;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.changelog.BucketChanges;
@@ -36,6 +37,10 @@ final class JournalApplier {
     switch (stored.table()) {
       case "bucket" -> loadBucket(parse(stored));
       case "version" -> loadVersion(parse(stored));
+      case "retained_version" -> {
+        var row = parse(stored);
+        bucketOf(row).retain(id(row, "version_id"), time(row, "deleted_at"));
+      }
       case "segment" -> loadSegment(parse(stored));
       case "upload" -> {
         var row = parse(stored);
@@ -67,34 +72,43 @@ final class JournalApplier {
 
   private void loadBucket(JsonNode row) {
     var bucket = bucketOf(row);
-    bucket.createdMillis = created(row).toEpochMilli();
+    bucket.createdMillis = time(row, "created").toEpochMilli();
     bucket.versioning = VersioningMode.fromStatus(row.path("versioning").textValue());
-    index.buckets.put(row.path("name").asText(), bucket);
+    bucket.retainedSince = row.hasNonNull("retained_since") ? time(row, "retained_since") : null;
+    toMap(row.path("former_names")).forEach((seq, name) -> bucket.names.put(Long.valueOf(seq), name));
+    if (row.hasNonNull("deleted_seq")) {
+      index.addDeletedBucket(row.path("deleted_seq").asLong(), row.path("deleted_name").asText(), bucket);
+    } else {
+      index.addBucket(row.path("name").asText(), bucket);
+    }
   }
 
   private void loadVersion(JsonNode row) {
     var history = bucketOf(row).history(row.path("key").asText());
-    var created = created(row);
+    var created = time(row, "created");
     history.recordChange(created.toEpochMilli());
+    var info =
+        new ObjectInfo(
+            row.path("size_bytes").asLong(),
+            row.path("etag").asText(),
+            row.path("content_type").textValue(),
+            toMap(row.path("headers")),
+            toMap(row.path("metadata")),
+            created);
+    var version =
+        IndexedVersion.of(
+            id(row, "version_id"),
+            row.hasNonNull("data_id") ? List.of(id(row, "data_id")) : List.of(),
+            row.path("seq").asLong(),
+            row.hasNonNull("committed") ? time(row, "committed") : created,
+            info,
+            row.path("marker").asBoolean(),
+            row.path("null_version").asBoolean());
     if (row.hasNonNull("deleted_seq")) {
-      index.discard(id(row, "version_id"));
+      index.markDeleted(version.id());
+      history.insert(version);
     } else {
-      var info =
-          new ObjectInfo(
-              row.path("size_bytes").asLong(),
-              row.path("etag").asText(),
-              row.path("content_type").textValue(),
-              toMap(row.path("headers")),
-              toMap(row.path("metadata")),
-              created);
-      history.add(
-          IndexedVersion.of(
-              id(row, "version_id"),
-              List.of(),
-              row.path("seq").asLong(),
-              info,
-              row.path("marker").asBoolean(),
-              row.path("null_version").asBoolean()));
+      history.add(version);
     }
   }
 
@@ -119,9 +133,25 @@ final class JournalApplier {
           saveBucket(decode(change, BucketChanges.BucketSaved.class), kind);
       case BUCKET_DELETED -> {
         var name = decode(change, BucketChanges.BucketDeleted.class).name();
-        index.buckets.remove(name);
+        var bucket = index.buckets.remove(name);
+        if (bucket != null && bucket.retainedSince != null) {
+          index.addDeletedBucket(change.seq(), name, bucket);
+        }
         index.bucketDeletedMillis.put(name, change.at().toEpochMilli());
       }
+      case BUCKET_REVIVED -> {
+        var body = decode(change, BucketChanges.BucketRevived.class);
+        var bucket = index.deletedBuckets.remove(body.deletedSeq());
+        index.addBucket(body.name(), bucket == null ? index.new BucketState() : bucket);
+      }
+      case VERSIONS_PURGED -> {
+        var body = decode(change, ObjectChanges.VersionsPurged.class);
+        body.versionIds().forEach(id -> index.purge(WriteId.parse(id)));
+        if (body.droppedBucketSeq() != null) {
+          index.deletedBuckets.remove(body.droppedBucketSeq());
+        }
+      }
+      case VERSION_SHARED -> share(change, decode(change, ObjectChanges.VersionShared.class));
       case OBJECT_COMMITTED -> commit(change, decode(change, ObjectChanges.ObjectCommitted.class));
       case UPLOAD_COMPLETED ->
           complete(change, decode(change, ObjectChanges.UploadCompleted.class));
@@ -134,6 +164,7 @@ final class JournalApplier {
                 WriteId.parse(body.versionId()),
                 List.of(),
                 change.seq(),
+                change.at(),
                 info,
                 true,
                 body.nullVersion()),
@@ -141,7 +172,7 @@ final class JournalApplier {
       }
       case OBJECT_DELETED -> {
         var body = decode(change, ObjectChanges.VersionDeleted.class);
-        touch(change, body.bucket(), body.key()).delete(WriteId.parse(body.versionId()));
+        touch(change, body.bucket(), body.key()).delete(WriteId.parse(body.versionId()), change.at());
       }
       case UPLOAD_CREATED ->
           index.setUpload(decode(change, ObjectChanges.UploadCreated.class).uploadId(), true);
@@ -163,7 +194,7 @@ final class JournalApplier {
       }
       case SEGMENT_RESTRIPED -> restripe(decode(change, ShardChanges.SegmentRestriped.class));
       case DATA_KEYS_REWRAPPED ->
-          decode(change, ObjectChanges.DataKeysRewrapped.class).keys().forEach(this::rewrap);
+          decode(change, ObjectChanges.DataKeysRewrapped.class).keys().forEach(index::rewrap);
       // The shards are found by scanning, and trees keep their files on their own origins.
       case SHARDS_MOVED,
           SHARDS_TRIMMED,
@@ -192,6 +223,7 @@ final class JournalApplier {
     var bucket = index.bucket(body.name());
     bucket.createdMillis = body.created().toEpochMilli();
     bucket.versioning = VersioningMode.fromStatus(body.versioning());
+    bucket.retainedSince = body.retainedSince();
   }
 
   private void commit(StoredChange change, ObjectChanges.ObjectCommitted body) {
@@ -203,9 +235,18 @@ final class JournalApplier {
         body.deletedVersionIds());
   }
 
+  private void share(StoredChange change, ObjectChanges.VersionShared body) {
+    var owners = index.ownersOf(WriteId.parse(body.dataId()));
+    addVersion(
+        touch(change, body.bucket(), body.key()),
+        toVersion(change, WriteId.parse(body.versionId()), owners, body.info(), body.nullVersion()),
+        body.deletedVersionIds());
+  }
+
   private void complete(StoredChange change, ObjectChanges.UploadCompleted body) {
     var partIds = body.parts().stream().map(part -> WriteId.parse(part.partId())).toList();
     index.setUpload(body.uploadId(), false);
+    index.setParts(WriteId.parse(body.versionId()), partIds);
     addVersion(
         touch(change, body.bucket(), body.key()),
         toVersion(
@@ -217,17 +258,6 @@ final class JournalApplier {
     index.addReplacement(WriteId.parse(body.oldWriteId()), toWrite(body.segment()));
   }
 
-  private void rewrap(ObjectChanges.RewrappedKey body) {
-    var bucket = index.buckets.get(body.bucket());
-    if (bucket != null) {
-      var history = bucket.history(body.key());
-      var version = history.find(WriteId.parse(body.id()));
-      if (version != null) {
-        history.replace(version.withDataKey(body.dataKey()));
-      }
-    }
-  }
-
   private StoreIndex.KeyHistory touch(StoredChange change, String bucket, String key) {
     var history = index.bucket(bucket).history(key);
     history.recordChange(change.at().toEpochMilli());
@@ -236,7 +266,7 @@ final class JournalApplier {
 
   private static void addVersion(
       StoreIndex.KeyHistory history, IndexedVersion version, List<String> deletedIds) {
-    deletedIds.forEach(id -> history.delete(WriteId.parse(id)));
+    deletedIds.forEach(id -> history.delete(WriteId.parse(id), version.committed()));
     history.add(version);
   }
 
@@ -259,15 +289,8 @@ final class JournalApplier {
       List<WriteId> partIds,
       StoredObjectInfo stored,
       boolean nullVersion) {
-    var info =
-        new ObjectInfo(
-            stored.sizeBytes(),
-            stored.etag(),
-            stored.contentType(),
-            stored.headers(),
-            stored.metadata(),
-            stored.created());
-    return IndexedVersion.of(id, partIds, change.seq(), info, false, nullVersion);
+    var info = StoredObjectMapper.fromStored(stored);
+    return IndexedVersion.of(id, partIds, change.seq(), change.at(), info, false, nullVersion);
   }
 
   private static <T> T decode(StoredChange change, Class<T> type) {
@@ -282,8 +305,8 @@ final class JournalApplier {
     return WriteId.parse(hex(row, column));
   }
 
-  private static Instant created(JsonNode row) {
-    return OffsetDateTime.parse(row.path("created").asText()).toInstant();
+  private static Instant time(JsonNode row, String column) {
+    return OffsetDateTime.parse(row.path(column).asText()).toInstant();
   }
 
   private static Map<String, String> toMap(JsonNode object) {

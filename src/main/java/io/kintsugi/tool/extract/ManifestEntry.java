@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param version the S3 version id, which is `null` as text for an unversioned object
 /// @param path relative to the target directory; null in a listing and for a delete marker
+/// @param deleted null unless soft delete retains the version
 /// @param uncertain the version is known only from shard footers
 public record ManifestEntry(
     String bucket,
@@ -22,6 +23,7 @@ public record ManifestEntry(
     long size,
     String etag,
     Instant modified,
+    @Nullable Instant deleted,
     @JsonProperty("content_type") @Nullable String contentType,
     Map<String, String> headers,
     Map<String, String> metadata,

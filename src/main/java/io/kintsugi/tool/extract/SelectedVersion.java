@@ -1,23 +1,37 @@
 package io.kintsugi.tool.extract;
 
 import io.kintsugi.common.encryption.EncryptionMetadata;
+import io.kintsugi.metadata.catalog.object.VersioningMode;
+import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /// A version together with its place in the store.
 record SelectedVersion(
-    String bucket, String key, IndexedVersion version, boolean current, boolean isAlsoDirectory) {
+    String bucket,
+    String key,
+    IndexedVersion version,
+    @Nullable Instant deleted,
+    boolean current,
+    boolean isAlsoDirectory) {
+  /// A key can have many deleted null versions, so they go by their internal ids.
+  String publicId() {
+    boolean isNull = version.nullVersion() && deleted == null;
+    return isNull ? VersioningMode.NULL_ID : version.id().toString();
+  }
+
   ManifestEntry toEntry(@Nullable String path) {
     var info = version.info();
     return new ManifestEntry(
         bucket,
         key,
-        version.publicId(),
+        publicId(),
         current,
         version.marker(),
         path,
         info.sizeBytes(),
         info.etag(),
         info.created(),
+        deleted,
         info.contentType(),
         EncryptionMetadata.strip(info.headers()),
         info.metadata(),

@@ -6,8 +6,10 @@ import static java.util.stream.Collectors.mapping;
 import static java.util.stream.Collectors.toList;
 
 import com.fasterxml.jackson.annotation.JsonFormat;
+import io.kintsugi.core.changelog.ObjectChanges;
 import io.kintsugi.core.format.WriteId;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
+import java.time.Instant;
 import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -16,6 +18,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -28,9 +31,11 @@ import org.jspecify.annotations.Nullable;
 /// | Key | Value |
 /// |---|---|
 /// | `k` bucket, object key | [KeyState] |
-/// | `k` bucket, object key, position | A live [IndexedVersion], the newest first |
+/// | `k` bucket, object key, position | An [IndexedVersion], the newest first |
 /// | `i` id `p` | The position of the version |
-/// | `i` id `d` | None; the version was rejected or deleted |
+/// | `i` id `d`, `i` id `dx` | None; the write was rejected, the version was deleted |
+/// | `i` id `t` | [Retention], until the deleted version is purged |
+/// | `i` id `m` | The [Parts] of a version that outlive it if they are shared |
 /// | `i` id `o` write id | None; the version or part owns the write |
 /// | `i` id `w` | [SegmentWrite], whether its version is live or not |
 /// | `i` id `r` | The id of the write that a restripe made of it |
@@ -38,6 +43,7 @@ import org.jspecify.annotations.Nullable;
 /// | `p` part id | [UploadPart] |
 /// | `s` folded path, name | The number of the spelling |
 final class StoreIndex {
+  private static final long NOW = Long.MAX_VALUE;
   private static final long ENDED = -1;
 
   /// Ends an object key, in which each NUL is escaped, without changing the order of keys.
@@ -45,8 +51,14 @@ final class StoreIndex {
 
   final NavigableMap<String, BucketState> buckets = new TreeMap<>();
 
+  /// The buckets that soft delete retains, by the sequence number of their deletion.
+  final Map<Long, BucketState> deletedBuckets = new TreeMap<>();
+
   /// When each bucket name was last deleted.
   final Map<String, Long> bucketDeletedMillis = new HashMap<>();
+
+  /// The buckets that a [Retention] can name.
+  private final Map<String, BucketState> retaining = new HashMap<>();
 
   private final Map<Long, Long> lowWatermarks = new HashMap<>();
   private final SpillingMap map;
@@ -61,6 +73,10 @@ final class StoreIndex {
 
   private record UploadPart(String uploadId, WriteId partId) {}
 
+  private record Parts(List<WriteId> ids) {}
+
+  private record Retention(String bucket, Instant deleted) {}
+
   private record Count(long value) {}
 
   StoreIndex(SpillingMap map) {
@@ -72,12 +88,29 @@ final class StoreIndex {
     long createdMillis = Long.MIN_VALUE;
     VersioningMode versioning = VersioningMode.NEVER;
 
+    /// All that was deleted later is retained. Null while soft delete is off.
+    @Nullable Instant retainedSince;
+
+    /// The name until each deletion, by its sequence number. A live bucket's is under [#NOW].
+    final NavigableMap<Long, String> names = new TreeMap<>();
+
+    /// Returns the name under which a version was committed, and to which its data key is bound.
+    String nameOf(IndexedVersion version) {
+      var next = version.uncertain() ? null : names.higherEntry(version.order());
+      return requireNonNullElse(next, names.lastEntry()).getValue();
+    }
+
+    void retain(WriteId versionId, Instant deleted) {
+      retaining.put(prefix, this);
+      map.put("i" + versionId + "t", new Retention(prefix, deleted));
+    }
+
     private String encode(String key) {
       return prefix + key.replace("\0", "\0\1");
     }
 
     KeyHistory history(String key) {
-      return new KeyHistory(encode(key) + KEY_END);
+      return new KeyHistory(this, encode(key) + KEY_END);
     }
 
     /// Returns the keys that start with `start`, including those without a live version.
@@ -90,8 +123,47 @@ final class StoreIndex {
     }
 
     /// Returns whether a key that starts with `start` has data.
-    boolean hasDataUnder(String start) {
-      return versionsUnder(encode(start)).anyMatch(version -> !version.marker());
+    boolean hasDataUnder(String start, ExtractSelection selection) {
+      return versionsUnder(encode(start))
+          .anyMatch(version -> !version.marker() && exists(version, selection));
+    }
+
+    /// Returns whether a version is live or retained, and belongs to the selected time.
+    boolean exists(IndexedVersion version, ExtractSelection selection) {
+      var deleted = retainedDeletion(version.id());
+      return (deleted != null || (names.containsKey(NOW) && !isDeleted(version.id())))
+          && selection.includesLifetime(version.committed(), deleted);
+    }
+  }
+
+  /// Returns when a version was deleted, or null unless it is retained.
+  @Nullable Instant retainedDeletion(WriteId versionId) {
+    var retention = map.get("i" + versionId + "t", Retention.class);
+    return retention == null ? null : retention.deleted();
+  }
+
+  /// Replaces the data key of a version. A retained one need not be in the live bucket of that name.
+  void rewrap(ObjectChanges.RewrappedKey change) {
+    var id = WriteId.parse(change.id());
+    var retention = map.get("i" + id + "t", Retention.class);
+    var bucket = retention == null ? buckets.get(change.bucket()) : retaining.get(retention.bucket());
+    if (bucket != null) {
+      var history = bucket.history(change.key());
+      var version = history.find(id);
+      if (version != null) {
+        history.replace(version.withDataKey(change.dataKey()));
+      }
+    }
+  }
+
+  void purge(WriteId versionId) {
+    var retention = map.get("i" + versionId + "t", Retention.class);
+    if (retention != null) {
+      map.remove("i" + versionId + "t");
+      var bucket = Objects.requireNonNull(retaining.get(retention.bucket()));
+      if (bucket.retainedSince != null && bucket.retainedSince.isBefore(retention.deleted())) {
+        bucket.retainedSince = retention.deleted();
+      }
     }
   }
 
@@ -101,18 +173,20 @@ final class StoreIndex {
         .map(entry -> entry.value(IndexedVersion.class));
   }
 
-  /// The live versions of a key. Use only one instance per key at a time.
+  /// The versions of a key, deleted ones among them. Use only one instance per key at a time.
   final class KeyHistory {
+    private final BucketState bucket;
     private final String prefix;
     private KeyState state;
 
-    private KeyHistory(String prefix) {
+    private KeyHistory(BucketState bucket, String prefix) {
+      this.bucket = bucket;
       this.prefix = prefix;
       state =
           requireNonNullElse(map.get(prefix, KeyState.class), new KeyState(Long.MIN_VALUE, null));
     }
 
-    /// The first one is current.
+    /// Returns the newest first.
     Stream<IndexedVersion> versions() {
       return versionsUnder(prefix);
     }
@@ -126,10 +200,14 @@ final class StoreIndex {
     void add(IndexedVersion version) {
       if (version.nullVersion()) {
         if (state.nullVersion() != null) {
-          delete(state.nullVersion());
+          delete(state.nullVersion(), version.committed());
         }
         state = new KeyState(state.changedMillis(), version.id());
       }
+      insert(version);
+    }
+
+    void insert(IndexedVersion version) {
       map.put(prefix, state);
       map.put("i" + version.id() + "p", new Position(version.order(), nextNumber++));
       replace(version);
@@ -139,9 +217,16 @@ final class StoreIndex {
       map.put(keyOf(version.id()), version);
     }
 
-    void delete(WriteId id) {
-      map.remove(keyOf(id));
-      discard(id);
+    void delete(WriteId id, Instant at) {
+      if (isDeleted(id)) {
+        return;
+      }
+      if (bucket.retainedSince == null) {
+        map.remove(keyOf(id));
+      } else {
+        bucket.retain(id, at);
+      }
+      markDeleted(id);
     }
 
     private String keyOf(WriteId id) {
@@ -166,14 +251,36 @@ final class StoreIndex {
 
   /// Creates the bucket if necessary, since its creation may be among the missing changes.
   BucketState bucket(String name) {
-    return buckets.computeIfAbsent(name, _ -> new BucketState());
+    var bucket = buckets.get(name);
+    return bucket == null ? addBucket(name, new BucketState()) : bucket;
   }
 
-  /// Records that a version was rejected or deleted. An abandoned restripe must not bring it back.
+  BucketState addBucket(String name, BucketState bucket) {
+    bucket.names.put(NOW, name);
+    buckets.put(name, bucket);
+    return bucket;
+  }
+
+  void addDeletedBucket(long deletedSeq, String name, BucketState bucket) {
+    bucket.names.remove(NOW);
+    bucket.names.put(deletedSeq, name);
+    deletedBuckets.put(deletedSeq, bucket);
+  }
+
+  /// Records that a write was rejected. A live version has its id if the write was repeated.
   void discard(WriteId versionId) {
     map.add("i" + versionId + "d");
   }
 
+  void markDeleted(WriteId versionId) {
+    map.add("i" + versionId + "dx");
+  }
+
+  private boolean isDeleted(WriteId versionId) {
+    return map.containsPrefix("i" + versionId + "dx");
+  }
+
+  /// Returns whether it was rejected or deleted. An abandoned restripe must not bring it back.
   boolean isDiscarded(WriteId versionId) {
     return map.containsPrefix("i" + versionId + "d");
   }
@@ -194,6 +301,16 @@ final class StoreIndex {
 
   void addOwner(WriteId owner, SegmentWrite write) {
     map.add("i" + owner + "o" + write.writeId());
+  }
+
+  void setParts(WriteId versionId, List<WriteId> partIds) {
+    map.put("i" + versionId + "m", new Parts(partIds));
+  }
+
+  /// Returns the owners of the segments that were written for a version.
+  List<WriteId> ownersOf(WriteId versionId) {
+    var parts = map.get("i" + versionId + "m", Parts.class);
+    return parts == null ? List.of(versionId) : parts.ids();
   }
 
   private Stream<SegmentWrite> writesOf(WriteId owner) {

@@ -87,7 +87,7 @@ final class VersionCopier implements AutoCloseable {
           paths.map(
               object.bucket(),
               object.key(),
-              object.current() ? null : version.publicId(),
+              object.current() ? null : object.publicId(),
               object.isAlsoDirectory());
       var existing = target.find(names);
       if (existing == null) {
@@ -194,7 +194,7 @@ final class VersionCopier implements AutoCloseable {
         new ExtractListener.NotRestored(
             object.bucket(),
             object.key(),
-            object.version().publicId(),
+            object.publicId(),
             failure.reason(),
             String.valueOf(failure.getMessage())));
   }

@@ -14,6 +14,7 @@ import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.healqueue.HealRequestCompleter;
 import io.kintsugi.metadata.catalog.object.ObjectRepository;
+import io.kintsugi.metadata.catalog.object.SegmentSql;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -34,11 +35,14 @@ public final class HealRequestCreator {
           + " AND NOT o.null_version THEN (SELECT p.version_id FROM version p WHERE p.bucket_id ="
           + " b.bucket_id AND p.key = $2 AND p.noncurrent AND p.null_version) ELSE"
           + " coalesce($3::uuid, o.version_id) END AND v.bucket_id = b.bucket_id AND v.key = $2 AND"
-          + " v.deleted_seq IS NULL AND NOT v.marker WHERE b.name = $1";
+          + " (v.deleted_seq IS NULL OR holds_data(v)) AND NOT v.marker WHERE b.name = $1";
 
   private static final String LOCK_SEGMENTS =
-      "SELECT write_id FROM segment WHERE live AND ((write_id = $1 AND owner_id = $1)"
-          + " OR (owner_id = $1 AND owner_id <> write_id)) ORDER BY write_id FOR SHARE";
+      """
+      SELECT write_id FROM segment WHERE live AND ((write_id = %1$s AND owner_id = write_id)
+          OR (owner_id = %1$s AND owner_id <> write_id)) ORDER BY write_id FOR SHARE
+      """
+          .formatted(SegmentSql.ownerOf("$1"));
 
   /// Selects the repairs that the latest scan has just caused and that no request has reported. A
   /// request reports them along with its own check, which they do not replace.

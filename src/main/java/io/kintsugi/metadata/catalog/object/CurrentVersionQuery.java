@@ -30,7 +30,8 @@ final class CurrentVersionQuery {
            LEFT JOIN LATERAL (
              SELECT * FROM version WHERE version_id = o.current_id OFFSET 0) v ON true
            LEFT JOIN LATERAL (
-             SELECT * FROM segment WHERE write_id = v.version_id AND owner_id = write_id
+             SELECT * FROM segment WHERE write_id = coalesce(v.data_id, v.version_id)
+                AND owner_id = write_id
                 AND size_bytes = v.size_bytes AND NOT restriped OFFSET 0) s ON true
           """
           + SegmentRowMapper.JOIN_LOCATION_ARRAYS;

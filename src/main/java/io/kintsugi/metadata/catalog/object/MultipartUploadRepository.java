@@ -204,7 +204,8 @@ public final class MultipartUploadRepository {
   public Future<PartChecksums> listPartChecksums(ListPartChecksums request) {
     return db.query(
             "SELECT c.checksum FROM upload, unnest(part_checksums) WITH ORDINALITY AS c(checksum, n)"
-                + " WHERE version_id = $1 AND c.n > $2 ORDER BY c.n LIMIT $3",
+                + " WHERE version_id = %s AND c.n > $2 ORDER BY c.n LIMIT $3"
+                    .formatted(SegmentSql.ownerOf("$1")),
             SqlIds.uuid(request.versionId()),
             (long) request.skip(),
             requireMax(request.max()))

@@ -47,6 +47,9 @@ public final class ObjectRepository {
   private static final String FIND_BY_IMPORTED_ID =
       FIND_BY_ID.replace("v.version_id = $3", ObjectRowMapper.IMPORTED_ID + " = $3");
 
+  private static final String FIND_OWNER =
+      FIND_BY_ID.replace("v.deleted_seq IS NULL", "holds_data(v)");
+
   private static final String FIND_NULL_VERSION =
       "SELECT b.bucket_id, b.versioning, "
           + ObjectRowMapper.VERSION_COLUMNS
@@ -90,6 +93,11 @@ public final class ObjectRepository {
   public Future<ObjectEntry> find(FindObject request) {
     var bucket = request.bucket();
     var key = request.key();
+    var dataId = request.dataId();
+    if (dataId != null) {
+      return db.query(FIND_OWNER, bucket, key, SqlIds.uuid(dataId))
+          .compose(rows -> toEntry(request, requireVersion(rows, bucket, key, dataId), null));
+    }
     if (request.versionId() == null && SqlIds.isStorable(bucket) && SqlIds.isStorable(key)) {
       return currentVersions
           .submit(bucket, key)
@@ -110,6 +118,7 @@ public final class ObjectRepository {
         segment == null || EncryptionMetadata.isEncrypted(info.headers())
             ? findSegments(row, info, request.range())
             : Future.succeededFuture(List.of(segment));
+    var dataId = row.getUUID("data_id");
     return segments.map(found ->
         new ObjectEntry(
             request.bucket(),
@@ -117,12 +126,13 @@ public final class ObjectRepository {
             SqlIds.hex(row.getUUID("version_id")),
             info,
             found,
-            ObjectRowMapper.publicId(row)));
+            ObjectRowMapper.publicId(row),
+            dataId == null ? null : SqlIds.hex(dataId)));
   }
 
   /// Loads only the segments in the range, since an object can have 10,000 parts.
   private Future<List<Segment>> findSegments(Row row, ObjectInfo info, @Nullable ByteRange range) {
-    var owner = row.getUUID("version_id");
+    var owner = requireNonNullElse(row.getUUID("data_id"), row.getUUID("version_id"));
     var span = storedSpan(row, info, range);
     boolean large = info.sizeBytes() > WIDE_RANGE_BYTES;
     return Math.min(span.last(), info.sizeBytes()) - span.first() > WIDE_RANGE_BYTES

@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 public final class ObjectRowMapper {
   static final String COLUMNS_WITHOUT_PARTS =
       "v.version_id, v.seq, v.size_bytes, v.etag, v.content_type, v.headers, v.metadata,"
-          + " v.created, v.key, v.marker, v.null_version, v.attributes";
+          + " v.created, v.key, v.marker, v.null_version, v.attributes, v.data_id";
 
   static final String VERSION_COLUMNS = COLUMNS_WITHOUT_PARTS + ", v.part_sizes";
 

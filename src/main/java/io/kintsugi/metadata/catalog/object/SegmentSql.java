@@ -15,5 +15,11 @@ public final class SegmentSql {
           + JOIN_OWNERS
           + " WHERE s.write_id = c.write_id AND b.strategy = 'Replicated')";
 
+  /// Returns SQL for the id that owns the segments of a version.
+  public static String ownerOf(String versionId) {
+    return "(SELECT coalesce(d.data_id, d.version_id) FROM version d WHERE d.version_id = %s)"
+        .formatted(versionId);
+  }
+
   private SegmentSql() {}
 }

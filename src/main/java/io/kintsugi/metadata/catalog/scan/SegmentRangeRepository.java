@@ -16,6 +16,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.object.SegmentSql;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.time.OffsetDateTime;
@@ -68,17 +69,25 @@ public final class SegmentRangeRepository {
       SELECT write_id FROM found WHERE write_id > $5 ORDER BY write_id LIMIT $6
       """;
 
+  /// The first `MAX` keys that have a live or retained version.
   private static final String TARGET_KEYS =
       """
-      SELECT * FROM object WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)
-         AND key >= $2 AND key > $3 AND key <= $4
-      """;
+      (SELECT bucket_id, key FROM object %1$s) UNION
+      (SELECT DISTINCT ON (key) bucket_id, key FROM retained_version %1$s) ORDER BY key LIMIT MAX
+      """
+          .formatted(
+              "WHERE bucket_id = (SELECT bucket_id FROM bucket WHERE name = $1)"
+                  + " AND key >= $2 AND key > $3 AND key <= $4 ORDER BY key LIMIT MAX");
 
   /// The versions of key `o` that match the version id `$5`, if any.
   private static final String TARGET_VERSIONS =
       """
       SELECT version_id, size_bytes FROM (
-        SELECT o.version_id, o.size_bytes, o.marker, o.null_version
+        SELECT version_id, size_bytes, marker, null_version FROM object
+         WHERE bucket_id = o.bucket_id AND key = o.key
+        UNION ALL
+        SELECT version_id, size_bytes, marker, false FROM retained_version r JOIN version USING (version_id)
+         WHERE r.bucket_id = o.bucket_id AND r.key = o.key
         UNION ALL
         SELECT version_id, size_bytes, marker, null_version FROM version
          WHERE noncurrent AND bucket_id = o.bucket_id AND key = o.key) x
@@ -90,25 +99,26 @@ public final class SegmentRangeRepository {
       SPLIT.replace(
           "SOURCE",
           "SELECT o.key AS place, v.* FROM ("
-              + TARGET_KEYS
-              + " ORDER BY key LIMIT $6) o,"
+              + TARGET_KEYS.replace("MAX", "$6")
+              + ") o,"
               + " LATERAL (SELECT count(*) AS objects, coalesce(sum(size_bytes), 0) AS bytes FROM ("
               + TARGET_VERSIONS
               + ") y) v");
 
   private static final String LIST_TARGET =
-      "WITH found AS MATERIALIZED (SELECT s.write_id FROM ("
-          + TARGET_KEYS
+      "WITH found AS MATERIALIZED (SELECT DISTINCT s.write_id FROM ("
+          + TARGET_KEYS.replace("MAX", "ALL")
           + ") o, LATERAL ("
           + TARGET_VERSIONS
           + """
-          ) v, LATERAL (
-            SELECT write_id FROM segment WHERE live AND write_id = v.version_id
+          ) v, LATERAL (SELECT %s AS id OFFSET 0) data, LATERAL (
+            SELECT write_id FROM segment WHERE live AND write_id = data.id
             UNION
             SELECT write_id FROM segment
-             WHERE live AND owner_id = v.version_id AND owner_id <> write_id) s)
+             WHERE live AND owner_id = data.id AND owner_id <> write_id) s)
           SELECT write_id FROM found WHERE write_id > $6 ORDER BY write_id LIMIT $7
-          """;
+          """
+              .formatted(SegmentSql.ownerOf("v.version_id"));
 
   /// Skips locked rows, so that it neither waits for nor deadlocks with a heal or delete.
   private static final String RECORD_VERIFIED =

@@ -68,7 +68,7 @@ final class SegmentReader {
     segment = slice.segment();
     var segmentRange =
         new ByteRange(segment.offset(), segment.offset() + segment.sizeBytes() - 1, null);
-    lookupRequest = new FindObject(entry.bucket(), entry.key(), entry.versionId(), segmentRange);
+    lookupRequest = entry.lookupOf(segmentRange);
     header = ShardHeaders.of(segment, 0);
     range = header.layout().range(slice.offset(), slice.lengthBytes());
     this.replicas = replicas;

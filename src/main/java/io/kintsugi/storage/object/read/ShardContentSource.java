@@ -2,6 +2,7 @@ package io.kintsugi.storage.object.read;
 
 import io.kintsugi.common.transfer.ContentReader;
 import io.kintsugi.common.transfer.ContentSource;
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.shard.Segment;
@@ -78,7 +79,7 @@ public final class ShardContentSource implements ContentSource {
   }
 
   /// Keeps only a few segments at a time. Later ones are looked up when they are reached, which
-  /// fails if the version has been deleted by then.
+  /// fails if the data has been deleted by then.
   public void pageSegments() {
     paging = true;
     partial = true;
@@ -89,7 +90,8 @@ public final class ShardContentSource implements ContentSource {
             entry.versionId(),
             entry.info(),
             entry.segments().subList(0, PAGE_SEGMENTS),
-            entry.publicId());
+            entry.publicId(),
+            entry.dataId());
   }
 
   public ObjectEntry entry() {
@@ -128,7 +130,9 @@ public final class ShardContentSource implements ContentSource {
     long end = paging ? Math.min(endOffset, offset + PAGE_BYTES) : endOffset;
     var range = new ByteRange(offset, end - 1, null);
     return factory
-        .find(entry.bucket(), entry.key(), entry.versionId(), range)
+        .env()
+        .bus()
+        .request(CatalogContract.FIND_OBJECT, entry.lookupOf(range))
         .map(found -> {
           boolean changed = !Set.copyOf(entry.segments()).containsAll(found.segments());
           if (changed) {

@@ -18,6 +18,7 @@ import io.kintsugi.tool.extract.ManifestEntry;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -71,8 +72,14 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
       description = "Selects the keys that start with PREFIX.")
   private String prefix = "";
 
-  @Option(names = "--versions", description = "Includes noncurrent versions and delete markers.")
+  @Option(names = "--versions", description = "Includes noncurrent and retained versions, and delete markers.")
   private boolean versions;
+
+  @Option(
+      names = "--at",
+      paramLabel = "TIME",
+      description = "Selects the state at a time such as 2026-03-01T09:59:00Z, even if deleted since.")
+  private @Nullable Instant at;
 
   @Option(
       names = "--key-file",
@@ -116,7 +123,7 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
 
   private ExtractSummary extract(
       @Nullable ClusterKey key, List<CustomerKey> customerKeys, ConsoleListener console) {
-    var selection = new ExtractSelection(bucket, prefix, versions);
+    var selection = new ExtractSelection(bucket, prefix, versions, at);
     try (var extractor = new Extractor(disks, key, customerKeys, selection, scratch(), console)) {
       if (target != null) {
         return extractor.copyTo(target);
@@ -141,8 +148,8 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
       out().print((listed++ == 0 ? "{\"entries\": [\n" : ",\n") + printable(entry.toJson()));
       return;
     }
-    var notes =
-        (entry.current() ? "" : "  (noncurrent)") + (entry.uncertain() ? "  (uncertain)" : "");
+    var state = entry.deleted() == null ? "  (noncurrent)" : "  (deleted " + entry.deleted() + ")";
+    var notes = (entry.current() ? "" : state) + (entry.uncertain() ? "  (uncertain)" : "");
     println(
         "%s  %13s  %s%s%s"
             .formatted(
