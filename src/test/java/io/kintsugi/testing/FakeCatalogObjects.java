@@ -37,6 +37,13 @@ import io.kintsugi.contract.catalog.CatalogContract.VersionPage;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResult;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketQuota;
@@ -66,6 +73,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -151,6 +159,11 @@ public final class FakeCatalogObjects {
   /// Runs before repeated lookups, to simulate a heal that moves shards during a read.
   public volatile @Nullable Runnable beforeSecondFind;
 
+  public volatile Runnable beforeShare = () -> {};
+
+  /// False as in a cluster that still has a node of the previous release.
+  public volatile boolean sharesData = true;
+
   private final InMemoryCatalog catalog;
   private final Map<String, CommitResult> committed = new HashMap<>();
 
@@ -185,6 +198,7 @@ public final class FakeCatalogObjects {
     handle(bus, CatalogContract.LIST_VERSIONS, this::listVersions);
     handle(bus, CatalogRestripeContract.SWAP_SEGMENT, this::swap);
     bus.handle(CatalogContract.COMMIT_OBJECT, this::commit);
+    handle(bus, CatalogRetainedContract.SHARE_VERSIONS, this::share);
     handle(bus, CatalogAttributeContract.GET_BUCKET_DOCUMENTS, this::getDocuments);
     handle(bus, CatalogAttributeContract.SET_BUCKET_DOCUMENT, this::setDocument);
     handle(bus, CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES, this::updateAttributes);
@@ -553,6 +567,40 @@ public final class FakeCatalogObjects {
     return Future.succeededFuture(result);
   }
 
+  /// Supports one client's copy per request.
+  private synchronized ShareResults share(ShareVersions request) {
+    beforeShare.run();
+    if (!sharesData) {
+      return new ShareResults(List.of(new ShareResult(ShareOutcome.UNSUPPORTED, null)));
+    }
+    var version = request.versions().getFirst();
+    var copy = Objects.requireNonNull(version.copy());
+    var result =
+        committed.computeIfAbsent(copy.versionId(), _ -> applyShare(request.bucket(), version, copy));
+    if (commitFaults.poll() == CommitFault.RESPONSE_LOST) {
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "connection lost");
+    }
+    return new ShareResults(List.of(new ShareResult(ShareOutcome.COMMITTED, result)));
+  }
+
+  private CommitResult applyShare(String bucket, SharedVersion version, ClientCopy copy) {
+    var key = version.key();
+    check(bucket, key, copy.condition());
+    var source = find(bucket, key, version.sourceId());
+    var info =
+        new ObjectInfo(
+            source.info().sizeBytes(),
+            source.info().etag(),
+            copy.info().contentType(),
+            copy.info().headers(),
+            copy.info().metadata(),
+            source.info().created(),
+            copy.info().attributes());
+    var stored =
+        replace(key, new ObjectEntry(bucket, key, copy.versionId(), info, source.segments(), null, null));
+    return new CommitResult(stored.versionId(), ++versions, info, publicId(bucket, stored));
+  }
+
   private CommitResult applyCommit(CommitObject request) {
     request.segments().forEach(segment -> catalog.requireCanCommit(request.sessionId(), segment));
     var bucket = request.bucket();
@@ -566,7 +614,7 @@ public final class FakeCatalogObjects {
                 request.versionId(),
                 request.info(),
                 request.segments(),
-                null));
+                null, null));
     return new CommitResult(
         stored.versionId(), ++versions, stored.info(), publicId(bucket, stored));
   }
@@ -599,7 +647,7 @@ public final class FakeCatalogObjects {
         stored.versionId(),
         stored.info(),
         stored.segments(),
-        publicId(bucket, stored));
+        publicId(bucket, stored), null);
   }
 
   public synchronized void resetFindCount() {
@@ -628,7 +676,7 @@ public final class FakeCatalogObjects {
             .filter(s -> s.offset() + s.sizeBytes() > first && s.offset() <= last)
             .toList();
     return new ObjectEntry(
-        entry.bucket(), entry.key(), entry.versionId(), entry.info(), segments, entry.publicId());
+        entry.bucket(), entry.key(), entry.versionId(), entry.info(), segments, entry.publicId(), null);
   }
 
   private synchronized SegmentSwapped swap(SwapSegment request) {

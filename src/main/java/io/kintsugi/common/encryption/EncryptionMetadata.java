@@ -76,14 +76,17 @@ public final class EncryptionMetadata {
     return result;
   }
 
+  public static boolean isInternal(String header) {
+    return header.equals(KEY_HEADER) || header.equals(PARTS_HEADER);
+  }
+
   /// Returns the headers without the internal entries.
   public static Map<String, String> strip(Map<String, String> headers) {
     if (!isEncrypted(headers)) {
       return headers;
     }
     var result = new HashMap<>(headers);
-    result.remove(KEY_HEADER);
-    result.remove(PARTS_HEADER);
+    result.keySet().removeIf(EncryptionMetadata::isInternal);
     return result;
   }
 }

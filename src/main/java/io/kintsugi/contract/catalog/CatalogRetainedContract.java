@@ -2,6 +2,7 @@ package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -28,12 +29,17 @@ public final class CatalogRetainedContract {
   ///
   /// @param sourceId a version of the same key, or null to delete the object
   /// @param expectedHeadId the current version or delete marker, or null if there is none
-  /// @param info null to restore the source's metadata. The size, ETag and data key never change.
+  /// @param copy null to restore the source's metadata
   public record SharedVersion(
       String key,
       @Nullable String sourceId,
       @Nullable String expectedHeadId,
-      @Nullable ObjectInfo info) {}
+      @Nullable ClientCopy copy) {}
+
+  /// A client's copy, which is idempotent by its new id. The size, ETag and data key never change.
+  ///
+  /// @param condition replaces the expected head, and fails the call with PRECONDITION_FAILED
+  public record ClientCopy(String versionId, ObjectInfo info, WritePrecondition condition) {}
 
   public enum ShareOutcome {
     COMMITTED,

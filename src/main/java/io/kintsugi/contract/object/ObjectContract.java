@@ -212,7 +212,7 @@ public final class ObjectContract {
       @Nullable String sourcePublicId,
       @Nullable EncryptionMode encryption) {}
 
-  /// Copies an object by writing its verified data to new segments.
+  /// Copies an object. A copy onto the same key shares the data of its source if it can.
   ///
   /// @param info the new content type, headers and metadata, or null to keep those of the source
   /// @param requestId the id for [#COPY_ABANDONED], or null if the copy cannot be abandoned

@@ -1,19 +1,25 @@
 package io.kintsugi.storage.object;
 
+import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 import io.kintsugi.common.checksum.ChecksumCalculator;
 import io.kintsugi.common.encryption.DataKey;
+import io.kintsugi.common.encryption.EncryptionMetadata;
 import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.transfer.ContentSource;
 import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
 import io.kintsugi.contract.model.bucket.BucketEventType;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
+import io.kintsugi.contract.model.checksum.ObjectChecksum;
 import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.ChecksumScheme;
 import io.kintsugi.contract.model.object.CustomerKey;
 import io.kintsugi.contract.model.object.EncryptionMode;
 import io.kintsugi.contract.model.object.EncryptionRequest;
+import io.kintsugi.contract.model.object.ObjectInfo;
+import io.kintsugi.contract.model.object.StoredHeaders;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.object.ObjectContract;
 import io.kintsugi.contract.object.ObjectContract.CopyObject;
@@ -36,11 +42,16 @@ import io.kintsugi.storage.object.write.WriteJob;
 import io.kintsugi.storage.object.write.WriteJobFactory;
 import io.kintsugi.storage.object.write.WritePipeline;
 import io.vertx.core.Future;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Objects;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// Copies objects and parts by reading verified data from the source and writing new segments.
+/// Copies objects and parts by reading verified data from the source and writing new segments. A copy
+/// onto the same key shares the segments instead, unless its encryption or checksum must change.
 final class CopyObjectHandler {
   private static final int MAX_SELF_COPY_ATTEMPTS = 5;
 
@@ -53,6 +64,7 @@ final class CopyObjectHandler {
   private final WriteJobFactory jobFactory;
   private final WritePipeline writePipeline;
   private final ObjectCommitter committer;
+  private final DatabaseSpaceGuard databaseSpace;
 
   /// The copies whose callers still wait for a response.
   private final Set<String> activeRequestIds = new HashSet<>();
@@ -71,6 +83,7 @@ final class CopyObjectHandler {
     this.jobFactory = jobFactory;
     this.writePipeline = writePipeline;
     this.committer = committer;
+    databaseSpace = new DatabaseSpaceGuard(env);
     env.bus()
         .subscribe(
             ObjectContract.COPY_ABANDONED,
@@ -78,11 +91,7 @@ final class CopyObjectHandler {
   }
 
   Future<ObjectStored> copyObject(CopyObject request) {
-    var stored =
-        isSelfCopy(request)
-            ? replaceMetadata(request, MAX_SELF_COPY_ATTEMPTS)
-            : findSource(request).compose(entry -> copyObject(request, entry, request.condition()));
-    return trackRequest(request.requestId(), stored);
+    return trackRequest(request.requestId(), attemptCopy(request, MAX_SELF_COPY_ATTEMPTS));
   }
 
   private <A> Future<A> trackRequest(@Nullable String requestId, Future<A> response) {
@@ -93,8 +102,8 @@ final class CopyObjectHandler {
     return response;
   }
 
-  private static boolean isSelfCopy(CopyObject request) {
-    return request.sourceVersionId() == null && isSameKey(request);
+  private boolean isActive(@Nullable String requestId) {
+    return requestId == null || activeRequestIds.contains(requestId);
   }
 
   private static boolean isSameKey(CopyObject request) {
@@ -102,45 +111,74 @@ final class CopyObjectHandler {
         && request.sourceKey().equals(request.key());
   }
 
-  /// Copies an object onto itself. The commit is conditional on the ETag that was read, so that a
+  /// The copy of a current version onto itself is conditional on the ETag that was read, so that a
   /// concurrent overwrite or delete is not undone.
-  private Future<ObjectStored> replaceMetadata(CopyObject request, int attemptsLeft) {
-    return findSource(request)
-        .compose(entry -> checkPrecondition(entry, request.condition()))
-        .compose(entry ->
-            copyObject(request, entry, new WritePrecondition(entry.info().etag(), null))
-                .recover(cause -> {
-                  if (!KintsugiException.from(cause).is(FailureCode.PRECONDITION_FAILED)) {
-                    return Future.failedFuture(cause);
-                  }
-                  return attemptsLeft > 1
-                      ? replaceMetadata(request, attemptsLeft - 1)
-                      : Future.failedFuture(
-                          KintsugiException.conflict(
-                              "Cannot copy the object onto itself because it is being modified"
-                                  + " concurrently. Retry the request."));
-                }));
-  }
-
-  private Future<ObjectEntry> findSource(CopyObject request) {
+  private Future<ObjectStored> attemptCopy(CopyObject request, int attemptsLeft) {
+    boolean selfCopy = request.sourceVersionId() == null && isSameKey(request);
+    Supplier<Future<ObjectStored>> retry =
+        () ->
+            attemptsLeft > 1
+                ? attemptCopy(request, attemptsLeft - 1)
+                : Future.failedFuture(
+                    KintsugiException.conflict(
+                        "Cannot copy the object onto itself because it is being modified"
+                            + " concurrently. Retry the request."));
     return readers
         .find(request.sourceBucket(), request.sourceKey(), request.sourceVersionId(), null)
-        .compose(entry -> checkPrecondition(entry, request.sourceCondition()));
+        .compose(entry -> checkPrecondition(entry, request.sourceCondition()))
+        .compose(entry -> checkPrecondition(entry, selfCopy ? request.condition() : null))
+        .compose(entry -> {
+          var unchanged = new WritePrecondition(entry.info().etag(), null);
+          return copyEntry(request, entry, selfCopy ? unchanged : request.condition())
+              .recover(cause -> {
+                var failure = KintsugiException.from(cause);
+                boolean raced = selfCopy || failure.is(FailureReason.SOURCE);
+                return raced && failure.is(FailureCode.PRECONDITION_FAILED)
+                    ? retry.get()
+                    : Future.failedFuture(cause);
+              });
+        });
   }
 
-  private Future<ObjectStored> copyObject(
+  private Future<ObjectStored> copyEntry(
       CopyObject request, ObjectEntry entry, WritePrecondition condition) {
     var info = request.targetInfo(entry.info());
     var sourceKey = openKey(entry, request.sourceCustomerKey());
-    return jobFactory
-        .forObject(
-            request.bucket(),
-            request.key(),
-            entry.info().sizeBytes(),
-            info,
-            targetEncryption(request, sourceKey))
-        .compose(job -> committer.checkCondition(job, condition).map(job))
-        .compose(job -> copyObject(job, entry, sourceKey, condition, request));
+    var encryption = targetEncryption(request, sourceKey);
+    var job =
+        jobFactory.forObject(
+            request.bucket(), request.key(), entry.info().sizeBytes(), info, encryption);
+    Supplier<Future<ObjectStored>> rewrite =
+        () ->
+            job.compose(valid -> committer.checkCondition(valid, condition))
+                .compose(_ -> writeCopy(job.result(), entry, sourceKey, condition, request));
+    var existing = sourceKey == null ? null : new EncryptionRequest(request.sourceCustomerKey());
+    if (!isSameKey(request)
+        || !Objects.equals(existing, encryption)
+        || request.options().changesChecksum(entry.info())) {
+      return rewrite.get();
+    }
+    var shared = withDataHeaders(info, entry.info());
+    BooleanSupplier waiting = () -> isActive(request.requestId());
+    return databaseSpace
+        .ifRoom(() -> job.compose(_ -> committer.commitShared(entry, shared, condition, waiting)))
+        .compose(result -> {
+          var copy = result.committed();
+          if (copy != null) {
+            return Future.succeededFuture(
+                new ObjectStored(copy.versionId(), copy.info(), copy.publicId(), entry.publicId()));
+          }
+          return result.outcome() == ShareOutcome.UNSUPPORTED ? rewrite.get() : sourceMismatch();
+        });
+  }
+
+  /// Adds the headers that describe the stored bytes: their checksum and their encryption.
+  private static ObjectInfo withDataHeaders(ObjectInfo info, ObjectInfo source) {
+    var headers = new HashMap<>(source.headers());
+    headers.keySet().removeIf(name -> !EncryptionMetadata.isInternal(name));
+    headers.putAll(EncryptionMetadata.strip(info.headers()));
+    var checksum = ObjectChecksum.fromHeaders(source.headers());
+    return info.withHeaders(StoredHeaders.withChecksum(headers, checksum));
   }
 
   private @Nullable DataKey openKey(ObjectEntry entry, @Nullable CustomerKey customerKey) {
@@ -158,7 +196,7 @@ final class CopyObjectHandler {
         : request.encryption();
   }
 
-  private Future<ObjectStored> copyObject(
+  private Future<ObjectStored> writeCopy(
       WriteJob job,
       ObjectEntry entry,
       @Nullable DataKey sourceKey,
@@ -252,9 +290,11 @@ final class CopyObjectHandler {
 
   private static Future<ObjectEntry> checkPrecondition(
       ObjectEntry entry, @Nullable WritePrecondition condition) {
-    if (condition == null || condition.matchesEtag(entry.info().etag())) {
-      return Future.succeededFuture(entry);
-    }
+    boolean matches = condition == null || condition.matchesEtag(entry.info().etag());
+    return matches ? Future.succeededFuture(entry) : sourceMismatch();
+  }
+
+  private static <T> Future<T> sourceMismatch() {
     return Future.failedFuture(
         KintsugiException.of(
             FailureCode.PRECONDITION_FAILED,
@@ -297,7 +337,7 @@ final class CopyObjectHandler {
     }
 
     boolean isCallerWaiting() {
-      return requestId == null || activeRequestIds.contains(requestId);
+      return isActive(requestId);
     }
 
     @Override

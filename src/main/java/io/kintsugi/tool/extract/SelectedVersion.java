@@ -30,7 +30,7 @@ record SelectedVersion(
         path,
         info.sizeBytes(),
         info.etag(),
-        info.created(),
+        Instant.ofEpochMilli(version.createdMillis()),
         deleted,
         info.contentType(),
         EncryptionMetadata.strip(info.headers()),

@@ -320,7 +320,7 @@ abstract class CatalogConformance {
     assertThat(call(FIND_OBJECT, new FindObject(bucket, "k", null)))
         .isEqualTo(
             new ObjectEntry(
-                bucket, "k", request.versionId(), request.info(), request.segments(), null));
+                bucket, "k", request.versionId(), request.info(), request.segments(), null, null));
     assertFails(HEAD_OBJECT, new HeadObject(bucket, "other", null), "NOT_FOUND key");
     assertFails(HEAD_OBJECT, new HeadObject(bucket, "k", nextId()), "NOT_FOUND version");
   }

@@ -992,7 +992,7 @@ class CatalogRebuildIT {
           .isEmpty();
       var found =
           original.call(
-              CatalogContract.FIND_OBJECT, new CatalogContract.FindObject("bbb", "k", null, null));
+              CatalogContract.FIND_OBJECT, new CatalogContract.FindObject("bbb", "k", null, null, null));
       assertThat(found.segments()).isEqualTo(accepted.segments());
     }
   }

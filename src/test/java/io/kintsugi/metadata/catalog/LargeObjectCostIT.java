@@ -130,7 +130,7 @@ class LargeObjectCostIT {
   }
 
   private static List<Integer> ordinals(String bucket, long first, long last) {
-    var request = new FindObject(bucket, "1", null, new ByteRange(first, last, null));
+    var request = new FindObject(bucket, "1", null, new ByteRange(first, last, null), null);
     return catalog.call(CatalogContract.FIND_OBJECT, request).segments().stream()
         .map(Segment::ordinal)
         .toList();

@@ -178,8 +178,34 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
   }
 
   @Test
+  void sharingSelfCopyPreservesConcurrentOverwrite() {
+    var objects = fixture.catalog.objects;
+    var fresh = ObjectFixture.randomBytes(2, 700);
+    fixture.put("k", ObjectFixture.randomBytes(1, 500));
+    fixture.put("fresh", fresh);
+    objects.beforeShare =
+        () -> objects.replace("k", requireNonNull(objects.entry(ObjectFixture.BUCKET, "fresh")));
+    fixture.call(() -> fixture.copyAsync("k", "k", null, null));
+    assertContent("k", fresh);
+    assertThat(objects.commits).hasSize(2);
+  }
+
+  @Test
+  void selfCopyNeedsNoOriginAndSurvivesALostResponse() {
+    var body = ObjectFixture.randomBytes(1, STRIPE);
+    fixture.put("k", body);
+    var segment = fixture.segment("k", 0);
+    fixture.origins.forEach(origin -> origin.selectable = false);
+    fixture.catalog.objects.commitFaults.add(FakeCatalogObjects.CommitFault.RESPONSE_LOST);
+    fixture.call(() -> fixture.copyAsync("k", "k", null, null));
+    assertThat(fixture.segment("k", 0)).isEqualTo(segment);
+    assertContent("k", body);
+  }
+
+  @Test
   @DisplayName("F6: a self-copy does not undo a concurrent overwrite")
   void selfCopyPreservesConcurrentOverwrite() throws Exception {
+    fixture.catalog.objects.sharesData = false;
     var fresh = ObjectFixture.randomBytes(2, 700);
     fixture.put("k", ObjectFixture.randomBytes(1, 500));
     fixture.put("fresh", fresh);

@@ -45,6 +45,6 @@ final class ShardLocationEdits {
     var old = entry.segments().getFirst();
     var segment = old.withLocations(locations);
     return new ObjectEntry(
-        entry.bucket(), entry.key(), entry.versionId(), entry.info(), List.of(segment), null);
+        entry.bucket(), entry.key(), entry.versionId(), entry.info(), List.of(segment), null, null);
   }
 }

@@ -18,12 +18,16 @@ public record CopyOptions(
     headers = Map.copyOf(headers);
   }
 
+  public boolean changesChecksum(ObjectInfo source) {
+    var old = ObjectChecksum.fromHeaders(source.headers());
+    return checksumAlgorithm != null && (old == null || checksumAlgorithm != old.algorithm());
+  }
+
   /// Returns the algorithm of the checksum to compute while copying, or null if the source has no
   /// checksum or one that stays valid. A composite one does not, because a copy has no parts.
   public @Nullable ChecksumAlgorithm algorithmToCompute(ObjectInfo source) {
     var existing = ObjectChecksum.fromHeaders(source.headers());
-    if (existing == null
-        || (checksumAlgorithm != null && checksumAlgorithm != existing.algorithm())) {
+    if (existing == null || changesChecksum(source)) {
       return checksumAlgorithm;
     }
     return existing.type() == ChecksumType.COMPOSITE ? existing.algorithm() : null;

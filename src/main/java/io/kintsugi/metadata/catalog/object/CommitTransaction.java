@@ -142,15 +142,9 @@ public final class CommitTransaction {
   }
 
   private void readExistingVersion(Row row) {
-    var versionId = row.getUUID("version_id");
-    var committed =
-        new CommitResult(
-            SqlIds.hex(versionId),
-            row.getLong("seq"),
-            ObjectRowMapper.toObjectInfo(row),
-            ObjectRowMapper.publicId(row));
+    var committed = ObjectRowMapper.toCommitResult(row);
     existingVersions.put(
-        versionId,
+        row.getUUID("version_id"),
         new ExistingVersion(row.getString("name") + "/" + row.getString("key"), committed));
   }
 

@@ -140,6 +140,14 @@ public final class DeletePlan {
         && Objects.equals(headId, head == null ? null : SqlIds.hex(head.versionId()));
   }
 
+  void requireCondition(String key, WritePrecondition condition) {
+    var head = stateOf(key).head;
+    var etag = head == null ? null : head.etag();
+    if (!condition.matchesEtag(etag)) {
+      throw WritePrecondition.notMet(key, etag != null);
+    }
+  }
+
   VersionTransition transition(String key) {
     var state = stateOf(key);
     return bucket.versioning().transition(unlessDeleted(state.head), unlessDeleted(state.noncurrentNull));

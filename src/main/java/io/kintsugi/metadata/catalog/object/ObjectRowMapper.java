@@ -10,6 +10,7 @@ import static io.kintsugi.metadata.catalog.db.UnnestParameters.Type.TIME;
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.common.key.Utf8Order;
 import io.kintsugi.common.sql.MisdirectedRowException;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.model.bucket.ObjectLockConfiguration;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
@@ -17,6 +18,7 @@ import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
 import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
 import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.UnnestParameters;
 import io.kintsugi.metadata.catalog.object.CommitDecision.VersionRef;
 import io.vertx.core.Future;
@@ -215,6 +217,12 @@ public final class ObjectRowMapper {
     return VersioningMode.fromStatus(row.getString("versioning")) == VersioningMode.NEVER
         ? null
         : formatId(row);
+  }
+
+  /// Maps a row of [#FIND_VERSIONS].
+  static CommitResult toCommitResult(Row row) {
+    var versionId = SqlIds.hex(row.getUUID("version_id"));
+    return new CommitResult(versionId, row.getLong("seq"), toObjectInfo(row), publicId(row));
   }
 
   static String formatId(Row row) {

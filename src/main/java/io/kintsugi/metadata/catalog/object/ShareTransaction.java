@@ -45,16 +45,16 @@ import org.jspecify.annotations.Nullable;
 /// sources. A concurrent delete or purge has thus either ended, or will find the new reference.
 public final class ShareTransaction {
   /// Takes the data key from the owner. Copied from one short-lived version to the next, an old one
-  /// could escape every pass of a key retirement.
+  /// could escape every pass of a key retirement. A source that a concurrent copy has replaced will do.
   private static final String FIND_SOURCES =
       """
-      SELECT %s, o.version_id AS data_id,
+      SELECT %s, o.version_id AS owner_id,
              bound_headers(o.headers, o.seq, b.former_names) ->> $4::text AS data_key
         FROM bucket b, version v, LATERAL (
           SELECT * FROM version d
            WHERE d.version_id = coalesce(v.data_id, v.version_id) AND holds_data(d) OFFSET 0) o
        WHERE b.name = $2 AND v.version_id = ANY($1::uuid[]) AND v.bucket_id = b.bucket_id
-         AND (v.deleted_seq IS NULL OR (v.retained AND $3))
+         AND (v.deleted_seq IS NULL OR o.live_references > 0 OR (v.retained AND $3))
       """
           .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS);
 
@@ -62,6 +62,7 @@ public final class ShareTransaction {
   private final RuntimeEnvironment env;
   private final RetentionCap retentionCap;
   private final Map<String, Row> sources = new HashMap<>();
+  private final Map<String, CommitResult> committedCopies = new HashMap<>();
   private final List<UUID> owners = new ArrayList<>();
 
   public ShareTransaction(ShareVersions request, RuntimeEnvironment env, RetentionCap retentionCap) {
@@ -83,10 +84,16 @@ public final class ShareTransaction {
     var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys.stream());
     var locked = Database.run(tx, "SELECT lock_data_owners($1::uuid[])", ids);
     var found = Database.run(tx, FIND_SOURCES, ids, request.bucket(), request.restore(), KEY_HEADER);
-    return Future.all(buckets, supported, heads, noncurrentNulls, locked, found)
+    var copies = versions.stream().flatMap(v -> Stream.ofNullable(v.copy()));
+    Object copyIds = copies.map(copy -> SqlIds.uuid(copy.versionId())).toArray(UUID[]::new);
+    var repeated = Database.run(tx, ObjectRowMapper.FIND_VERSIONS, copyIds);
+    return Future.all(List.of(buckets, supported, heads, noncurrentNulls, locked, found, repeated))
         .compose(_ -> {
           var bucket = requireBucket(buckets.result().get(request.bucket()));
           found.result().forEach(row -> sources.put(SqlIds.hex(row.getUUID(0)), row));
+          for (var row : repeated.result()) {
+            committedCopies.put(row.getString("key"), ObjectRowMapper.toCommitResult(row));
+          }
           var plan = new DeletePlan(request.bucket(), bucket, env, /* expiry= */ false, _ -> true);
           plan.setVersions(heads.result(), noncurrentNulls.result());
           var results = new ArrayList<LongFunction<ShareResult>>();
@@ -120,7 +127,13 @@ public final class ShareTransaction {
   /// Returns the result as a function of the sequence number that precedes the transaction.
   private LongFunction<ShareResult> add(DeletePlan plan, LockedBucket bucket, SharedVersion version) {
     var key = version.key();
-    if (!plan.isUnchanged(key, version.expectedHeadId())) {
+    var copy = version.copy();
+    if (committedCopies.containsKey(key)) {
+      return _ -> new ShareResult(ShareOutcome.COMMITTED, committedCopies.get(key));
+    }
+    if (copy != null) {
+      plan.requireCondition(key, copy.condition());
+    } else if (!plan.isUnchanged(key, version.expectedHeadId())) {
       return only(ShareOutcome.KEY_CHANGED);
     }
     if (version.sourceId() == null) {
@@ -131,11 +144,11 @@ public final class ShareTransaction {
     if (source == null || !source.getString("key").equals(key)) {
       return only(ShareOutcome.SOURCE_GONE);
     }
-    var info = ObjectLockDecision.withDefaultRetention(bucket, toInfo(bucket, source, version.info()));
+    var info = ObjectLockDecision.withDefaultRetention(bucket, toInfo(bucket, source, copy == null ? null : copy.info()));
     var transition = plan.transition(key);
     boolean nullVersion = transition.nullVersion();
-    var id = plan.newVersionId();
-    var dataId = source.getUUID("data_id");
+    var id = copy == null ? plan.newVersionId() : SqlIds.uuid(copy.versionId());
+    var dataId = source.getUUID("owner_id");
     var change =
         new VersionShared(
             request.bucket(),

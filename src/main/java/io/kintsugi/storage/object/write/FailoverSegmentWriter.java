@@ -226,7 +226,7 @@ final class FailoverSegmentWriter implements SegmentSink, WriteFallback {
     var info = new ObjectInfo(segment.sizeBytes(), "", null, Map.of(), Map.of(), Instant.EPOCH);
     var source =
         new ObjectEntry(
-            target.bucket(), target.key(), segment.writeId(), info, List.of(segment), null);
+            target.bucket(), target.key(), segment.writeId(), info, List.of(segment), null, null);
     var noHasher = new EtagHasher(context.env(), false);
     var readers = context.readers();
     return memory

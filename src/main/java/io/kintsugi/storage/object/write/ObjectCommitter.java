@@ -6,8 +6,14 @@ import io.kintsugi.common.shard.WriteSessionManager;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResult;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.HealContract.DamageReported;
 import io.kintsugi.contract.model.bucket.BucketEventType;
@@ -24,10 +30,13 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.format.WriteId;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -106,14 +115,21 @@ public final class ObjectCommitter {
             condition,
             Duration.ofNanos(env.nanos() - job.startNanos()).toMillis(),
             event);
-    return commitWithRetry(
-            job,
-            reservation,
-            callerWaiting,
-            () -> env.bus().request(CatalogContract.COMMIT_OBJECT, request, requestTimeoutMillis()))
+    return commit(job, reservation, callerWaiting, CatalogContract.COMMIT_OBJECT, request)
         .onSuccess(_ -> notifyHealerIfDegraded(result))
         .map(committed ->
             new ObjectStored(committed.versionId(), committed.info(), committed.publicId(), null));
+  }
+
+  /// Commits a version that shares the data of `source`, and writes nothing to the origins.
+  public Future<ShareResult> commitShared(
+      ObjectEntry source, ObjectInfo info, WritePrecondition condition, BooleanSupplier waiting) {
+    var id = new WriteId(env.random().nextLong(), env.random().nextLong());
+    var copy = new ClientCopy(id.toString(), info, condition);
+    var version = new SharedVersion(source.key(), source.versionId(), null, copy);
+    var request = new ShareVersions(source.bucket(), List.of(version), false);
+    return send(CatalogRetainedContract.SHARE_VERSIONS, request, waiting)
+        .map(shared -> shared.results().getFirst());
   }
 
   public Future<PartStored> commitPart(
@@ -134,13 +150,7 @@ public final class ObjectCommitter {
             result.etag(),
             result.segments(),
             checksum);
-    return commitWithRetry(
-            job,
-            reservation,
-            callerWaiting,
-            () ->
-                env.bus()
-                    .request(CatalogMultipartContract.COMMIT_PART, request, requestTimeoutMillis()))
+    return commit(job, reservation, callerWaiting, CatalogMultipartContract.COMMIT_PART, request)
         .onSuccess(_ -> notifyHealerIfDegraded(result))
         .map(part ->
             new PartStored(
@@ -154,18 +164,15 @@ public final class ObjectCommitter {
   /// Commits are idempotent by write id, so they are retried until the outcome is known. After the
   /// deadline the commit may still have succeeded. The session is then retired, and its low
   /// watermark does not pass this write until the catalog has settled it.
-  private <A> Future<A> commitWithRetry(
+  private <Q extends Record, A extends Record> Future<A> commit(
       WriteJob job,
       WriteSession.Reservation reservation,
       BooleanSupplier callerWaiting,
-      Supplier<Future<A>> commit) {
+      RpcMethod<Q, A> method,
+      Q request) {
     CrashPoint.WRITE_DURABLE.hit();
     var session = reservation.session();
-    var committed =
-        callerWaiting.getAsBoolean()
-            ? RetryPolicy.runWithDeadline(env, config.commitMillis(), callerWaiting, commit)
-            : Future.<A>failedFuture(abandonedError());
-    return committed
+    return send(method, request, callerWaiting)
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
           if (RetryPolicy.isRetryable(failure)) {
@@ -205,8 +212,13 @@ public final class ObjectCommitter {
     return KintsugiException.cancelled("The client abandoned the write");
   }
 
-  private long requestTimeoutMillis() {
-    return Math.min(MAX_REQUEST_TIMEOUT_MILLIS, config.commitMillis() / 2);
+  private <Q extends Record, A extends Record> Future<A> send(
+      RpcMethod<Q, A> method, Q request, BooleanSupplier callerWaiting) {
+    long timeoutMillis = Math.min(MAX_REQUEST_TIMEOUT_MILLIS, config.commitMillis() / 2);
+    Supplier<Future<A>> attempt = () -> env.bus().request(method, request, timeoutMillis);
+    return callerWaiting.getAsBoolean()
+        ? RetryPolicy.runWithDeadline(env, config.commitMillis(), callerWaiting, attempt)
+        : Future.failedFuture(abandonedError());
   }
 
   private void notifyHealerIfDegraded(ObjectDataWriter.WriteResult result) {
