@@ -167,7 +167,19 @@ class EncryptionIT {
     assertThat(s3.listParts(b -> b.bucket(BUCKET).key(key).uploadId(upload.id)).parts())
         .extracting(Part::size)
         .containsExactly((long) PART_BYTES, 70_000L, 0L);
-    assertThat(upload.complete().serverSideEncryptionAsString()).isEqualTo(mode.write.get(SSE));
+    var completed = upload.complete();
+    assertThat(completed.serverSideEncryptionAsString()).isEqualTo(mode.write.get(SSE));
+    assertContent(BUCKET, key, mode, body);
+
+    var copy =
+        s3.copyObject(b ->
+            b.sourceBucket(BUCKET)
+                .sourceKey(key)
+                .destinationBucket(BUCKET)
+                .destinationKey(key)
+                .metadataDirective(MetadataDirective.REPLACE)
+                .overrideConfiguration(withSource(mode, mode.write)));
+    assertThat(copy.copyObjectResult().eTag()).as("a copy keeps the parts").isEqualTo(completed.eTag());
 
     assertContent(BUCKET, key, mode, body);
     assertRange(key, mode, body, PART_BYTES - 1, PART_BYTES);

@@ -1,14 +1,15 @@
 package io.kintsugi.storage.object;
 
-import io.kintsugi.common.capacity.DatabaseSpaceGuard;
 import io.kintsugi.common.checksum.ChecksumCalculator;
 import io.kintsugi.common.encryption.DataKey;
 import io.kintsugi.common.encryption.EncryptionMetadata;
-import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.transfer.ContentSource;
 import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.model.bucket.BucketEventType;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.checksum.ChecksumAlgorithm;
@@ -32,6 +33,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.core.format.WriteId;
 import io.kintsugi.storage.object.encryption.DecryptingContentSource;
 import io.kintsugi.storage.object.read.ObjectReaderFactory;
 import io.kintsugi.storage.object.read.ReadPurpose;
@@ -44,9 +46,9 @@ import io.kintsugi.storage.object.write.WritePipeline;
 import io.vertx.core.Future;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -63,8 +65,6 @@ final class CopyObjectHandler {
   private final ObjectReaderFactory readers;
   private final WriteJobFactory jobFactory;
   private final WritePipeline writePipeline;
-  private final ObjectCommitter committer;
-  private final DatabaseSpaceGuard databaseSpace;
 
   /// The copies whose callers still wait for a response.
   private final Set<String> activeRequestIds = new HashSet<>();
@@ -74,16 +74,13 @@ final class CopyObjectHandler {
       KeyRing keys,
       ObjectReaderFactory readers,
       WriteJobFactory jobFactory,
-      WritePipeline writePipeline,
-      ObjectCommitter committer) {
+      WritePipeline writePipeline) {
 
     this.env = env;
     this.keys = keys;
     this.readers = readers;
     this.jobFactory = jobFactory;
     this.writePipeline = writePipeline;
-    this.committer = committer;
-    databaseSpace = new DatabaseSpaceGuard(env);
     env.bus()
         .subscribe(
             ObjectContract.COPY_ABANDONED,
@@ -149,20 +146,20 @@ final class CopyObjectHandler {
         jobFactory.forObject(
             request.bucket(), request.key(), entry.info().sizeBytes(), info, encryption);
     Supplier<Future<ObjectStored>> rewrite =
-        () ->
-            job.compose(valid -> committer.checkCondition(valid, condition))
-                .compose(_ -> writeCopy(job.result(), entry, sourceKey, condition, request));
+        () -> job.compose(valid -> writeCopy(valid, entry, sourceKey, condition, request));
     var existing = sourceKey == null ? null : new EncryptionRequest(request.sourceCustomerKey());
     if (!isSameKey(request)
         || !Objects.equals(existing, encryption)
         || request.options().changesChecksum(entry.info())) {
       return rewrite.get();
     }
-    var shared = withDataHeaders(info, entry.info());
-    BooleanSupplier waiting = () -> isActive(request.requestId());
-    return databaseSpace
-        .ifRoom(() -> job.compose(_ -> committer.commitShared(entry, shared, condition, waiting)))
-        .compose(result -> {
+    var id = new WriteId(env.random().nextLong(), env.random().nextLong());
+    var changes = new ClientCopy(id.toString(), withDataHeaders(info, entry.info()), condition);
+    var version = new SharedVersion(entry.key(), entry.versionId(), null, changes);
+    var share = new ShareVersions(entry.bucket(), List.of(version), false);
+    return job.compose(_ -> writePipeline.share(share, () -> isActive(request.requestId())))
+        .compose(shared -> {
+          var result = shared.results().getFirst();
           var copy = result.committed();
           if (copy != null) {
             return Future.succeededFuture(
@@ -205,27 +202,12 @@ final class CopyObjectHandler {
     var algorithm = request.options().algorithmToCompute(entry.info());
     var sourceId = entry.publicId();
     var fullRange = new ByteRange.Slice(0, entry.info().sizeBytes());
-    return writePipeline.write(
-        job,
-        new CopySourceBody<ObjectStored>(
-            entry, sourceKey, fullRange, algorithm, request.requestId(), request.caller()) {
-          @Override
-          public Future<ObjectStored> commit(
-              ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
-            return committer
-                .commitObject(
-                    job,
-                    result,
-                    checksum(),
-                    condition,
-                    BucketEventType.COPY,
-                    reservation,
-                    this::isCallerWaiting)
-                .map(stored ->
-                    new ObjectStored(
-                        stored.versionId(), stored.info(), stored.publicId(), sourceId));
-          }
-        });
+    var body =
+        new CopySourceBody(
+            entry, sourceKey, fullRange, algorithm, request.requestId(), request.caller());
+    return writePipeline
+        .writeObject(job, body, condition, BucketEventType.COPY)
+        .map(copy -> new ObjectStored(copy.versionId(), copy.info(), copy.publicId(), sourceId));
   }
 
   Future<PartStored> copyPart(CopyPart request) {
@@ -256,36 +238,18 @@ final class CopyObjectHandler {
             request.number(),
             range.lengthBytes(),
             request.customerKey())
-        .compose(job ->
-            writePipeline.write(
-                job,
-                new CopySourceBody<PartStored>(
-                    entry,
-                    sourceKey,
-                    range,
-                    checksumAlgorithm(job),
-                    request.requestId(),
-                    request.caller()) {
-                  @Override
-                  public Future<PartStored> commit(
-                      ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
-                    return committer
-                        .commitPart(job, result, checksum(), reservation, this::isCallerWaiting)
-                        .map(part ->
-                            new PartStored(
-                                part.etag(),
-                                part.sizeBytes(),
-                                part.checksum(),
-                                sourceId,
-                                part.encryption()));
-                  }
-                }));
-  }
-
-  /// A part has the checksum algorithm of its upload.
-  private static @Nullable ChecksumAlgorithm checksumAlgorithm(WriteJob part) {
-    var scheme = ChecksumScheme.fromHeaders(part.attributes().headers());
-    return scheme == null ? null : scheme.algorithm();
+        .compose(job -> {
+          // A part has the checksum algorithm of its upload.
+          var scheme = ChecksumScheme.fromHeaders(job.attributes().headers());
+          var algorithm = scheme == null ? null : scheme.algorithm();
+          var body =
+              new CopySourceBody(
+                  entry, sourceKey, range, algorithm, request.requestId(), request.caller());
+          return writePipeline.writePart(job, body);
+        })
+        .map(part ->
+            new PartStored(
+                part.etag(), part.sizeBytes(), part.checksum(), sourceId, part.encryption()));
   }
 
   private static Future<ObjectEntry> checkPrecondition(
@@ -302,7 +266,7 @@ final class CopyObjectHandler {
             FailureReason.SOURCE));
   }
 
-  private abstract class CopySourceBody<A> implements WritePipeline.Body<A> {
+  private final class CopySourceBody implements WritePipeline.Body {
     private final ContentSource source;
     private final ByteRange.Slice range;
     private final ChecksumCalculator calculator;
@@ -327,7 +291,8 @@ final class CopyObjectHandler {
       calculator = new ChecksumCalculator(env, algorithm);
     }
 
-    @Nullable BodyChecksum checksum() {
+    @Override
+    public @Nullable BodyChecksum checksum() {
       return calculator.finish();
     }
 
@@ -336,7 +301,8 @@ final class CopyObjectHandler {
       return caller;
     }
 
-    boolean isCallerWaiting() {
+    @Override
+    public boolean isCallerWaiting() {
       return isActive(requestId);
     }
 

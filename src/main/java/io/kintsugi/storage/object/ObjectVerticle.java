@@ -21,7 +21,6 @@ import io.kintsugi.storage.object.support.BucketConfigCache;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.kintsugi.storage.object.support.ForegroundLoadReporter;
 import io.kintsugi.storage.object.support.OriginStateCache;
-import io.kintsugi.storage.object.write.ObjectCommitter;
 import io.kintsugi.storage.object.write.PackPlacementCache;
 import io.kintsugi.storage.object.write.PackWriteBatcher;
 import io.kintsugi.storage.object.write.RemoteShardPlanner;
@@ -102,16 +101,14 @@ public final class ObjectVerticle extends FeatureVerticle<ObjectVerticle.Setting
     var jobFactory = new WriteJobFactory(env, keys);
     var writePipeline =
         new WritePipeline(writers, sessionManager, buckets, limiter, QuotaReservations.of(vertx));
-    var committer = new ObjectCommitter(env, dataPathConfig, sessionManager);
     var load = new ForegroundLoadReporter(env);
     load.start();
     var getHandler = new GetObjectHandler(env, keys, readers, limiter, segmentListBytes, load);
     var staging =
         UploadReceiver.Staging.of(
             vertx, settings().spoolDirectory(), settings().stagedSegmentBytes());
-    var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer, staging);
-    var copyHandler =
-        new CopyObjectHandler(env, keys, readers, jobFactory, writePipeline, committer);
+    var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, staging);
+    var copyHandler = new CopyObjectHandler(env, keys, readers, jobFactory, writePipeline);
     var bus = env.bus();
     bus.handle(ObjectContract.PUT_OBJECT.sameLoopFirst(), load.instrument(putHandler::putObject));
     bus.handle(ObjectContract.PUT_PART.sameLoopFirst(), load.instrument(putHandler::putPart));

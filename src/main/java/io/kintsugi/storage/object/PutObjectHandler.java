@@ -1,6 +1,5 @@
 package io.kintsugi.storage.object;
 
-import io.kintsugi.common.shard.WriteSession;
 import io.kintsugi.common.transfer.UploadReceiver;
 import io.kintsugi.common.transfer.WriteMemory;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
@@ -12,7 +11,6 @@ import io.kintsugi.contract.object.ObjectContract.PutObject;
 import io.kintsugi.contract.object.ObjectContract.PutPart;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamOffer;
-import io.kintsugi.storage.object.write.ObjectCommitter;
 import io.kintsugi.storage.object.write.ObjectDataWriter;
 import io.kintsugi.storage.object.write.WriteJobFactory;
 import io.kintsugi.storage.object.write.WritePipeline;
@@ -27,7 +25,6 @@ final class PutObjectHandler {
   private final RuntimeEnvironment env;
   private final WriteJobFactory jobFactory;
   private final WritePipeline writePipeline;
-  private final ObjectCommitter committer;
   private final UploadReceiver.Staging staging;
 
   /// The bodies whose callers still wait for a response.
@@ -37,13 +34,11 @@ final class PutObjectHandler {
       RuntimeEnvironment env,
       WriteJobFactory jobFactory,
       WritePipeline writePipeline,
-      ObjectCommitter committer,
       UploadReceiver.Staging staging) {
     this.staging = staging;
     this.env = env;
     this.jobFactory = jobFactory;
     this.writePipeline = writePipeline;
-    this.committer = committer;
     env.bus()
         .subscribe(
             ObjectContract.PUT_ABANDONED, abandoned -> activeBodies.remove(abandoned.body()));
@@ -59,31 +54,16 @@ final class PutObjectHandler {
             request.metadata(),
             Instant.EPOCH,
             request.attributes());
+    var body = new StreamedBody(request.body(), request.caller());
     activeBodies.add(request.body());
     return jobFactory
         .forObject(request.bucket(), request.key(), request.sizeBytes(), info, request.encryption())
-        .compose(job -> committer.checkCondition(job, request.condition()).map(job))
-        .compose(job ->
-            writePipeline.write(
-                job,
-                new StreamedBody<ObjectStored>(request.body(), request.caller()) {
-                  @Override
-                  public Future<ObjectStored> commit(
-                      ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
-                    return committer.commitObject(
-                        job,
-                        result,
-                        checksum(),
-                        request.condition(),
-                        request.event(),
-                        reservation,
-                        () -> activeBodies.contains(request.body()));
-                  }
-                }))
+        .compose(job -> writePipeline.writeObject(job, body, request.condition(), request.event()))
         .onComplete(_ -> activeBodies.remove(request.body()));
   }
 
   Future<PartStored> putPart(PutPart request) {
+    var body = new StreamedBody(request.body(), request.caller());
     activeBodies.add(request.body());
     return jobFactory
         .forPart(
@@ -93,25 +73,11 @@ final class PutObjectHandler {
             request.number(),
             request.sizeBytes(),
             request.customerKey())
-        .compose(job ->
-            writePipeline.write(
-                job,
-                new StreamedBody<PartStored>(request.body(), request.caller()) {
-                  @Override
-                  public Future<PartStored> commit(
-                      ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
-                    return committer.commitPart(
-                        job,
-                        result,
-                        checksum(),
-                        reservation,
-                        () -> activeBodies.contains(request.body()));
-                  }
-                }))
+        .compose(job -> writePipeline.writePart(job, body))
         .onComplete(_ -> activeBodies.remove(request.body()));
   }
 
-  private abstract class StreamedBody<A> implements WritePipeline.Body<A> {
+  private final class StreamedBody implements WritePipeline.Body {
     private final StreamOffer offer;
     private final @Nullable String caller;
     private @Nullable String trailer;
@@ -126,8 +92,13 @@ final class PutObjectHandler {
       return caller;
     }
 
-    /// Returns the checksum that the sender verified, once the body has ended.
-    @Nullable BodyChecksum checksum() {
+    @Override
+    public boolean isCallerWaiting() {
+      return activeBodies.contains(offer);
+    }
+
+    @Override
+    public @Nullable BodyChecksum checksum() {
       return BodyChecksum.decode(trailer);
     }
 

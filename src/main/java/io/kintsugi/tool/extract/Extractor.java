@@ -69,21 +69,11 @@ public final class Extractor implements AutoCloseable {
     try (var target = TargetDirectory.open(directory, origins.origins())) {
       try (var copier =
           new VersionCopier(target, index, decoder, origins.keys() != null, tally, listener)) {
-        load(incomplete -> {
-          try {
-            copier.recordFailure(incomplete);
-          } catch (IOException e) {
-            throw target.writeFailed(e);
-          }
-        });
+        load(copier::recordFailure);
         var progress = new CopyProgress();
         forEachSelected(progress::expect);
         forEachSelected(object -> {
-          try {
-            copier.copy(object, progress::show);
-          } catch (IOException e) {
-            throw target.writeFailed(e);
-          }
+          copier.copy(object, progress::show);
           progress.complete(object);
         });
         copier.finish(selection);

@@ -182,7 +182,7 @@ final class FooterImporter {
           new Candidate(
               draft.bucket(),
               draft.key(),
-              IndexedVersion.of(id, List.of(), 0, info.created(), info, false, false),
+              new IndexedVersion(id, List.of(), 0, info.created(), info, false, false, true),
               etag == null ? "its last segment is missing" : null));
     }
     return write;
@@ -235,7 +235,7 @@ final class FooterImporter {
         new Candidate(
             upload.bucket(),
             upload.key(),
-            IndexedVersion.of(partIds.getFirst(), partIds, 0, created, info, false, false),
+            new IndexedVersion(partIds.getFirst(), partIds, 0, created, info, false, false, true),
             sizes.lastKey() == partIds.size()
                 ? null
                 : "parts of its multipart upload are missing"));

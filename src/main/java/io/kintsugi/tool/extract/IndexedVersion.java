@@ -26,17 +26,8 @@ record IndexedVersion(
     boolean nullVersion,
     boolean uncertain) {
 
-  static IndexedVersion of(
-      WriteId id,
-      List<WriteId> partIds,
-      long order,
-      Instant committed,
-      ObjectInfo info,
-      boolean marker,
-      boolean nullVersion) {
-    var kept = info.withHeaders(StoredHeaders.withChecksum(info.headers(), null));
-    return new IndexedVersion(
-        id, partIds, order, committed, kept.withAttributes(Map.of()), marker, nullVersion, false);
+  IndexedVersion {
+    info = info.withHeaders(StoredHeaders.withChecksum(info.headers(), null)).withAttributes(Map.of());
   }
 
   /// Returns this version as one that the journal does not confirm.
@@ -47,7 +38,8 @@ record IndexedVersion(
   IndexedVersion withDataKey(String wrapped) {
     var headers = new TreeMap<>(info.headers());
     headers.put(EncryptionMetadata.KEY_HEADER, wrapped);
-    return of(id, partIds, order, committed, info.withHeaders(headers), marker, nullVersion);
+    return new IndexedVersion(
+        id, partIds, order, committed, info.withHeaders(headers), marker, nullVersion, uncertain);
   }
 
   long sizeBytes() {

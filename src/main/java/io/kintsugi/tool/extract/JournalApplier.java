@@ -96,14 +96,15 @@ final class JournalApplier {
             toMap(row.path("metadata")),
             created);
     var version =
-        IndexedVersion.of(
+        new IndexedVersion(
             id(row, "version_id"),
             row.hasNonNull("data_id") ? List.of(id(row, "data_id")) : List.of(),
             row.path("seq").asLong(),
             row.hasNonNull("committed") ? time(row, "committed") : created,
             info,
             row.path("marker").asBoolean(),
-            row.path("null_version").asBoolean());
+            row.path("null_version").asBoolean(),
+            false);
     if (row.hasNonNull("deleted_seq")) {
       index.markDeleted(version.id());
       history.insert(version);
@@ -157,17 +158,12 @@ final class JournalApplier {
           complete(change, decode(change, ObjectChanges.UploadCompleted.class));
       case DELETE_MARKER_ADDED -> {
         var body = decode(change, ObjectChanges.DeleteMarkerAdded.class);
+        var id = WriteId.parse(body.versionId());
         var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), body.created());
         addVersion(
             touch(change, body.bucket(), body.key()),
-            IndexedVersion.of(
-                WriteId.parse(body.versionId()),
-                List.of(),
-                change.seq(),
-                change.at(),
-                info,
-                true,
-                body.nullVersion()),
+            new IndexedVersion(
+                id, List.of(), change.seq(), change.at(), info, true, body.nullVersion(), false),
             body.deletedVersionIds());
       }
       case OBJECT_DELETED -> {
@@ -290,7 +286,8 @@ final class JournalApplier {
       StoredObjectInfo stored,
       boolean nullVersion) {
     var info = StoredObjectMapper.fromStored(stored);
-    return IndexedVersion.of(id, partIds, change.seq(), change.at(), info, false, nullVersion);
+    return new IndexedVersion(
+        id, partIds, change.seq(), change.at(), info, false, nullVersion, false);
   }
 
   private static <T> T decode(StoredChange change, Class<T> type) {

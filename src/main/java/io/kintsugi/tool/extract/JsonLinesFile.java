@@ -29,8 +29,12 @@ final class JsonLinesFile implements AutoCloseable {
                 Channels.newOutputStream(file.channel()), StandardCharsets.UTF_8));
   }
 
-  void append(Record value) throws IOException {
-    writer.append(JsonCodec.encodeToString(value)).append('\n');
+  void append(Record value) {
+    try {
+      writer.append(JsonCodec.encodeToString(value)).append('\n');
+    } catch (IOException e) {
+      throw target.writeFailed(e);
+    }
   }
 
   /// Copies the entries of the earlier file that match.

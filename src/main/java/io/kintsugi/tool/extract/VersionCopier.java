@@ -71,7 +71,7 @@ final class VersionCopier implements AutoCloseable {
   /// Copies a version, or records why it cannot be restored.
   ///
   /// @param progress receives the number of bytes of this version that are done
-  void copy(SelectedVersion object, LongConsumer progress) throws IOException {
+  void copy(SelectedVersion object, LongConsumer progress) {
     var version = object.version();
     if (version.marker()) {
       manifest.append(object.toEntry(null));
@@ -96,13 +96,15 @@ final class VersionCopier implements AutoCloseable {
         requireSame(object, names, existing, progress);
         recordRestored(object, names, true);
       }
+      while (pending.size() >= MAX_PENDING_FLUSHES) {
+        publishOldest();
+      }
     } catch (NotRestoredException e) {
       recordFailure(object, e);
+    } catch (IOException e) {
+      throw target.writeFailed(e);
     } catch (UncheckedIOException e) {
-      throw Objects.requireNonNull(e.getCause());
-    }
-    while (pending.size() >= MAX_PENDING_FLUSHES) {
-      publishOldest();
+      throw target.writeFailed(Objects.requireNonNull(e.getCause()));
     }
   }
 
@@ -182,14 +184,12 @@ final class VersionCopier implements AutoCloseable {
     }
   }
 
-  private void recordRestored(SelectedVersion object, List<String> names, boolean wasPresent)
-      throws IOException {
+  private void recordRestored(SelectedVersion object, List<String> names, boolean wasPresent) {
     tally.add(object.version(), wasPresent);
     manifest.append(object.toEntry(String.join("/", names)));
   }
 
-  private void recordFailure(SelectedVersion object, NotRestoredException failure)
-      throws IOException {
+  private void recordFailure(SelectedVersion object, NotRestoredException failure) {
     recordFailure(
         new ExtractListener.NotRestored(
             object.bucket(),
@@ -199,7 +199,7 @@ final class VersionCopier implements AutoCloseable {
             String.valueOf(failure.getMessage())));
   }
 
-  void recordFailure(ExtractListener.NotRestored object) throws IOException {
+  void recordFailure(ExtractListener.NotRestored object) {
     tally.add(object);
     listener.onNotRestored(object);
     report.append(object);

@@ -7,6 +7,7 @@ import io.kintsugi.core.changelog.BucketChanges;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.ObjectChanges;
 import io.kintsugi.core.changelog.ShardChanges;
+import io.kintsugi.core.changelog.StoredSnapshotRow;
 import io.kintsugi.core.format.ErasureGeometry;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.OriginMarker;
@@ -18,6 +19,7 @@ import io.kintsugi.testing.BlockForgery;
 import io.kintsugi.testing.OlderStore;
 import io.kintsugi.tool.cli.CliResult;
 import io.kintsugi.tool.cli.KintsugiCli;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -27,6 +29,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -113,6 +116,70 @@ class ExtractorTest {
         .filteredOn(ManifestEntry::uncertain)
         .map(ManifestEntry::key)
         .containsExactly("overwritten");
+  }
+
+  /// Returns the content by path, extracted into a new directory.
+  private Map<String, String> files(String... options) throws IOException {
+    target = Files.createTempDirectory(directory, "out");
+    var run = extract(options).expectExit(0);
+    var files = new HashMap<String, String>();
+    for (var entry : run.manifest()) {
+      files.put(String.valueOf(entry.path()), Files.readString(run.file(entry)));
+    }
+    return files;
+  }
+
+  @Test
+  void returnsRetainedDataOnRequestUntilItIsPurged() throws IOException {
+    store.createBucketWithSoftDelete("repo");
+    var good = store.put("repo", "config", "good");
+    var before = store.tick().toString();
+    var junk = store.put("repo", "config", "junk");
+    store.delete(junk);
+    store.journal(ChangeKind.BUCKET_DELETED, new BucketChanges.BucketDeleted("repo"));
+    long deletedSeq = store.seq;
+    store.createBucket("repo", null);
+    store.put("repo", "note", "ransom");
+
+    assertThat(files()).isEqualTo(Map.of("repo/note", "ransom"));
+    assertThat(files("--at", before)).isEqualTo(Map.of("repo/config", "good"));
+    assertThat(files("--versions").values()).containsExactlyInAnyOrder("good", "junk", "ransom");
+    assertThat(extract("--bucket", "repo", "--at", before).result().toString()).doesNotContain("does not cover");
+
+    store.journal(ChangeKind.BUCKET_REVIVED, new BucketChanges.BucketRevived(deletedSeq, "back"));
+    store.share("back", good);
+    assertThat(files("--bucket", "repo", "--at", before)).isEqualTo(Map.of("repo/config", "good"));
+
+    store.journal(
+        ChangeKind.VERSIONS_PURGED,
+        new ObjectChanges.VersionsPurged(List.of(good.versionId(), junk.versionId()), null));
+    assertThat(files("--versions")).isEqualTo(Map.of("repo/note", "ransom", "back/config", "good"));
+    assertThat(files("--at", before)).isEmpty();
+    assertThat(extract("--bucket", "repo", "--at", before).result().toString()).contains("does not cover");
+  }
+
+  @Test
+  void readsSharedDataOfADeletedBucketFromASnapshot() throws IOException {
+    var data = store.writeShards("repo", "config", "good");
+    var copyId = "c".repeat(32);
+    var start = store.tick().toString();
+    var common = JsonObject.of("bucket_id", 7, "key", "config", "size_bytes", 4, "created", start, "deleted_seq", 5);
+    var rows = new ArrayList<StoredSnapshotRow>();
+    BiConsumer<String, JsonObject> add =
+        (table, row) -> rows.add(new StoredSnapshotRow(table, row.mergeIn(common).encode()));
+    add.accept("version", JsonObject.of("version_id", copyId, "seq", 3, "data_id", data.versionId()));
+    add.accept("version", JsonObject.of("version_id", data.versionId(), "seq", 2));
+    add.accept("retained_version", JsonObject.of("version_id", copyId, "deleted_at", store.tick().toString()));
+    add.accept("bucket", JsonObject.of("deleted_name", "repo", "retained_since", start));
+    add.accept(
+        "segment",
+        JsonObject.of("write_id", data.versionId(), "owner_id", data.versionId(), "live", true, "k", 2, "m", 1)
+            .put("footer_bytes", data.segments().getFirst().footerBytes()));
+    store.snapshot(rows);
+
+    assertThat(files()).isEmpty();
+    assertThat(files("--at", start)).isEqualTo(Map.of("repo/config", "good"));
+    assertThat(files("--versions")).isEqualTo(Map.of("repo/config%~v" + copyId, "good"));
   }
 
   @Test

@@ -11,6 +11,7 @@ import io.kintsugi.core.changelog.StoredChange;
 import io.kintsugi.core.changelog.StoredLayout;
 import io.kintsugi.core.changelog.StoredObjectInfo;
 import io.kintsugi.core.changelog.StoredSegment;
+import io.kintsugi.core.changelog.StoredSnapshotRow;
 import io.kintsugi.core.erasure.ReedSolomonCodec;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.ErasureGeometry;
@@ -25,6 +26,7 @@ import io.kintsugi.core.format.ShardDigest;
 import io.kintsugi.core.format.ShardFooter;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.format.WriteId;
+import io.kintsugi.metadata.journal.SnapshotTrailer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -86,6 +88,31 @@ final class SyntheticStore {
             Map.of(),
             Map.of(),
             null, null, null));
+  }
+
+  void createBucketWithSoftDelete(String name) throws IOException {
+    var created = tick();
+    journal(
+        ChangeKind.BUCKET_CREATED,
+        new BucketChanges.BucketSaved(
+            name, new StoredLayout(2, 1), "standard", "RoundRobin", created, 1, null, null, Map.of(), Map.of(), null, 3600L, created));
+  }
+
+  /// Commits a version that shares the data of another.
+  void share(String bucket, ObjectChanges.ObjectCommitted source) throws IOException {
+    var id = new WriteId(SESSION, ++counter).toString();
+    journal(
+        ChangeKind.VERSION_SHARED,
+        new ObjectChanges.VersionShared(bucket, source.key(), id, source.versionId(), source.info(), true, List.of()));
+  }
+
+  /// Writes a snapshot of the current sequence number.
+  void snapshot(List<StoredSnapshotRow> rows) throws IOException {
+    var body = JournalBodyFormat.encode(clusterId, rows);
+    var part = new JournalRecord(JournalRecord.Kind.SNAPSHOT_PART, instance, seq, 0, rows.size(), body);
+    var file = disks.getFirst().resolve(new JournalFileName(instance, 2, true).path());
+    append(file, part.encode(KEY));
+    append(file, SnapshotTrailer.of(clusterId, instance, seq, 1).encode(KEY));
   }
 
   ObjectChanges.ObjectCommitted put(String bucket, String key, String content) throws IOException {

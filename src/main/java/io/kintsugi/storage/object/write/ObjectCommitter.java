@@ -6,18 +6,11 @@ import io.kintsugi.common.shard.WriteSessionManager;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
-import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
-import io.kintsugi.contract.catalog.CatalogRetainedContract;
-import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
-import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResult;
-import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
-import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.HealContract.DamageReported;
 import io.kintsugi.contract.model.bucket.BucketEventType;
-import io.kintsugi.contract.model.checksum.BodyChecksum;
 import io.kintsugi.contract.model.heal.HealCause;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.StoredHeaders;
@@ -32,11 +25,9 @@ import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.core.format.WriteId;
 import io.kintsugi.storage.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import java.time.Duration;
-import java.util.List;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -53,8 +44,7 @@ public final class ObjectCommitter {
   private final DataPathConfig config;
   private final WriteSessionManager sessions;
 
-  public ObjectCommitter(
-      RuntimeEnvironment env, DataPathConfig config, WriteSessionManager sessions) {
+  ObjectCommitter(RuntimeEnvironment env, DataPathConfig config, WriteSessionManager sessions) {
     this.env = env;
     this.config = config;
     this.sessions = sessions;
@@ -62,7 +52,7 @@ public final class ObjectCommitter {
 
   /// Fails if the condition is not met now, so that the body need not be read. The commit checks it
   /// again.
-  public Future<Void> checkCondition(WriteJob job, WritePrecondition condition) {
+  Future<Void> checkCondition(WriteJob job, WritePrecondition condition) {
     if (condition.equals(WritePrecondition.NONE)) {
       return Future.succeededFuture();
     }
@@ -82,18 +72,14 @@ public final class ObjectCommitter {
         });
   }
 
-  /// Commits an object.
-  ///
-  /// @param checksum a checksum that was not known when the write started, or null
-  /// @param event the bucket event that the commit causes; null for a plain PUT
-  public Future<ObjectStored> commitObject(
+  Future<ObjectStored> commitObject(
       WriteJob job,
+      WritePipeline.Body body,
       ObjectDataWriter.WriteResult result,
-      @Nullable BodyChecksum checksum,
       WritePrecondition condition,
       @Nullable BucketEventType event,
-      WriteSession.Reservation reservation,
-      BooleanSupplier callerWaiting) {
+      WriteSession.Reservation reservation) {
+    var checksum = body.checksum();
     var info =
         new ObjectInfo(
             job.sizeBytes(),
@@ -115,29 +101,17 @@ public final class ObjectCommitter {
             condition,
             Duration.ofNanos(env.nanos() - job.startNanos()).toMillis(),
             event);
-    return commit(job, reservation, callerWaiting, CatalogContract.COMMIT_OBJECT, request)
+    return commit(job, reservation, body, CatalogContract.COMMIT_OBJECT, request)
         .onSuccess(_ -> notifyHealerIfDegraded(result))
         .map(committed ->
             new ObjectStored(committed.versionId(), committed.info(), committed.publicId(), null));
   }
 
-  /// Commits a version that shares the data of `source`, and writes nothing to the origins.
-  public Future<ShareResult> commitShared(
-      ObjectEntry source, ObjectInfo info, WritePrecondition condition, BooleanSupplier waiting) {
-    var id = new WriteId(env.random().nextLong(), env.random().nextLong());
-    var copy = new ClientCopy(id.toString(), info, condition);
-    var version = new SharedVersion(source.key(), source.versionId(), null, copy);
-    var request = new ShareVersions(source.bucket(), List.of(version), false);
-    return send(CatalogRetainedContract.SHARE_VERSIONS, request, waiting)
-        .map(shared -> shared.results().getFirst());
-  }
-
-  public Future<PartStored> commitPart(
+  Future<PartStored> commitPart(
       WriteJob job,
+      WritePipeline.Body body,
       ObjectDataWriter.WriteResult result,
-      @Nullable BodyChecksum checksum,
-      WriteSession.Reservation reservation,
-      BooleanSupplier callerWaiting) {
+      WriteSession.Reservation reservation) {
     var upload = Objects.requireNonNull(job.upload(), "A part commit requires an upload");
     var request =
         new CommitPart(
@@ -149,8 +123,8 @@ public final class ObjectCommitter {
             job.sizeBytes(),
             result.etag(),
             result.segments(),
-            checksum);
-    return commit(job, reservation, callerWaiting, CatalogMultipartContract.COMMIT_PART, request)
+            body.checksum());
+    return commit(job, reservation, body, CatalogMultipartContract.COMMIT_PART, request)
         .onSuccess(_ -> notifyHealerIfDegraded(result))
         .map(part ->
             new PartStored(
@@ -167,12 +141,12 @@ public final class ObjectCommitter {
   private <Q extends Record, A extends Record> Future<A> commit(
       WriteJob job,
       WriteSession.Reservation reservation,
-      BooleanSupplier callerWaiting,
+      WritePipeline.Body body,
       RpcMethod<Q, A> method,
       Q request) {
     CrashPoint.WRITE_DURABLE.hit();
     var session = reservation.session();
-    return send(method, request, callerWaiting)
+    return send(method, request, body::isCallerWaiting)
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
           if (RetryPolicy.isRetryable(failure)) {
@@ -212,7 +186,7 @@ public final class ObjectCommitter {
     return KintsugiException.cancelled("The client abandoned the write");
   }
 
-  private <Q extends Record, A extends Record> Future<A> send(
+  <Q extends Record, A extends Record> Future<A> send(
       RpcMethod<Q, A> method, Q request, BooleanSupplier callerWaiting) {
     long timeoutMillis = Math.min(MAX_REQUEST_TIMEOUT_MILLIS, config.commitMillis() / 2);
     Supplier<Future<A>> attempt = () -> env.bus().request(method, request, timeoutMillis);

@@ -13,7 +13,15 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.ChargeGarbage;
 import io.kintsugi.contract.catalog.CatalogContract.CheckQuota;
 import io.kintsugi.contract.catalog.CatalogGcContract.WrittenShard;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.model.bucket.BucketEventType;
+import io.kintsugi.contract.model.checksum.BodyChecksum;
+import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.shard.Segment;
+import io.kintsugi.contract.object.ObjectContract.ObjectStored;
+import io.kintsugi.contract.object.ObjectContract.PartStored;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.StripeLayout;
@@ -22,6 +30,7 @@ import io.kintsugi.storage.object.support.BucketConfigCache;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -41,6 +50,7 @@ public final class WritePipeline {
   private final BucketConfigCache buckets;
   private final TransferMemoryLimiter memoryLimiter;
   private final QuotaReservations quotaReservations;
+  private final ObjectCommitter committer;
   private final DatabaseSpaceGuard databaseSpace;
 
   /// The buckets whose garbage was within their quotas a moment ago.
@@ -57,6 +67,7 @@ public final class WritePipeline {
     this.buckets = buckets;
     this.memoryLimiter = memoryLimiter;
     this.quotaReservations = quotaReservations;
+    committer = new ObjectCommitter(context.env(), context.config(), sessions);
     databaseSpace = new DatabaseSpaceGuard(context.env());
     checkedBuckets =
         Caffeine.newBuilder()
@@ -67,13 +78,15 @@ public final class WritePipeline {
             .build();
   }
 
-  /// Supplies the data of a write and commits it.
-  public interface Body<A> {
+  /// Supplies the data of a write.
+  public interface Body {
     /// Reserves the memory, opens the writer and completes when it has accepted all data.
     Future<Void> writeTo(ObjectDataWriter writer, WriteMemory memory);
 
-    /// Commits the write, and releases the reservation only if the outcome is known.
-    Future<A> commit(ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation);
+    /// Returns the checksum of the data once it has ended, unless it was known before.
+    @Nullable BodyChecksum checksum();
+
+    boolean isCallerWaiting();
 
     /// Returns whose turn the write takes when it has to wait for memory.
     @Nullable String caller();
@@ -84,11 +97,34 @@ public final class WritePipeline {
     }
   }
 
-  public <A> Future<A> write(WriteJob job, Body<A> body) {
+  /// Writes an object, which causes the bucket event `event`, or that of a plain PUT.
+  public Future<ObjectStored> writeObject(
+      WriteJob job, Body body, WritePrecondition condition, @Nullable BucketEventType event) {
+    Commit<ObjectStored> commit =
+        (result, id) -> committer.commitObject(job, body, result, condition, event, id);
+    return committer.checkCondition(job, condition).compose(_ -> write(job, body, commit));
+  }
+
+  public Future<PartStored> writePart(WriteJob job, Body body) {
+    return write(job, body, (result, id) -> committer.commitPart(job, body, result, id));
+  }
+
+  /// Commits a version that shares the data of another, and writes nothing to the origins.
+  public Future<ShareResults> share(ShareVersions request, BooleanSupplier waiting) {
+    return databaseSpace.ifRoom(
+        () -> committer.send(CatalogRetainedContract.SHARE_VERSIONS, request, waiting));
+  }
+
+  /// Releases the reservation only if the outcome is known.
+  private interface Commit<A> {
+    Future<A> run(ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation);
+  }
+
+  private <A> Future<A> write(WriteJob job, Body body, Commit<A> commit) {
     var result =
         databaseSpace
             .ifRoom(sessions::acquire)
-            .compose(session -> write(job, body, session.reserve()));
+            .compose(session -> write(job, body, commit, session.reserve()));
     if (job.storedBytes() <= context.config().maxPackedBytes()) {
       context.packBatcher().onWriteStarted();
       result.onComplete(_ -> context.packBatcher().onWriteFinished());
@@ -96,7 +132,8 @@ public final class WritePipeline {
     return result;
   }
 
-  private <A> Future<A> write(WriteJob job, Body<A> body, WriteSession.Reservation reservation) {
+  private <A> Future<A> write(
+      WriteJob job, Body body, Commit<A> commit, WriteSession.Reservation reservation) {
     CrashPoint.WRITE_STARTED.hit();
     var found = buckets.get(job.bucket());
     return found
@@ -106,7 +143,7 @@ public final class WritePipeline {
           discardFailedWrite(job, found.result(), reservation);
         })
         .compose(result ->
-            body.commit(result, reservation)
+            commit.run(result, reservation)
                 .onSuccess(_ -> discardShards(reservation, result.segments()))
                 .onFailure(_ -> discardFailedWrite(job, found.result(), reservation)));
   }
@@ -172,7 +209,7 @@ public final class WritePipeline {
   }
 
   private Future<ObjectDataWriter.WriteResult> send(
-      WriteJob job, Body<?> body, Bucket bucket, WriteSession.Reservation reservation) {
+      WriteJob job, Body body, Bucket bucket, WriteSession.Reservation reservation) {
     var memory =
         new WriteMemory(
             memoryLimiter, body.memoryBytes() + memoryBytes(job, bucket), body.caller());
