@@ -27,7 +27,8 @@ $$;
 CREATE FUNCTION drop_deleted_bucket(id integer, through_seq bigint) RETURNS void LANGUAGE sql AS $$
   WITH dropped AS (
     DELETE FROM bucket WHERE bucket_id = id AND deleted_seq <= through_seq
-       AND NOT EXISTS (SELECT FROM retained_version WHERE bucket_id = id) RETURNING bucket_id)
+       AND (SELECT min(r.deleted_seq) FROM retained_version r WHERE r.bucket_id = id) IS NULL
+    RETURNING bucket_id)
   DELETE FROM bucket_usage WHERE bucket_id = (SELECT bucket_id FROM dropped)
 $$;
 

@@ -261,7 +261,7 @@ class MinioAdminIT {
 
   private static String cli(String command) {
     var result = RunningMinio.cli(node, command);
-    assertThat(result.exitCode()).as("%s: %s", command, result.err()).isZero();
+    assertThat(result.code()).as("%s: %s", command, result.err()).isZero();
     return result.out();
   }
 

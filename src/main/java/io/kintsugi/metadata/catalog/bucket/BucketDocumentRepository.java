@@ -251,19 +251,10 @@ public final class BucketDocumentRepository {
 
   /// Fails if the bucket has Object Lock. The caller holds the bucket's exclusive lock.
   static Future<?> requireSuspendable(SqlConnection tx, String bucket) {
-    return Database.run(
-            tx,
-            "SELECT FROM bucket_document WHERE bucket = $1 AND kind = $2",
-            bucket,
-            BucketDocumentKind.OBJECT_LOCK.storedName())
-        .map(rows -> {
-          if (rows.size() > 0) {
-            throw KintsugiException.conflict(
-                "Cannot suspend the versioning of bucket " + bucket + ": it has Object Lock",
-                FailureReason.BUCKET_STATE);
-          }
-          return rows;
-        });
+    var sql = "SELECT FROM bucket_document WHERE bucket = $1 AND kind = 'object-lock'";
+    var problem = "Cannot suspend the versioning of bucket " + bucket + ": it has Object Lock";
+    return BucketRepository.failIf(
+        tx, sql, bucket, KintsugiException.conflict(problem, FailureReason.BUCKET_STATE));
   }
 
   public static Future<RowSet<Row>> apply(SqlConnection tx, BucketDocumentSet change) {

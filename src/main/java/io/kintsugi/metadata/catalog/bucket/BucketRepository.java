@@ -63,6 +63,7 @@ public final class BucketRepository {
           + " settings::text, owner, soft_delete_seconds, retained_since, deleted_seq, deleted_at, ";
   private static final String COLUMNS = LABEL + ", " + SETTINGS + BucketUsageCounters.COLUMNS;
 
+  private static final String FIND_TREE = "SELECT FROM tree WHERE name = $1";
   private static final String DELETE = "SELECT delete_bucket($1, seq, now()) FROM change_sequence";
 
   /// A longer list is converted off the event loop, which all commits share.
@@ -121,7 +122,7 @@ public final class BucketRepository {
             .collect(Collectors.toMap(entry -> entry.getKey().storedName(), Map.Entry::getValue));
     return db.inTransaction(tx ->
         lockName(tx, request.name())
-            .compose(_ -> failIfTree(tx, request.name(), nameTaken(request.name())))
+            .compose(_ -> failIf(tx, FIND_TREE, request.name(), nameTaken(request.name())))
             .compose(_ -> chooseLayout(tx, given))
             .compose(layout -> insert(tx, request, layout, bucketClass))
             .map(rows -> requireInserted(rows, request.name()))
@@ -310,11 +311,12 @@ public final class BucketRepository {
     var problem =
         "Cannot set %s on %s: it is a tree, whose files can change outside Kintsugi. Use the %s of its origins' file systems."
             .formatted(setting, request.name(), request.quota() == null ? "snapshots" : "quotas");
-    return failIfTree(tx, request.name(), KintsugiException.invalid(problem));
+    return failIf(tx, FIND_TREE, request.name(), KintsugiException.invalid(problem));
   }
 
-  private static Future<?> failIfTree(SqlConnection tx, String name, KintsugiException failure) {
-    return Database.run(tx, "SELECT FROM tree WHERE name = $1", name)
+  /// Fails if the query finds a row.
+  static Future<?> failIf(SqlConnection tx, String sql, @Nullable Object value, Exception failure) {
+    return Database.run(tx, sql, value)
         .compose(rows -> rows.size() > 0 ? Future.failedFuture(failure) : Future.succeededFuture());
   }
 
@@ -324,46 +326,35 @@ public final class BucketRepository {
     var name = requireStorableName(request.name());
     return SequentialFutures.repeat(
             () -> db.inTransaction(tx -> MultipartUploadRepository.abortExcess(tx, name)))
-        .compose(_ -> lockAndDelete(request));
+        .compose(_ -> db.inTransaction(tx -> lockAndDelete(tx, name)));
   }
 
-  private Future<EmptyResponse> lockAndDelete(DeleteBucket request) {
-    return db.inTransaction(tx -> {
-      lockName(tx, request.name());
-      AdvisoryLocks.lockExclusive(tx, request.name());
-      return Database.run(
-              tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", request.name())
-          .map(rows -> requireRow(rows, request.name()).getInteger(0))
-          .compose(bucketId -> deleteIfEmpty(tx, bucketId, request));
-    });
+  private static Future<EmptyResponse> lockAndDelete(SqlConnection tx, String name) {
+    lockName(tx, name);
+    AdvisoryLocks.lockExclusive(tx, name);
+    return Database.run(tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", name)
+        .compose(rows -> deleteIfEmpty(tx, requireRow(rows, name).getInteger(0), name));
   }
 
   /// Open multipart uploads do not prevent deletion; they are aborted. The usage counters still
   /// know of objects that a damaged page hides.
-  private static Future<EmptyResponse> deleteIfEmpty(
-      SqlConnection tx, int bucketId, DeleteBucket request) {
-    return Database.run(
-            tx,
-            "SELECT FROM object WHERE bucket_id = $1"
-                + " UNION ALL SELECT FROM bucket_usage WHERE bucket_id = $1 AND objects > 0 LIMIT 1",
-            bucketId)
-        .compose(rows -> {
-          if (rows.size() > 0) {
-            throw KintsugiException.conflict(
-                "Cannot delete bucket " + request.name() + ": it is not empty",
-                FailureReason.BUCKET_NOT_EMPTY);
-          }
-          var sequencer = new ChangeSequencer();
-          return MultipartUploadRepository.abortAll(tx, sequencer, bucketId, request.name())
-              .compose(_ -> {
-                sequencer.addChange(ChangeKind.BUCKET_DELETED, new BucketDeleted(request.name()));
-                return sequencer.append(tx);
-              })
-              .compose(_ -> Database.run(tx, DELETE, request.name()))
-              .compose(_ -> BucketDocumentRepository.deleteAll(tx, request.name()))
-              .compose(_ -> RetentionPolicyRepository.delete(tx, request.name()))
-              .map(_ -> new EmptyResponse());
-        });
+  private static Future<EmptyResponse> deleteIfEmpty(SqlConnection tx, int bucketId, String name) {
+    var content =
+        "SELECT FROM object WHERE bucket_id = $1"
+            + " UNION ALL SELECT FROM bucket_usage WHERE bucket_id = $1 AND objects > 0 LIMIT 1";
+    var problem = "Cannot delete bucket " + name + ": it is not empty";
+    var notEmpty = KintsugiException.conflict(problem, FailureReason.BUCKET_NOT_EMPTY);
+    var sequencer = new ChangeSequencer();
+    return failIf(tx, content, bucketId, notEmpty)
+        .compose(_ -> MultipartUploadRepository.abortAll(tx, sequencer, bucketId, name))
+        .compose(_ -> {
+          sequencer.addChange(ChangeKind.BUCKET_DELETED, new BucketDeleted(name));
+          return sequencer.append(tx);
+        })
+        .compose(_ -> Database.run(tx, DELETE, name))
+        .compose(_ -> BucketDocumentRepository.deleteAll(tx, name))
+        .compose(_ -> RetentionPolicyRepository.delete(tx, name))
+        .map(_ -> new EmptyResponse());
   }
 
   static Bucket toBucket(Row row) {

@@ -11,7 +11,6 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.Map;
 
 /// Keeps and revives the deleted buckets that have soft delete (ADR 21).
 ///
@@ -37,17 +36,11 @@ public final class DeletedBuckets {
     BucketValidator.requireNotReserved(name);
     var change = new BucketRevived(deletedSeq, name);
     var taken = "SELECT FROM bucket WHERE name = $1 UNION ALL SELECT FROM tree WHERE name = $1";
+    var problem = "Cannot restore the bucket: the name " + name + " is in use. Choose one with --as.";
+    var conflict = KintsugiException.conflict(problem, FailureReason.BUCKET);
     return BucketRepository.lockName(tx, name)
-        .compose(_ -> Database.run(tx, taken, name))
-        .compose(rows -> {
-          if (rows.size() > 0) {
-            throw KintsugiException.conflict(
-                "Cannot bring back the deleted bucket: the name %s is in use. Choose another with --as."
-                    .formatted(name),
-                FailureReason.BUCKET);
-          }
-          return BucketDocumentRepository.awaitNameReleased(tx, name);
-        })
+        .compose(_ -> BucketRepository.failIf(tx, taken, name, conflict))
+        .compose(_ -> BucketDocumentRepository.awaitNameReleased(tx, name))
         .compose(_ -> Database.run(tx, "SELECT revive_bucket($1, $2, now())", deletedSeq, name))
         .compose(rows ->
             rows.iterator().next().getValue(0) == null
@@ -64,18 +57,11 @@ public final class DeletedBuckets {
   /// Bounds the rows that creating and deleting buckets with soft delete can leave behind.
   static Future<?> requireRoom(SqlConnection tx, CreateBucket request) {
     long limit = request.owner() == null ? MAX_WITHOUT_OWNER : MAX_PER_USER;
-    var sql = "SELECT count(*) FROM bucket WHERE name IS NULL AND owner IS NOT DISTINCT FROM $1";
-    return Database.run(tx, sql, request.owner())
-        .map(rows -> {
-          long count = rows.iterator().next().getLong(0);
-          if (count >= limit) {
-            throw new KintsugiException(
-                FailureCode.QUOTA_EXCEEDED,
-                "Cannot create bucket %s: soft delete retains %s deleted buckets of its owner. Wait, or ask an administrator to run 'kintsugi buckets purge'."
-                    .formatted(request.name(), count),
-                Map.of("quota", "buckets"));
-          }
-          return rows;
-        });
+    var sql = "SELECT FROM bucket WHERE name IS NULL AND owner IS NOT DISTINCT FROM $1 LIMIT 1";
+    var problem =
+        "Cannot create bucket %s: soft delete retains %s deleted buckets of its owner. Wait, or ask an administrator to run 'kintsugi buckets purge'."
+            .formatted(request.name(), limit);
+    var failure = KintsugiException.of(FailureCode.QUOTA_EXCEEDED, problem, "quota", "buckets");
+    return BucketRepository.failIf(tx, sql + " OFFSET " + (limit - 1), request.owner(), failure);
   }
 }
