@@ -86,7 +86,7 @@ public final class FakeCatalogGc {
     handle(
         bus,
         CatalogGcContract.GET_GARBAGE_STATS,
-        _ -> new GarbageStats(List.of(garbageStats("a"), garbageStats("b")), 0, 1000));
+        _ -> new GarbageStats(List.of(garbageStats("a"), garbageStats("b")), 0, 1000, false));
     handle(
         bus,
         CatalogGcContract.LIST_GARBAGE_SHARDS,

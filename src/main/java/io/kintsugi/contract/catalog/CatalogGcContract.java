@@ -221,8 +221,12 @@ public final class CatalogGcContract {
   ///
   /// @param deadSegments deleted segments that are not retired yet
   /// @param graceMillis how long deleted data is retained
+  /// @param purgeSoon whether versions are retained for less than a day
   public record GarbageStats(
-      List<OriginGarbageStats> origins, long deadSegments, long graceMillis) {
+      List<OriginGarbageStats> origins,
+      long deadSegments,
+      long graceMillis,
+      @Nullable Boolean purgeSoon) {
     public GarbageStats {
       origins = List.copyOf(origins);
     }

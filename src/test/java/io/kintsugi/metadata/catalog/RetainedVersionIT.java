@@ -18,6 +18,8 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
@@ -204,6 +206,8 @@ class RetainedVersionIT {
     assertThat(isLive(later)).isTrue();
 
     setPeriod(0);
+    assertThat(catalog.call(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats()).purgeSoon())
+        .isTrue();
     collect();
     assertThat(isLive(later)).isFalse();
   }

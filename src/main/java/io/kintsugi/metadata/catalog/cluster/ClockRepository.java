@@ -85,6 +85,7 @@ final class ClockRepository {
           restart("segment", "created"),
           restart("segment", "deleted_at"),
           restart("garbage_shard", "since"),
+          restart("version_tombstone", "since"),
           restart("orphan_candidate", "first_seen"),
           restart("orphan_candidate", "marked_at"),
           restart("origin_fault", "at"),

@@ -168,7 +168,11 @@ public final class SafeModeRepository {
   private Future<GarbageStats> queryGarbageStats() {
     var deadSegments = db.query(DEAD_SEGMENTS);
     var rows = db.query(GARBAGE_STATS, (double) orphanGraceMillis.getAsLong(), MANY_ORPHANS);
-    return Future.all(deadSegments, rows)
+    var purgeSoon =
+        db.query(
+            "SELECT FROM bucket LEFT JOIN bucket_usage USING (bucket_id) WHERE (retained_versions > 0"
+                + " OR name IS NULL) AND coalesce(soft_delete_seconds, 0) < 86400 LIMIT 1");
+    return Future.all(deadSegments, rows, purgeSoon)
         .map(_ -> {
           var origins =
               SqlRows.map(
@@ -187,7 +191,8 @@ public final class SafeModeRepository {
                           row.getLong(9),
                           row.getString(10)));
           return new GarbageStats(
-              origins, deadSegments.result().iterator().next().getLong(0), graceMillis.getAsLong());
+              origins, deadSegments.result().iterator().next().getLong(0), graceMillis.getAsLong(),
+              purgeSoon.result().size() > 0);
         });
   }
 }
