@@ -109,7 +109,7 @@ final class SyntheticStore {
   /// Writes a snapshot of the current sequence number.
   void snapshot(List<StoredSnapshotRow> rows) throws IOException {
     var body = JournalBodyFormat.encode(clusterId, rows);
-    var part = new JournalRecord(JournalRecord.Kind.SNAPSHOT_PART, instance, seq, 0, rows.size(), body);
+    var part = new JournalRecord(JournalRecord.Kind.SNAPSHOT_PIECE, instance, seq, 0, rows.size(), body);
     var file = disks.getFirst().resolve(new JournalFileName(instance, 2, true).path());
     append(file, part.encode(KEY));
     append(file, SnapshotTrailer.of(clusterId, instance, seq, 1).encode(KEY));
