@@ -32,6 +32,7 @@ x-includes:
   - tasks.yaml
   - requests.yaml
   - policy.yaml
+  - restores.yaml
   - retention.yaml
   - imports.yaml
   - metrics.yaml

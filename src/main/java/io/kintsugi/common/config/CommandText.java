@@ -41,7 +41,7 @@ public final class CommandText {
     return List.of(name, option.originalStringValues().getLast());
   }
 
-  private static String quote(String word) {
+  public static String quote(String word) {
     return word.matches("[\\w@%+=:,./-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
   }
 }

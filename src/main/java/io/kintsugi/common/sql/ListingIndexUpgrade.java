@@ -4,11 +4,12 @@ import java.sql.SQLException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Replaces the listing index of a catalog that was too large for its migration to do so. Listings
-/// use the old index until then. After an interruption, the next start begins again.
+/// Builds the indexes of a catalog that was too large for its migrations to do so. Until then,
+/// listings use the old index, and charts omit versions. An interrupted build starts again.
 public final class ListingIndexUpgrade {
-  /// SQL condition: the old index still exists.
-  public static final String IS_DUE = "to_regclass('object_listed') IS NOT NULL";
+  /// SQL condition: an index is missing.
+  public static final String IS_DUE =
+      "(to_regclass('object_listed') IS NOT NULL OR to_regclass('version_time') IS NULL)";
 
   private static final Logger LOG = LoggerFactory.getLogger(ListingIndexUpgrade.class);
   private static final int TIMEOUT_SECONDS = 86_400;
@@ -21,16 +22,23 @@ public final class ListingIndexUpgrade {
   }
 
   private static void run(PgConnectionConfig address) {
-    var lock = "SELECT WHERE pg_try_advisory_lock(hashtext('object_listing'), 0) AND " + IS_DUE;
+    var lock = "SELECT WHERE pg_try_advisory_lock(hashtext('object_listing'), 0) AND ";
     try (var connection = address.connect(TIMEOUT_SECONDS);
         var statement = connection.createStatement()) {
-      if (statement.executeQuery(lock).next()) {
+      if (statement.executeQuery(lock + "to_regclass('object_listed') IS NOT NULL").next()) {
         statement.execute("DROP INDEX CONCURRENTLY IF EXISTS object_listing");
         statement.execute(
             "CREATE INDEX CONCURRENTLY object_listing ON object (bucket_id, key)"
                 + " INCLUDE (version_id, size_bytes, etag, created) WHERE NOT marker");
         statement.execute("DROP INDEX CONCURRENTLY object_listed");
         LOG.debug("Listing index replaced");
+      }
+      if (statement.executeQuery(lock + "to_regclass('version_time') IS NULL").next()) {
+        statement.execute("DROP INDEX CONCURRENTLY IF EXISTS version_time_new");
+        statement.execute(
+            "CREATE INDEX CONCURRENTLY version_time_new ON version (bucket_id, coalesce(committed, created))"
+                + " WHERE (marker OR NOT null_version) AND coalesce(committed, created) IS NOT NULL");
+        statement.execute("ALTER INDEX version_time_new RENAME TO version_time");
       }
     } catch (SQLException e) {
       LOG.warn("Listing index not replaced, the next start tries again error={}", e.getMessage());

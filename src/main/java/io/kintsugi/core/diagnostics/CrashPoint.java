@@ -70,6 +70,10 @@ public enum CrashPoint {
   DELETE_COMMITTING,
   /// After deletions commit, before journaling and the response.
   DELETE_COMMITTED,
+  /// Before a page of a restore commits.
+  RESTORE_PAGE_COMMITTING,
+  /// After a page of a restore commits, before journaling.
+  RESTORE_PAGE_COMMITTED,
   /// A write to a journaled table is committed but not in the change log.
   ROWS_QUEUED,
   /// The journal has read new changes but not written them.

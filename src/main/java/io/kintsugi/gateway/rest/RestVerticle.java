@@ -41,6 +41,7 @@ import io.kintsugi.gateway.rest.resource.monitoring.NotificationResource;
 import io.kintsugi.gateway.rest.resource.monitoring.RequestResource;
 import io.kintsugi.gateway.rest.resource.monitoring.SeriesResource;
 import io.kintsugi.gateway.rest.resource.object.BlockResource;
+import io.kintsugi.gateway.rest.resource.object.BucketRestoreResource;
 import io.kintsugi.gateway.rest.resource.object.CallerRightsResource;
 import io.kintsugi.gateway.rest.resource.object.ObjectDeletionResource;
 import io.kintsugi.gateway.rest.resource.object.ObjectResource;
@@ -134,6 +135,7 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
     routes.addAll(new ScanResource(env).routes());
     routes.addAll(new HealResource(env.bus()).routes());
     routes.addAll(new PolicyResource(env.bus()).routes());
+    routes.addAll(new BucketRestoreResource(env).routes());
     routes.addAll(new RetentionResource(env).routes());
     routes.addAll(new ImportResource(env).routes());
     routes.addAll(new MetricsResource(vertx, env).routes());

@@ -43,6 +43,7 @@ import io.kintsugi.metadata.catalog.origin.OriginRepository;
 import io.kintsugi.metadata.catalog.quota.ExtraEntryRecount;
 import io.kintsugi.metadata.catalog.quota.MetadataRateLimiter;
 import io.kintsugi.metadata.catalog.recovery.CatalogRecoveryHandlers;
+import io.kintsugi.metadata.catalog.retention.BucketRestoreRepository;
 import io.kintsugi.metadata.catalog.retention.CatalogRetentionHandlers;
 import io.kintsugi.metadata.catalog.scan.CatalogScanHandlers;
 import io.kintsugi.metadata.catalog.tree.CatalogTreeHandlers;
@@ -304,6 +305,7 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     CatalogObjectHandlers.register(dispatcher, databases, integrity, cap, tuning.leaseMillis());
     CatalogTreeHandlers.register(dispatcher, databases);
     CatalogRetentionHandlers.register(dispatcher, databases);
+    new BucketRestoreRepository(databases.general(), env, cap).register(dispatcher);
     ImportTaskRepository.register(dispatcher, db);
     KeyRepository.register(dispatcher, db);
     CatalogHealHandlers.register(dispatcher, databases, counters);

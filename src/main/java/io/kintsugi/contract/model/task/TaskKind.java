@@ -18,6 +18,7 @@ public enum TaskKind implements LabeledEnum {
   GC(Scope.CLUSTER, "gc"),
   COMPACTION(Scope.CLUSTER, "gc"),
   EXPIRY(Scope.CLUSTER, "retention"),
+  RESTORE(Scope.CLUSTER, "retention"),
   IMPORT(Scope.CLUSTER, "import"),
   JOURNAL_MAINTENANCE(Scope.CLUSTER, "journal"),
   JOURNAL_WRITER_CHECK(Scope.CLUSTER, "journal"),

@@ -8,6 +8,9 @@ import io.kintsugi.core.ValidationErrors;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.math.BigDecimal;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 /// that a schema cannot express: values that overflow their Java type, and rules that span several
 /// fields.
 public final class JsonFieldReader {
+  /// About 6,000 years, which PostgreSQL can store in either direction.
+  private static final long MAX_EPOCH_SECOND = 200_000_000_000L;
+
   private final JsonObject json;
   private final String path;
   private final ValidationErrors errors;
@@ -166,6 +172,30 @@ public final class JsonFieldReader {
     return keyword.equalsIgnoreCase(text(name))
         ? Long.valueOf(keywordMillis)
         : durationMillis(name);
+  }
+
+  public @Nullable Instant time(String name) {
+    return time(name, "");
+  }
+
+  private @Nullable Instant time(String name, String alternative) {
+    var text = text(name);
+    try {
+      return text == null ? null : OffsetDateTime.parse(text).toInstant();
+    } catch (DateTimeParseException _) {
+      reject(name, "must be a time such as 2030-01-15T10:30:00Z" + alternative);
+      return null;
+    }
+  }
+
+  /// Reads a time, or a duration before `now`.
+  public @Nullable Instant pastTime(String name, Instant now) {
+    var age = DurationFormat.parseMillis(Objects.requireNonNullElse(text(name), ""));
+    var time = age.isPresent() ? now.minusMillis(age.getAsLong()) : time(name, " or an age such as 2h");
+    if (time != null && Math.abs(time.getEpochSecond()) > MAX_EPOCH_SECOND) {
+      reject(name, "is out of range");
+    }
+    return time;
   }
 
   public @Nullable List<String> texts(String name) {

@@ -45,6 +45,7 @@ public final class RetainedVersionPurger {
          ORDER BY run_millis DESC LIMIT 1) due
        WHERE ($1::int IS NULL OR bucket_id = $1) AND (deleted_seq <= through_seq OR through_seq >= (
          SELECT min(deleted_seq) FROM retained_version r WHERE r.bucket_id = b.bucket_id))
+         AND bucket_id NOT IN (SELECT bucket_id FROM restoring_bucket)
        ORDER BY random()
       """;
 

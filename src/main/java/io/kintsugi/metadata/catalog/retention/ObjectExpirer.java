@@ -67,21 +67,22 @@ public final class ObjectExpirer {
     var all =
         given == null ? loadRulesInForce(tx, request.bucket()) : Future.succeededFuture(given);
     return all.map(rules ->
-        rules.stream().filter(rule -> rule.enabled() && appliesTo(rule, request.phase())).toList());
+        rules.stream().filter(rule -> appliesTo(rule, request.phase())).toList());
   }
 
   /// An import brings old modification times and partial histories, so no rule applies until it has
-  /// released the bucket.
+  /// released the bucket. Nor may a rule delete the versions that a running restore needs.
   private Future<List<RetentionRule>> loadRulesInForce(SqlConnection tx, String bucket) {
-    return Database.run(tx, "SELECT FROM import_bucket WHERE name = $1", bucket)
+    var holds = "SELECT name FROM import_bucket UNION ALL SELECT name FROM restoring_bucket";
+    return Database.run(tx, "SELECT FROM (" + holds + ") held WHERE name = $1", bucket)
         .compose(held ->
             held.size() > 0
                 ? Future.succeededFuture(List.of())
                 : RetentionPolicyRepository.loadEffectiveRules(env, tx, bucket));
   }
 
-  private static boolean appliesTo(RetentionRule rule, SweepPhase phase) {
-    return switch (phase) {
+  static boolean appliesTo(RetentionRule rule, SweepPhase phase) {
+    return rule.enabled() && switch (phase) {
       case NONCURRENT -> rule.noncurrentAfterMillis() != null;
       case CURRENT ->
           rule.expireAfterMillis() != null || rule.expireAt() != null || rule.removeDeleteMarkers();

@@ -24,9 +24,6 @@ import io.kintsugi.gateway.rest.support.VersionEtags;
 import io.kintsugi.gateway.web.document.BucketDocumentLoader;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
-import java.time.Instant;
-import java.time.OffsetDateTime;
-import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -147,7 +144,7 @@ public final class RetentionResource {
         requireNonNullElse(rule.flag("remove_delete_markers"), false),
         rule.durationMillis("abort_uploads_after"),
         readFilter(rule.object("filter")),
-        readExpireAt(rule),
+        rule.time("expire_at"),
         false);
   }
 
@@ -158,16 +155,6 @@ public final class RetentionResource {
             requireNonNullElse(filter.textMap("tags"), Map.of()),
             filter.longValue("larger_than"),
             filter.longValue("smaller_than"));
-  }
-
-  private static @Nullable Instant readExpireAt(JsonFieldReader rule) {
-    var text = rule.text("expire_at");
-    try {
-      return text == null ? null : OffsetDateTime.parse(text).toInstant();
-    } catch (DateTimeParseException _) {
-      rule.reject("expire_at", "must be a time such as 2030-01-01T00:00:00Z");
-      return null;
-    }
   }
 
   private static RestResponse toResponse(RetentionPolicy policy, @Nullable String bucket) {

@@ -30,13 +30,9 @@ import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
-import java.time.Instant;
-import java.time.OffsetDateTime;
-import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to start, inspect, pause, resume and cancel scans.
 public record ScanResource(RuntimeEnvironment env) {
@@ -73,29 +69,10 @@ public record ScanResource(RuntimeEnvironment env) {
         maxObjects,
         priority.orElse(Priority.NORMAL),
         new ScanSelection(
-            readSince(strategy),
+            strategy.pastTime("since", env.clock().instant()),
             strategy.number("sample_rate"),
             strategy.flag("favor_unscanned"),
             strategy.objects("targets").stream().map(ScanResource::readTarget).toList()));
-  }
-
-  /// Accepts a timestamp, or a duration before now.
-  private @Nullable Instant readSince(JsonFieldReader strategy) {
-    var text = strategy.text("since");
-    if (text == null) {
-      return null;
-    }
-    var millis = DurationFormat.parseMillis(text);
-    if (millis.isPresent()) {
-      return env.clock().instant().minusMillis(millis.getAsLong());
-    }
-    try {
-      return OffsetDateTime.parse(text).toInstant();
-    } catch (DateTimeParseException e) {
-      strategy.reject(
-          "since", "must be a time such as 2026-01-15T10:30:00Z or a duration such as 24h");
-      return null;
-    }
   }
 
   private static ScanTarget readTarget(JsonFieldReader target) {

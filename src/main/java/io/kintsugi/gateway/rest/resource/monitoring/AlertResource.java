@@ -18,7 +18,6 @@ import io.kintsugi.contract.alert.AlertSource;
 import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.gateway.rest.json.JsonFieldReader;
 import io.kintsugi.gateway.rest.json.ResponseEnvelope;
 import io.kintsugi.gateway.rest.support.AlertJson;
 import io.kintsugi.gateway.rest.support.RestRequest;
@@ -26,11 +25,8 @@ import io.kintsugi.gateway.rest.support.RestResponse;
 import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
-import java.time.Instant;
-import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for alerts and silences.
 public record AlertResource(MessageBus bus) {
@@ -48,7 +44,7 @@ public record AlertResource(MessageBus bus) {
             ALERTS + "/{id}/resolve", request -> act(AlertContract.RESOLVE_ALERT, request)),
         RestRoute.get(SILENCES, _ -> listSilences()),
         RestRoute.post(SILENCES, this::createSilence)
-            .withReader(body -> readTime(body, "starts_at")),
+            .withReader(body -> body.time("starts_at")),
         RestRoute.delete(SILENCES + "/{id}", this::deleteSilence));
   }
 
@@ -117,22 +113,12 @@ public record AlertResource(MessageBus bus) {
         httpRequest.body(fields ->
             new CreateSilence(
                 requireNonNullElse(fields.textMap("matchers"), Map.of()),
-                readTime(fields, "starts_at"),
+                fields.time("starts_at"),
                 requireNonNullElse(fields.durationMillis("duration"), 0L),
                 requireNonNullElse(fields.text("comment"), ""),
                 user(httpRequest)));
     return bus.request(AlertContract.CREATE_SILENCE, request)
         .map(silence -> RestResponse.created(toJson(silence)));
-  }
-
-  static @Nullable Instant readTime(JsonFieldReader fields, String name) {
-    var text = fields.text(name);
-    try {
-      return text == null ? null : Instant.parse(text);
-    } catch (DateTimeParseException _) {
-      fields.reject(name, "must be a time such as 2030-01-31T22:00:00Z");
-      return null;
-    }
   }
 
   private Future<RestResponse> deleteSilence(RestRequest httpRequest) {

@@ -43,7 +43,7 @@ public record MetricHistoryResource(RuntimeEnvironment env) {
     if (periodMillis < 1 || periodMillis > MAX_PERIOD.toMillis()) {
       fields.reject("period", "must be from 1ms to 400d");
     }
-    var to = requireNonNullElse(AlertResource.readTime(fields, "to"), env.clock().instant());
+    var to = requireNonNullElse(fields.time("to"), env.clock().instant());
     boolean inRange = to.isAfter(Instant.EPOCH) && to.isBefore(LATEST_END);
     if (!inRange) {
       fields.reject("to", "must be between the years 1970 and 9999");

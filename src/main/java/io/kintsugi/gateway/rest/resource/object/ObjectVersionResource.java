@@ -34,7 +34,6 @@ import io.kintsugi.gateway.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
-import java.time.format.DateTimeParseException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -265,16 +264,11 @@ public record ObjectVersionResource(RuntimeEnvironment env) {
 
   private Instant readUntil(JsonFieldReader body) {
     var now = env.clock().instant();
-    try {
-      var until = Instant.parse(body.requiredText("until"));
-      if (!until.isAfter(now)) {
-        body.reject("until", "must be in the future");
-      }
-      return until;
-    } catch (DateTimeParseException _) {
-      body.reject("until", "must be a time such as 2030-01-15T10:30:00Z");
-      return now;
+    var until = requireNonNullElse(body.time("until"), now);
+    if (!until.isAfter(now) && !body.isRejected("until")) {
+      body.reject("until", "must be in the future");
     }
+    return until;
   }
 
   /// A null retention removes the present one.

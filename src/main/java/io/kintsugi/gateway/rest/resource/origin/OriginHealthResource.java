@@ -17,9 +17,6 @@ import io.kintsugi.gateway.rest.support.RestResponse;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
-import java.time.Instant;
-import java.time.format.DateTimeParseException;
-import org.jspecify.annotations.Nullable;
 
 /// REST handlers to read an origin's health details and to override its health manually.
 final class OriginHealthResource {
@@ -63,17 +60,8 @@ final class OriginHealthResource {
       return new ForceHealth(id, null, null);
     }
     var end =
-        forMillis == null ? instant(fields, until) : env.clock().instant().plusMillis(forMillis);
+        forMillis == null ? fields.time("until") : env.clock().instant().plusMillis(forMillis);
     return new ForceHealth(id, HealthStatus.fromLabel(state), end);
-  }
-
-  private static @Nullable Instant instant(JsonFieldReader fields, @Nullable String text) {
-    try {
-      return text == null ? null : Instant.parse(text);
-    } catch (DateTimeParseException e) {
-      fields.reject("until", "must be a time such as 2026-01-31T12:00:00Z");
-      return null;
-    }
   }
 
   private static JsonObject toJson(OriginHealth health) {

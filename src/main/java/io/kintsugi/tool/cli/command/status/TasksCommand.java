@@ -1,6 +1,7 @@
 package io.kintsugi.tool.cli.command.status;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.common.units.DurationFormat;
 import io.kintsugi.tool.cli.command.Subcommand;
 import io.kintsugi.tool.cli.command.bucket.ImportCommand;
@@ -13,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.StringJoiner;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -115,7 +117,7 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
 
   @Command(
       description =
-          "Cancels a scan, heal request, drain, import, rebalance, tree verification or expiry sweep.")
+          "Cancels a scan, heal request, drain, import, restore, rebalance, tree verification or expiry sweep.")
   int cancel(@Parameters(paramLabel = "ID") String id) {
     return control(id, "cancel");
   }
@@ -144,7 +146,10 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
       data = api().delete("/api/v1/trees/" + tree + "/verify").path("verification");
     } else if (cancel && id.equals("expiry")) {
       data = api().delete(SWEEP);
-    } else if (!isListed(id)) {
+    } else if (cancel && id.startsWith("restore/") && find(id) instanceof ObjectNode task) {
+      var bucket = task.path("subject").asText();
+      data = api().delete("/api/v1/buckets/" + bucket + id.replace("restore/", "/restores/"));
+    } else if (find(id) == null) {
       throw new CliException(
           "NOT_FOUND", "Task " + id + " does not exist. 'kintsugi tasks --all' lists the tasks.");
     } else {
@@ -155,15 +160,16 @@ public final class TasksCommand extends Subcommand implements Callable<Integer> 
               + " task "
               + id
               + ". Scans, drains, rebalances, imports and restripes can be paused. Scans, drains,"
-              + " rebalances, imports, heal requests, tree verifications and expiry sweeps can"
+              + " rebalances, imports, restores, heal requests, tree verifications and expiry sweeps can"
               + " be cancelled.");
     }
     return printMessage(
         data, id + " " + data.path(data.has("status") ? "status" : "state").asText());
   }
 
-  private boolean isListed(String id) {
-    return api().get("/api/v1/tasks").path("tasks").findValuesAsText("id").contains(id);
+  private @Nullable JsonNode find(String id) {
+    var tasks = api().get("/api/v1/tasks").path("tasks").valueStream();
+    return tasks.filter(task -> task.path("id").asText().equals(id)).findAny().orElse(null);
   }
 
   private static String drainPath(String originId) {

@@ -1,0 +1,124 @@
+package io.kintsugi.contract.retention;
+
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.bus.RpcMethod;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// RPCs that read the history of a bucket and restore objects from it.
+///
+/// A time also selects the bucket among those that have had the name. Without one, that is the live
+/// bucket, or else the one deleted last. A time outside its history fails with INVALID_REQUEST.
+public final class BucketRestoreContract {
+  public static final RpcMethod<ListHistory, HistoryPage> LIST_HISTORY =
+      new RpcMethod<>("catalog.call.list-history.v1", ListHistory.class, HistoryPage.class);
+  public static final RpcMethod<GetActivity, Activity> GET_ACTIVITY =
+      new RpcMethod<>("catalog.call.get-activity.v1", GetActivity.class, Activity.class);
+  public static final RpcMethod<NewRestore, Restore> START_RESTORE =
+      new RpcMethod<>("retention.call.start-restore.v1", NewRestore.class, Restore.class)
+          .singleton();
+  public static final RpcMethod<NewRestore, Restore> CREATE_RESTORE =
+      new RpcMethod<>("catalog.call.create-restore.v1", NewRestore.class, Restore.class);
+  public static final RpcMethod<RestoreId, Restore> RESTORE_PAGE =
+      new RpcMethod<>("catalog.call.restore-page.v1", RestoreId.class, Restore.class);
+  public static final RpcMethod<RestoreId, Restore> GET_RESTORE =
+      new RpcMethod<>("catalog.call.get-restore.v1", RestoreId.class, Restore.class);
+  public static final RpcMethod<RestoreId, Restore> CANCEL_RESTORE =
+      new RpcMethod<>("catalog.call.cancel-restore.v1", RestoreId.class, Restore.class);
+  public static final RpcMethod<ListRestores, Restores> LIST_RESTORES =
+      new RpcMethod<>("catalog.call.list-restores.v1", ListRestores.class, Restores.class);
+
+  /// What a restore does to a key.
+  public enum RestoreEffect implements LabeledEnum {
+    RETURNED,
+    CHANGED,
+    REMOVED,
+    /// Created after the time, and kept.
+    NEWER,
+    UNCHANGED,
+    /// Written or deleted by a client since the restore began.
+    SKIPPED;
+
+    public boolean writes() {
+      return this == RETURNED || this == CHANGED || this == REMOVED;
+    }
+  }
+
+  public enum RestoreState implements LabeledEnum {
+    RUNNING,
+    DONE,
+    FAILED,
+    CANCELLED
+  }
+
+  /// Lists the retained versions of `key`, or else the objects `at` a time, or else deleted objects.
+  public record ListHistory(
+      String bucket,
+      @Nullable Instant at,
+      @Nullable String key,
+      String prefix,
+      boolean folders,
+      @Nullable String after,
+      int max) {}
+
+  public record PastObject(
+      String key,
+      String versionId,
+      long sizeBytes,
+      String etag,
+      Instant modified,
+      @Nullable Instant deleted,
+      RestoreEffect effect) {}
+
+  /// A page, which may be empty although `next` is set.
+  public record HistoryPage(
+      List<PastObject> objects, List<String> folders, @Nullable String next, boolean complete) {}
+
+  public record GetActivity(
+      String bucket, @Nullable Instant at, @Nullable Instant from, @Nullable Instant to) {}
+
+  public record ActivityStep(Instant start, long deletes, long overwrites, boolean estimated) {}
+
+  public record Activity(
+      Instant earliest, Instant from, Instant to, long stepSeconds, List<ActivityStep> steps) {}
+
+  /// What to restore. No prefixes and no keys mean the whole bucket.
+  ///
+  /// @param to null to bring back `versionId` of the only key, or else the deleted objects
+  public record RestoreScope(
+      @Nullable Instant to,
+      List<String> prefixes,
+      List<String> keys,
+      @Nullable String versionId,
+      boolean removeNewer,
+      boolean dryRun) {}
+
+  /// Revives the bucket if it is deleted, under `newName` if that is given.
+  public record NewRestore(String bucket, @Nullable String newName, RestoreScope scope) {}
+
+  public record RestoreId(String bucket, String id) {}
+
+  /// A restore and its progress.
+  ///
+  /// @param counts keys by the label of their [RestoreEffect]
+  /// @param complete whether soft delete covers the time
+  public record Restore(
+      RestoreId id,
+      RestoreScope scope,
+      RestoreState state,
+      Map<String, Long> counts,
+      boolean complete,
+      boolean hasExpiry,
+      Instant started,
+      @Nullable Instant finished,
+      @Nullable String error) {}
+
+  /// Selects the latest restores of a bucket, or all running ones if `bucket` is null.
+  public record ListRestores(@Nullable String bucket) {}
+
+  public record Restores(List<Restore> restores) {}
+
+  private BucketRestoreContract() {}
+}

@@ -1,0 +1,169 @@
+package io.kintsugi.gateway.rest.resource.object;
+
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.config.CommandText;
+import io.kintsugi.contract.retention.BucketRestoreContract;
+import io.kintsugi.contract.retention.BucketRestoreContract.ActivityStep;
+import io.kintsugi.contract.retention.BucketRestoreContract.GetActivity;
+import io.kintsugi.contract.retention.BucketRestoreContract.ListHistory;
+import io.kintsugi.contract.retention.BucketRestoreContract.ListRestores;
+import io.kintsugi.contract.retention.BucketRestoreContract.NewRestore;
+import io.kintsugi.contract.retention.BucketRestoreContract.PastObject;
+import io.kintsugi.contract.retention.BucketRestoreContract.Restore;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreEffect;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreId;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.gateway.rest.json.JsonFieldReader;
+import io.kintsugi.gateway.rest.support.RestRequest;
+import io.kintsugi.gateway.rest.support.RestResponse;
+import io.kintsugi.gateway.rest.support.RestRoute;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/// REST endpoints to read the history of a bucket and to restore from it. Times keep their
+/// microseconds, so that they can be passed to a restore.
+public record BucketRestoreResource(RuntimeEnvironment env) {
+  private static final String RESTORES = "/api/v1/buckets/{name}/restores";
+  private static final int ACCEPTED = 202;
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/api/v1/buckets/{name}/history", this::history),
+        RestRoute.get("/api/v1/buckets/{name}/activity", this::activity),
+        RestRoute.get(RESTORES, this::list),
+        RestRoute.post(RESTORES, this::start),
+        RestRoute.get(RESTORES + "/{id}", http -> call(BucketRestoreContract.GET_RESTORE, http)),
+        RestRoute.delete(
+            RESTORES + "/{id}", http -> call(BucketRestoreContract.CANCEL_RESTORE, http)));
+  }
+
+  private Future<RestResponse> history(RestRequest request) {
+    var listing =
+        request.query(query ->
+            new ListHistory(
+                request.bucket(),
+                query.pastTime("at", env.clock().instant()),
+                query.text("key"),
+                requireNonNullElse(query.text("prefix"), ""),
+                query.has("delimiter"),
+                query.text("after"),
+                query.requiredInt("limit")));
+    return env.bus()
+        .request(BucketRestoreContract.LIST_HISTORY, listing)
+        .map(page ->
+            new JsonObject()
+                .put("objects", page.objects().stream().map(BucketRestoreResource::toJson).toList())
+                .put("common_prefixes", page.folders())
+                .put("next", page.next())
+                .put("history_complete", page.complete()))
+        .map(RestResponse::data);
+  }
+
+  private Future<RestResponse> activity(RestRequest request) {
+    var now = env.clock().instant();
+    var range =
+        request.query(query ->
+            new GetActivity(
+                request.bucket(),
+                query.pastTime("at", now),
+                query.pastTime("from", now),
+                query.pastTime("to", now)));
+    return env.bus()
+        .request(BucketRestoreContract.GET_ACTIVITY, range)
+        .map(chart ->
+            JsonObject.of("earliest", chart.earliest(), "from", chart.from(), "to", chart.to())
+                .put("step_seconds", chart.stepSeconds())
+                .put("truncated", chart.steps().stream().anyMatch(ActivityStep::estimated))
+                .put("points", chart.steps().stream().map(BucketRestoreResource::toJson).toList()))
+        .map(RestResponse::data);
+  }
+
+  private Future<RestResponse> list(RestRequest request) {
+    return env.bus()
+        .request(BucketRestoreContract.LIST_RESTORES, new ListRestores(request.bucket()))
+        .map(found -> found.restores().stream().map(BucketRestoreResource::toJson).toList())
+        .map(restores -> RestResponse.data(JsonObject.of("restores", restores)));
+  }
+
+  private Future<RestResponse> start(RestRequest request) {
+    var restore =
+        request.body(body -> new NewRestore(request.bucket(), body.text("as"), readScope(body)));
+    return env.bus()
+        .request(BucketRestoreContract.START_RESTORE, restore)
+        .map(started -> new RestResponse.Data(ACCEPTED, toJson(started), Map.of()));
+  }
+
+  private RestoreScope readScope(JsonFieldReader body) {
+    List<String> prefixes = requireNonNullElse(body.texts("prefixes"), List.of());
+    List<String> keys = requireNonNullElse(body.texts("keys"), List.of());
+    if (body.has("version_id") && (body.has("to") || keys.size() != 1 || !prefixes.isEmpty())) {
+      body.reject("version_id", "needs exactly one key, and neither 'to' nor prefixes");
+    }
+    return new RestoreScope(
+        body.pastTime("to", env.clock().instant()),
+        prefixes,
+        keys,
+        body.text("version_id"),
+        Boolean.TRUE.equals(body.flag("remove_newer")),
+        Boolean.TRUE.equals(body.flag("dry_run")));
+  }
+
+  private Future<RestResponse> call(RpcMethod<RestoreId, Restore> method, RestRequest request) {
+    var id = new RestoreId(request.bucket(), request.taskId());
+    return env.bus().request(method, id).map(restore -> RestResponse.data(toJson(restore)));
+  }
+
+  private static JsonObject toJson(PastObject object) {
+    var change = object.effect() == RestoreEffect.RETURNED ? "returns" : "changes";
+    return ObjectResource.toJson(object.key(), object.sizeBytes(), object.etag(), object.modified())
+        .put("version_id", object.versionId())
+        .put("deleted", object.deleted())
+        .put("effect", object.effect().writes() ? change : "unchanged");
+  }
+
+  private static JsonObject toJson(ActivityStep step) {
+    return JsonObject.of(
+        "time", step.start(), "deletes", step.deletes(), "overwrites", step.overwrites());
+  }
+
+  private static JsonObject toJson(Restore restore) {
+    var scope = restore.scope();
+    var warnings = new ArrayList<String>();
+    if (!restore.complete() && scope.to() != null) {
+      warnings.add(
+          "The history is not known to be complete: soft delete does not cover this time, so versions that were deleted for good are missing.");
+    }
+    if (restore.hasExpiry()) {
+      warnings.add(
+          "Expiry rules apply to this bucket, and may delete restored objects again. Check them.");
+    }
+    return JsonObject.of("id", restore.id().id(), "bucket", restore.id().bucket())
+        .put("to", scope.to())
+        .put("prefixes", scope.prefixes())
+        .put("keys", scope.keys())
+        .put("dry_run", scope.dryRun())
+        .put("remove_newer", scope.removeNewer())
+        .put("state", restore.state().label())
+        .put("error", restore.error())
+        .put("started", restore.started())
+        .put("finished", restore.finished())
+        .put("history_complete", restore.complete())
+        .put("counts", restore.counts())
+        .put("warnings", warnings)
+        .put("undo_command", scope.dryRun() ? null : undoCommand(restore));
+  }
+
+  private static String undoCommand(Restore restore) {
+    var text = new StringBuilder("kintsugi buckets restore ").append(restore.id().bucket());
+    var scope = restore.scope();
+    scope.prefixes().forEach(prefix -> text.append(" --prefix=").append(CommandText.quote(prefix)));
+    scope.keys().forEach(key -> text.append(" --key=").append(CommandText.quote(key)));
+    return text + " --to " + restore.started() + " --remove-newer";
+  }
+}

@@ -1,0 +1,233 @@
+package io.kintsugi.metadata.catalog.retention;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.contract.retention.BucketRestoreContract.Activity;
+import io.kintsugi.contract.retention.BucketRestoreContract.ActivityStep;
+import io.kintsugi.contract.retention.BucketRestoreContract.GetActivity;
+import io.kintsugi.contract.retention.BucketRestoreContract.HistoryPage;
+import io.kintsugi.contract.retention.BucketRestoreContract.ListHistory;
+import io.kintsugi.contract.retention.BucketRestoreContract.PastObject;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreEffect;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.SqlConnection;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Reads the history of a bucket in pages of bounded cost. Browsing, dry runs and restores share
+/// the SQL function `history_page`, so they agree.
+final class BucketHistoryQuery {
+  private static final int CHART_STEPS = 60;
+
+  /// Selects a bucket `b` by its name `$1`, with the columns that [#requireHistory] needs.
+  static final String BUCKETS =
+      """
+      SELECT b.*, clock_timestamp() AS now,
+             CASE WHEN versioning IS NULL THEN retained_since ELSE created END AS earliest,
+             EXISTS (SELECT FROM import_bucket i JOIN import_task t ON t.id = i.import_id
+                      WHERE i.name = b.name AND t.state <> 'cancelled') AS importing
+        FROM bucket b WHERE (name = $1 OR deleted_name = $1)
+      """;
+
+  /// If no bucket existed at the time, the nearest one explains the refusal.
+  private static final String BUCKET_AT =
+      BUCKETS
+          + " ORDER BY created <= $2 AND coalesce(deleted_at, 'infinity') > $2 DESC,"
+          + " greatest(created - $2, $2 - created), deleted_seq DESC LIMIT 1";
+
+  /// Compares head and target of each row of a page. `$2` is the sequence number after which a
+  /// change of the key is a client's.
+  private static final String EFFECTS =
+      """
+      SELECT p.*, t.size_bytes, t.etag, t.created,
+             coalesce((SELECT deleted_at FROM retained_version WHERE version_id = p.target_id),
+                      CASE WHEN h.marker THEN h.created END) AS deleted,
+             CASE WHEN head_id = target_id THEN 'UNCHANGED'
+                  WHEN head_id <> target_id AND is_equivalent(h, t) THEN 'UNCHANGED'
+                  WHEN $2 < greatest(h.seq, (SELECT max(deleted_seq) FROM (
+                    SELECT deleted_seq FROM retained_version WHERE bucket_id = $1 AND key = entry
+                     ORDER BY seq DESC LIMIT 100) latest)) THEN 'SKIPPED'
+                  WHEN target_id IS NULL THEN 'NEWER'
+                  WHEN NOT h.marker THEN 'CHANGED' ELSE 'RETURNED' END AS effect
+        FROM (%s) p LEFT JOIN version h ON h.version_id = head_id
+                    LEFT JOIN version t ON t.version_id = target_id
+       WHERE t.marker IS NOT true OR resume_below IS NOT NULL
+       ORDER BY entry COLLATE "C", t.seq DESC
+      """;
+
+  private static final String KEYS =
+      EFFECTS.formatted(
+          "SELECT entry, head_id, coalesce($10, target_id) AS target_id, folder, resume_below"
+              + " FROM history_page($1, $3, $4, $5, $6, $7, $8, $9)");
+
+  private static final String VERSIONS =
+      EFFECTS.formatted(
+          """
+          SELECT key AS entry, version_id AS target_id, false AS folder,
+                 (SELECT version_id FROM object WHERE bucket_id = $1 AND key = $3) AS head_id,
+                 CASE WHEN row_number() OVER (ORDER BY seq DESC) > $5::int THEN seq + 1 END AS resume_below
+            FROM retained_version WHERE bucket_id = $1 AND key = $3 AND seq < $4
+           ORDER BY seq DESC LIMIT $5::int + 1
+          """);
+
+  /// The rows of [#EFFECTS], and where to continue.
+  record Page(List<Row> rows, @Nullable String next) {}
+
+  private BucketHistoryQuery() {}
+
+  /// Returns a row of [#BUCKETS] whose history includes the time.
+  static Future<Row> findBucket(SqlConnection tx, String name, @Nullable Instant at) {
+    return Database.run(tx, BUCKET_AT, name, toSql(at))
+        .compose(buckets ->
+            buckets.size() > 0
+                ? Future.succeededFuture(requireHistory(buckets.iterator().next(), name, at))
+                : Database.run(tx, "SELECT FROM tree WHERE name = $1", name)
+                    .map(trees -> {
+                      throw trees.size() == 0
+                          ? CatalogErrors.bucketNotFound(name)
+                          : KintsugiException.invalid(name + " is a tree, which has no history.");
+                    }));
+  }
+
+  private static Row requireHistory(Row bucket, String name, @Nullable Instant at) {
+    var earliest = timeOrNull(bucket, "earliest");
+    if (earliest == null) {
+      throw KintsugiException.invalid(
+          "Bucket " + name + " has no history, because it has neither soft delete nor versioning.");
+    }
+    var end = requireNonNullElse(timeOrNull(bucket, "deleted_at"), time(bucket, "now"));
+    if (at == null || (!at.isBefore(earliest) && at.isBefore(end))) {
+      return bucket;
+    }
+    var late = at.isAfter(time(bucket, "now")) ? "in the future" : "after its deletion";
+    throw KintsugiException.invalid(
+        "%s is outside the history of bucket %s: it is %s. The earliest possible time is %s, and the history ends at %s."
+            .formatted(at, name, at.isBefore(earliest) ? "too long ago" : late, earliest, end));
+  }
+
+  /// Returns whether the `retained_since` of a row shows that nothing deleted since is missing.
+  static boolean isComplete(Row row, @Nullable Instant at) {
+    var since = timeOrNull(row, "retained_since");
+    return since != null && (at == null || !at.isBefore(since));
+  }
+
+  static Future<Page> readPage(
+      SqlConnection tx, Row bucket, RestoreScope scope, long startedSeq, ListHistory page) {
+    var after = requireNonNullElse(page.after(), Long.MAX_VALUE + ".");
+    long below;
+    String key;
+    try {
+      below = Long.parseLong(after.substring(0, Math.max(0, after.indexOf('.'))));
+      key = URLDecoder.decode(after.substring(after.indexOf('.') + 1), UTF_8);
+    } catch (IllegalArgumentException _) {
+      throw KintsugiException.invalid("after must be the next value of an earlier page");
+    }
+    SqlIds.requireText("after", key);
+    boolean everything = scope.prefixes().isEmpty() && scope.keys().isEmpty();
+    int id = bucket.getInteger("bucket_id");
+    Database.preferIndexOrder(tx);
+    var found =
+        page.key() != null
+            ? Database.run(tx, VERSIONS, id, startedSeq, page.key(), below, page.max())
+            : Database.run(
+                tx,
+                KEYS,
+                id,
+                startedSeq,
+                toSql(scope.to()),
+                (everything ? List.of(page.prefix()) : scope.prefixes()).toArray(String[]::new),
+                scope.keys().toArray(String[]::new),
+                page.folders(),
+                key,
+                below,
+                page.max(),
+                scope.versionId() == null ? null : SqlIds.uuid(scope.versionId()));
+    return found.map(result -> {
+      var rows = SqlRows.map(result, row -> row);
+      if (rows.isEmpty() || rows.getLast().getLong("resume_below") == null) {
+        return new Page(rows, null);
+      }
+      var end = rows.removeLast();
+      var nextKey = URLEncoder.encode(end.getString("entry"), UTF_8);
+      return new Page(rows, end.getLong("resume_below") + "." + nextKey);
+    });
+  }
+
+  static Future<HistoryPage> list(SqlConnection tx, ListHistory request) {
+    var scope = new RestoreScope(request.at(), List.of(), List.of(), null, false, true);
+    return findBucket(tx, request.bucket(), request.at())
+        .compose(bucket ->
+            readPage(tx, bucket, scope, Long.MAX_VALUE, request)
+                .map(page -> toListing(page, request, isComplete(bucket, request.at()))));
+  }
+
+  private static HistoryPage toListing(Page page, ListHistory request, boolean complete) {
+    boolean onlyDeleted = request.at() == null && request.key() == null;
+    var objects = new ArrayList<PastObject>();
+    var folders = new ArrayList<String>();
+    for (var row : page.rows()) {
+      var effect = RestoreEffect.valueOf(row.getString("effect"));
+      if (row.getBoolean("folder")) {
+        folders.add(row.getString("entry"));
+      } else if (onlyDeleted ? effect == RestoreEffect.RETURNED : effect != RestoreEffect.NEWER) {
+        objects.add(
+            new PastObject(
+                row.getString("entry"),
+                SqlIds.hex(row.getUUID("target_id")),
+                row.getLong("size_bytes"),
+                row.getString("etag"),
+                time(row, "created"),
+                timeOrNull(row, "deleted"),
+                effect));
+      }
+    }
+    return new HistoryPage(objects, folders, page.next(), complete);
+  }
+
+  static Future<Activity> activity(SqlConnection tx, GetActivity request) {
+    return findBucket(tx, request.bucket(), request.at())
+        .compose(bucket -> {
+          var earliest = time(bucket, "earliest");
+          var end = requireNonNullElse(timeOrNull(bucket, "deleted_at"), time(bucket, "now"));
+          var to = requireNonNullElse(request.to(), end);
+          var wanted = requireNonNullElse(request.from(), to.minus(Duration.ofDays(7)));
+          var from = wanted.isBefore(earliest) ? earliest : wanted;
+          long step = Math.max(0, Duration.between(from, to).toMillis() - 1) / (CHART_STEPS * 1_000L) + 1;
+          var sql = "SELECT * FROM bucket_activity($1, $2, $3::bigint * interval '1 s', $4)";
+          return Database.run(tx, sql, bucket.getInteger("bucket_id"), toSql(from), step, toSql(to))
+              .map(rows -> SqlRows.map(rows, BucketHistoryQuery::toStep))
+              .map(steps -> new Activity(earliest, from, to, step, steps));
+        });
+  }
+
+  private static ActivityStep toStep(Row row) {
+    return new ActivityStep(time(row, "start"), row.getLong(1), row.getLong(2), row.getBoolean(3));
+  }
+
+  static Instant time(Row row, String column) {
+    return row.getOffsetDateTime(column).toInstant();
+  }
+
+  static @Nullable Instant timeOrNull(Row row, String column) {
+    return row.getValue(column) == null ? null : time(row, column);
+  }
+
+  static @Nullable OffsetDateTime toSql(@Nullable Instant time) {
+    return time == null ? null : time.atOffset(ZoneOffset.UTC);
+  }
+}

@@ -1,0 +1,318 @@
+package io.kintsugi.metadata.catalog.retention;
+
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.retention.BucketRestoreContract;
+import io.kintsugi.contract.retention.BucketRestoreContract.ListHistory;
+import io.kintsugi.contract.retention.BucketRestoreContract.NewRestore;
+import io.kintsugi.contract.retention.BucketRestoreContract.Restore;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreEffect;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreId;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreState;
+import io.kintsugi.contract.retention.BucketRestoreContract.Restores;
+import io.kintsugi.contract.retention.RetentionContract.SweepPhase;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.metadata.catalog.bucket.DeletedBuckets;
+import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.RollbackGuard;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.metadata.catalog.object.RetentionCap;
+import io.kintsugi.metadata.catalog.object.ShareTransaction;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Stores restores and runs their pages.
+///
+/// A page locks the restore's row, and advances it in the transaction that adds the versions. It is
+/// therefore safe to repeat, and needs no lease. Each key is a compare-and-set on its head.
+public record BucketRestoreRepository(Database db, RuntimeEnvironment env, RetentionCap lockCap) {
+  private static final int PAGE_KEYS = 500;
+  private static final int DRY_RUN_PAGE_KEYS = 2_000;
+  private static final int MAX_RUNNING = 20;
+
+  /// Every page journals the row, and with it the selection.
+  private static final int MAX_SELECTION_CHARS = 256 * 1024;
+
+  private static final String OBSTACLES =
+      """
+      SELECT count(*), min(id) FILTER (WHERE bucket = $1 AND NOT dry_run),
+             EXISTS (SELECT FROM version v WHERE version_id = $2 AND bucket_id = $3
+                        AND ARRAY[key] = $4::text[] AND NOT marker AND (deleted_seq IS NULL OR retained))
+        FROM bucket_restore WHERE state = 'running'
+      """;
+
+  /// The time is taken after the sequence number, so an undo sees every change up to that number.
+  private static final String INSERT =
+      """
+      WITH trimmed AS (
+        DELETE FROM bucket_restore WHERE id IN (SELECT id FROM bucket_restore
+          WHERE state <> 'running' AND dry_run = $8 ORDER BY started DESC OFFSET 99)
+      )
+      INSERT INTO bucket_restore
+      SELECT $1, coalesce(name, deleted_name), created, $3, $4, $5, $6, $7, $8, retained_since, $9,
+             clock_timestamp(), (SELECT seq FROM change_sequence)
+        FROM bucket WHERE bucket_id = $2 RETURNING *
+      """;
+
+  private static final String SELECT = "SELECT * FROM bucket_restore WHERE bucket = $1 AND id = $2";
+
+  private static final String LIST =
+      "SELECT * FROM bucket_restore WHERE coalesce(bucket = $1, state = 'running')"
+          + " ORDER BY dry_run, started DESC LIMIT "
+          + MAX_RUNNING;
+
+  private static final String ADVANCE =
+      """
+      UPDATE bucket_restore SET next_page = $2, counts = $3,
+             state = CASE WHEN $2::text IS NULL THEN 'done' ELSE state END,
+             finished = CASE WHEN $2::text IS NULL THEN clock_timestamp() END
+       WHERE id = $1 RETURNING *
+      """;
+
+  private static final String END =
+      "UPDATE bucket_restore SET state = $3, error = $4, finished = now()"
+          + " WHERE bucket = $1 AND id = $2 AND state = 'running'";
+
+  public void register(CatalogDispatcher dispatcher) {
+    dispatcher.handle(
+        BucketRestoreContract.LIST_HISTORY,
+        CHECK_FENCE,
+        request -> db.inTransaction(tx -> BucketHistoryQuery.list(tx, request)));
+    dispatcher.handle(
+        BucketRestoreContract.GET_ACTIVITY,
+        CHECK_FENCE,
+        request -> db.inTransaction(tx -> BucketHistoryQuery.activity(tx, request)));
+    dispatcher.handle(
+        BucketRestoreContract.CREATE_RESTORE,
+        JOURNAL_SYNC,
+        request -> dispatcher.invalidateDocuments(targetName(request), create(request)));
+    dispatcher.handle(BucketRestoreContract.RESTORE_PAGE, JOURNAL_SYNC, this::runPage);
+    dispatcher.handle(BucketRestoreContract.GET_RESTORE, CHECK_FENCE, this::get);
+    dispatcher.handle(BucketRestoreContract.CANCEL_RESTORE, JOURNAL_SYNC, id -> end(id, null));
+    dispatcher.handle(
+        BucketRestoreContract.LIST_RESTORES,
+        CHECK_FENCE,
+        request ->
+            db.query(LIST, request.bucket())
+                .map(rows -> new Restores(SqlRows.map(rows, BucketRestoreRepository::toRestore))));
+  }
+
+  private static String targetName(NewRestore request) {
+    return requireNonNullElse(request.newName(), request.bucket());
+  }
+
+  private Future<Restore> create(NewRestore request) {
+    var selection = request.scope().prefixes() + " " + request.scope().keys();
+    if (selection.length() > MAX_SELECTION_CHARS) {
+      throw KintsugiException.invalid("The selection is too long. Restore it in parts.");
+    }
+    return db.inTransactionAtMostOnce(tx -> {
+      AdvisoryLocks.lockExclusive(tx, "/restores");
+      return BucketHistoryQuery.findBucket(tx, request.bucket(), request.scope().to())
+          .compose(bucket -> insert(tx, request, bucket));
+    });
+  }
+
+  private Future<Restore> insert(SqlConnection tx, NewRestore request, Row bucket) {
+    var scope = request.scope();
+    var name = targetName(request);
+    var keys = scope.keys().toArray(String[]::new);
+    var versionId = scope.versionId() == null ? null : SqlIds.uuid(scope.versionId());
+    var deletedSeq = bucket.getLong("deleted_seq");
+    return Database.run(tx, OBSTACLES, name, versionId, bucket.getInteger("bucket_id"), keys)
+        .compose(rows -> {
+          requireStartable(request, bucket, rows.iterator().next());
+          return scope.dryRun()
+              ? Future.succeededFuture()
+              : RollbackGuard.endRollback(tx).mapEmpty();
+        })
+        .compose(_ ->
+            scope.dryRun() || deletedSeq == null
+                ? Future.succeededFuture()
+                : DeletedBuckets.revive(tx, deletedSeq, name).mapEmpty())
+        .compose(_ -> RetentionPolicyRepository.loadEffectiveRules(env, tx, name))
+        .compose(rules ->
+            Database.run(
+                tx,
+                INSERT,
+                "%08x".formatted(env.random().nextInt()),
+                bucket.getInteger("bucket_id"),
+                BucketHistoryQuery.toSql(scope.to()),
+                scope.prefixes().toArray(String[]::new),
+                keys,
+                versionId,
+                scope.removeNewer(),
+                scope.dryRun(),
+                rules.stream().anyMatch(rule -> ObjectExpirer.appliesTo(rule, SweepPhase.CURRENT))))
+        .map(rows -> toRestore(requireRow(rows)));
+  }
+
+  private static void requireStartable(NewRestore request, Row bucket, Row obstacles) {
+    if (bucket.getString("name") != null && !targetName(request).equals(request.bucket())) {
+      throw KintsugiException.invalid(
+          "Only a deleted bucket can get another name, but the time selects the live one. Leave out --as.");
+    }
+    if (request.scope().versionId() != null && !obstacles.getBoolean(2)) {
+      throw KintsugiException.notFound("The key has no such version, or it has been purged.");
+    }
+    if (obstacles.getLong(0) >= MAX_RUNNING) {
+      throw KintsugiException.conflict("Too many restores are running. Wait for one to finish.");
+    }
+    if (!request.scope().dryRun() && obstacles.getString(1) != null) {
+      throw KintsugiException.conflict(
+          "The bucket is being restored. Wait, or run 'kintsugi tasks cancel restore/%s'."
+              .formatted(obstacles.getString(1)));
+    }
+    // The import would take restored versions for a client's writes, and stop following their keys.
+    if (!request.scope().dryRun() && bucket.getBoolean("importing")) {
+      throw KintsugiException.conflict("An import writes to the bucket. Finish or cancel it first.");
+    }
+  }
+
+  private Future<Restore> get(RestoreId id) {
+    return db.query(SELECT, id.bucket(), id.id()).map(rows -> toRestore(requireRow(rows)));
+  }
+
+  /// Fails a running restore, or cancels it if there is no error.
+  private Future<Restore> end(RestoreId id, @Nullable String error) {
+    var state = error == null ? RestoreState.CANCELLED : RestoreState.FAILED;
+    return db.query(END, id.bucket(), id.id(), state.label(), error).compose(_ -> get(id));
+  }
+
+  private Future<Restore> runPage(RestoreId id) {
+    return db.inTransaction(tx ->
+            Database.run(tx, SELECT + " FOR UPDATE", id.bucket(), id.id())
+                .compose(rows -> runPage(tx, requireRow(rows))))
+        .onSuccess(_ -> CrashPoint.RESTORE_PAGE_COMMITTED.hit())
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.INVALID_REQUEST)
+                ? end(id, KintsugiException.from(cause).text())
+                : Future.failedFuture(cause));
+  }
+
+  /// The lock on the bucket excludes purges and changes of its settings.
+  private Future<Restore> runPage(SqlConnection tx, Row task) {
+    var restore = toRestore(task);
+    if (restore.state() != RestoreState.RUNNING) {
+      return Future.succeededFuture(restore);
+    }
+    var name = restore.id().bucket();
+    var scope = restore.scope();
+    int max = scope.dryRun() ? DRY_RUN_PAGE_KEYS : PAGE_KEYS;
+    var next = new ListHistory(name, null, null, "", false, task.getString("next_page"), max);
+    AdvisoryLocks.lockShared(tx, name);
+    var lock = BucketHistoryQuery.BUCKETS + " AND created = $2 AND (name = $1 OR $3) FOR SHARE";
+    return Database.run(tx, lock, name, task.getValue("bucket_created"), scope.dryRun())
+        .map(buckets -> requireHistoryKept(buckets, task, scope))
+        .compose(bucket ->
+            BucketHistoryQuery.readPage(tx, bucket, scope, task.getLong("started_seq"), next))
+        .compose(page ->
+            apply(tx, restore, page.rows())
+                .compose(sums -> Database.run(tx, ADVANCE, restore.id().id(), page.next(), sums)))
+        .onSuccess(_ -> CrashPoint.RESTORE_PAGE_COMMITTING.hit())
+        .map(rows -> toRestore(requireRow(rows)));
+  }
+
+  private static Row requireHistoryKept(RowSet<Row> buckets, Row task, RestoreScope scope) {
+    if (buckets.size() == 0) {
+      throw KintsugiException.invalid("The bucket was deleted during the restore.");
+    }
+    var bucket = buckets.iterator().next();
+    var since = task.getValue("retained_since");
+    if (since != null
+        && !since.equals(bucket.getValue("retained_since"))
+        && (scope.to() == null || !BucketHistoryQuery.isComplete(bucket, scope.to()))) {
+      throw KintsugiException.invalid(
+          "The bucket's history was purged, or soft delete was turned off, during the restore.");
+    }
+    return bucket;
+  }
+
+  /// Returns the restore's new counts.
+  private Future<JsonObject> apply(SqlConnection tx, Restore restore, List<Row> page) {
+    var counts = new HashMap<>(restore.counts());
+    var writes = new ArrayList<SharedVersion>();
+    var effects = new ArrayList<RestoreEffect>();
+    for (var row : page) {
+      var effect = RestoreEffect.valueOf(row.getString("effect"));
+      if (effect == RestoreEffect.NEWER && restore.scope().removeNewer()) {
+        effect = RestoreEffect.REMOVED;
+      }
+      if (effect.writes() && !restore.scope().dryRun()) {
+        var key = row.getString("entry");
+        writes.add(new SharedVersion(key, id(row, "target_id"), id(row, "head_id"), null));
+        effects.add(effect);
+      } else {
+        counts.merge(effect.label(), 1L, Long::sum);
+      }
+    }
+    var request = new ShareVersions(restore.id().bucket(), writes, /* restore= */ true);
+    var written =
+        writes.isEmpty()
+            ? Future.succeededFuture(new ShareResults(List.of()))
+            : new ShareTransaction(request, env, lockCap).run(tx);
+    return written.map(shared -> {
+      for (int i = 0; i < effects.size(); i++) {
+        boolean committed = shared.results().get(i).outcome() == ShareOutcome.COMMITTED;
+        counts.merge((committed ? effects.get(i) : RestoreEffect.SKIPPED).label(), 1L, Long::sum);
+      }
+      return new JsonObject(new HashMap<String, Object>(counts));
+    });
+  }
+
+  private static @Nullable String id(Row row, String column) {
+    return row.getUUID(column) == null ? null : SqlIds.hex(row.getUUID(column));
+  }
+
+  private static Row requireRow(RowSet<Row> rows) {
+    if (rows.size() == 0) {
+      throw KintsugiException.notFound("The bucket has no such restore.");
+    }
+    return rows.iterator().next();
+  }
+
+  private static Restore toRestore(Row row) {
+    var to = BucketHistoryQuery.timeOrNull(row, "to_time");
+    var counts = new HashMap<String, Long>();
+    for (var effect : LabeledEnum.labels(RestoreEffect.class)) {
+      counts.put(effect, row.getJsonObject("counts").getLong(effect, 0L));
+    }
+    return new Restore(
+        new RestoreId(row.getString("bucket"), row.getString("id")),
+        new RestoreScope(
+            to,
+            List.of(row.getArrayOfStrings("prefixes")),
+            List.of(row.getArrayOfStrings("keys")),
+            id(row, "version_id"),
+            row.getBoolean("remove_newer"),
+            row.getBoolean("dry_run")),
+        LabeledEnum.parse(RestoreState.class, row.getString("state")),
+        counts,
+        BucketHistoryQuery.isComplete(row, to),
+        row.getBoolean("has_expiry"),
+        BucketHistoryQuery.time(row, "started"),
+        BucketHistoryQuery.timeOrNull(row, "finished"),
+        row.getString("error"));
+  }
+}

@@ -1,0 +1,97 @@
+package io.kintsugi.tool.cli.command.bucket;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.connection.AdminApiClient;
+import io.kintsugi.tool.cli.output.TaskPoller;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `kintsugi buckets restore`: starts a restore and follows it to its end.
+@Command(name = "restore", description = "Restores a bucket, also a deleted one, to an earlier time.")
+final class BucketRestoreCommand extends Subcommand implements Callable<Integer> {
+  private static final int POLLS_PER_LINE = 10;
+
+  @Parameters(paramLabel = "BUCKET")
+  private String bucket = "";
+
+  @Option(
+      names = "--to",
+      required = true,
+      paramLabel = "TIME",
+      description = "A time such as 2030-01-15T09:59:00Z, or an age such as 2h.")
+  private String to = "";
+
+  @Option(names = "--prefix", paramLabel = "PREFIX", description = "Only these keys; repeatable.")
+  private List<String> prefixes = new ArrayList<>();
+
+  @Option(names = "--key", paramLabel = "KEY", description = "Only this key; repeatable.")
+  private List<String> keys = new ArrayList<>();
+
+  @Option(names = "--remove-newer", description = "Also removes objects that were created later.")
+  private boolean removeNewer;
+
+  @Option(names = "--as", paramLabel = "NAME", description = "A new name for a deleted bucket.")
+  private @Nullable String newName;
+
+  @Option(names = "--dry-run", description = "Only counts what would change.")
+  private boolean dryRun;
+
+  @Override
+  public Integer call() {
+    var body = AdminApiClient.object().put("to", to).put("as", newName);
+    body.put("dry_run", dryRun).put("remove_newer", removeNewer);
+    prefixes.forEach(body.putArray("prefixes")::add);
+    keys.forEach(body.putArray("keys")::add);
+    var restore = follow(api().post(path(bucket), body));
+    var state = restore.path("state").asText();
+    printMessage(restore, (dryRun ? "Dry run " : "Restore ") + state + ": " + describe(restore));
+    if (restore.hasNonNull("error")) {
+      err().println("kintsugi: " + restore.path("error").asText());
+    }
+    return exitCodeFor(state.equals("done"));
+  }
+
+  /// Prints the way back first, because the task outlives an interrupted command.
+  private JsonNode follow(JsonNode started) {
+    var name = started.path("bucket").asText();
+    var id = started.path("id").asText();
+    var out = progressOut();
+    out.printf("Task restore/%s: %s as of %s.%n", id, name, started.path("to").asText());
+    if (started.path("history_complete").asBoolean()) {
+      out.println("The history reaches that far.");
+    }
+    started.path("warnings").forEach(warning -> out.println("WARNING: " + warning.asText()));
+    out.println(dryRun ? "Nothing is changed." : "To undo: " + started.path("undo_command").asText());
+    var restore = started;
+    for (int poll = 1; restore.path("state").asText().equals("running"); poll++) {
+      if (poll % POLLS_PER_LINE == 0) {
+        out.println("So far: " + describe(restore));
+      }
+      TaskPoller.pause();
+      restore = api().get(path(name) + "/" + id);
+    }
+    return restore;
+  }
+
+  private static String describe(JsonNode restore) {
+    var counts = restore.path("counts");
+    return "%s come back, %s change, %s disappear, %s are unchanged, %s newer ones stay, %s skipped for concurrent writes"
+        .formatted(
+            counts.path("returned"),
+            counts.path("changed"),
+            counts.path("removed"),
+            counts.path("unchanged"),
+            counts.path("newer"),
+            counts.path("skipped"));
+  }
+
+  private static String path(String name) {
+    return "/api/v1/buckets/" + AdminApiClient.escape(name) + "/restores";
+  }
+}

@@ -1,0 +1,191 @@
+paths:
+  /api/v1/buckets/{name}/history:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+    get:
+      operationId: listBucketHistory
+      summary: List the objects at an earlier time, the deleted objects, or the deleted versions of a key
+      description: A page can be short or empty although next is set.
+      tags: [buckets]
+      x-permission: admin
+      parameters:
+        - name: at
+          in: query
+          description: Without it, the objects that are deleted now are listed
+          schema: {$ref: "#/components/schemas/PastTime"}
+        - {name: key, in: query, description: Lists the retained versions of this key instead, schema: {type: string}}
+        - {name: prefix, in: query, description: Only keys with this prefix, schema: {type: string}}
+        - {name: delimiter, in: query, description: Groups keys into common prefixes, schema: {type: string, enum: ["/"]}}
+        - {name: after, in: query, description: The next value of the previous page, schema: {type: string}}
+        - name: limit
+          in: query
+          description: Page size
+          schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketHistory"}}
+
+  /api/v1/buckets/{name}/activity:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+    get:
+      operationId: getBucketActivity
+      summary: Count deletes and overwrites in up to 60 steps
+      tags: [buckets]
+      x-permission: admin
+      parameters:
+        - {name: from, in: query, description: Seven days before the end by default, schema: {$ref: "#/components/schemas/PastTime"}}
+        - {name: to, in: query, description: The end of the history by default, schema: {$ref: "#/components/schemas/PastTime"}}
+        - {name: at, in: query, description: Selects among the buckets that have had the name, schema: {$ref: "#/components/schemas/PastTime"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketActivity"}}
+
+  /api/v1/buckets/{name}/restores:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+    get:
+      operationId: listBucketRestores
+      summary: List the latest restores of a bucket, followed by its dry runs
+      tags: [buckets]
+      x-permission: admin
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              restores: {type: array, maxItems: 20, items: {$ref: "#/components/schemas/BucketRestore"}}
+            required: [restores]
+            additionalProperties: false
+    post:
+      operationId: startBucketRestore
+      summary: Restore objects, or a deleted bucket, in the background
+      description: >-
+        Fails with 400 for a tree or a time outside the history, and with 409 during another restore
+        or an import, or if the name of a deleted bucket is in use.
+      tags: [buckets]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/NewBucketRestore"}}
+      responses:
+        "202": {description: Started, x-data: {$ref: "#/components/schemas/BucketRestore"}}
+
+  /api/v1/buckets/{name}/restores/{id}:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+      - {name: id, in: path, required: true, description: Restore id, schema: {type: string}}
+    get:
+      operationId: getBucketRestore
+      summary: Get the progress of a restore
+      tags: [buckets]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketRestore"}}
+    delete:
+      operationId: cancelBucketRestore
+      summary: Cancel a restore, and keep what it has restored
+      tags: [buckets]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketRestore"}}
+
+components:
+  schemas:
+    PastTime:
+      type: string
+      description: An RFC 3339 time, or an age
+      examples: ["2030-01-15T09:59:00Z", 2h]
+
+    BucketHistory:
+      type: object
+      properties:
+        objects:
+          type: array
+          items:
+            type: object
+            properties:
+              key: {type: string}
+              version_id: {type: string, description: Only for starting a restore}
+              size: {type: integer}
+              etag: {type: string}
+              modified: {type: string, format: date-time}
+              deleted: {type: [string, "null"], format: date-time}
+              effect: {type: string, enum: [returns, changes, unchanged], description: Of restoring it}
+            required: [key, version_id, size, etag, modified, deleted, effect]
+            additionalProperties: false
+        common_prefixes: {type: array, items: {type: string}}
+        next: {type: [string, "null"]}
+        history_complete: {type: boolean, description: Whether soft delete covers the time}
+      required: [objects, common_prefixes, next, history_complete]
+      additionalProperties: false
+
+    BucketActivity:
+      type: object
+      properties:
+        earliest: {type: string, format: date-time, description: The start of the history}
+        from: {type: string, format: date-time}
+        to: {type: string, format: date-time}
+        step_seconds: {type: integer}
+        truncated: {type: boolean, description: The counts are estimates and may be too low}
+        points:
+          type: array
+          description: Steps without activity may be left out
+          items:
+            type: object
+            properties:
+              time: {type: string, format: date-time, description: The start of the step}
+              deletes: {type: integer}
+              overwrites: {type: integer}
+            required: [time, deletes, overwrites]
+            additionalProperties: false
+      required: [earliest, from, to, step_seconds, truncated, points]
+      additionalProperties: false
+
+    NewBucketRestore:
+      type: object
+      description: >-
+        Without prefixes and keys, the whole bucket is selected. Without to and version_id, the
+        selected objects that are deleted now come back.
+      properties:
+        to: {$ref: "#/components/schemas/PastTime"}
+        prefixes: {type: array, maxItems: 1000, items: {type: string}}
+        keys: {type: array, maxItems: 1000, items: {type: string}}
+        version_id: {type: string, description: A version of the only key as its history lists it}
+        remove_newer: {type: boolean, description: Removes the objects that did not exist at the time}
+        dry_run: {type: boolean}
+        as: {type: string, description: A new name for a deleted bucket}
+      additionalProperties: false
+
+    BucketRestore:
+      type: object
+      properties:
+        id: {type: string}
+        bucket: {type: string}
+        to: {type: [string, "null"], format: date-time}
+        prefixes: {type: array, items: {type: string}}
+        keys: {type: array, items: {type: string}}
+        dry_run: {type: boolean}
+        remove_newer: {type: boolean}
+        state: {type: string, enum: [running, done, failed, cancelled]}
+        error: {type: [string, "null"]}
+        started: {type: string, format: date-time, description: A restore to this time with remove_newer undoes it}
+        finished: {type: [string, "null"], format: date-time}
+        history_complete: {type: boolean, description: Whether soft delete covers the time}
+        counts:
+          type: object
+          properties:
+            returned: {type: integer}
+            changed: {type: integer}
+            removed: {type: integer}
+            newer: {type: integer, description: Created later and kept}
+            unchanged: {type: integer}
+            skipped: {type: integer, description: Written or deleted by a client since the start}
+          required: [returned, changed, removed, newer, unchanged, skipped]
+          additionalProperties: false
+        warnings: {type: array, items: {type: string}}
+        undo_command: {type: [string, "null"]}
+      required:
+        [id, bucket, to, prefixes, keys, dry_run, remove_newer, state, error, started, finished,
+         history_complete, counts, warnings, undo_command]
+      additionalProperties: false

@@ -1,0 +1,260 @@
+package io.kintsugi.metadata.catalog;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.retention.BucketRestoreContract;
+import io.kintsugi.contract.retention.BucketRestoreContract.ActivityStep;
+import io.kintsugi.contract.retention.BucketRestoreContract.GetActivity;
+import io.kintsugi.contract.retention.BucketRestoreContract.ListHistory;
+import io.kintsugi.contract.retention.BucketRestoreContract.NewRestore;
+import io.kintsugi.contract.retention.BucketRestoreContract.Restore;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreState;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// Tests the history of a bucket and restores from it in the catalog.
+class BucketRestoreIT {
+  private static CatalogFixture catalog;
+  private String session = "";
+  private String bucket = "";
+
+  @BeforeAll
+  static void start() {
+    catalog = new CatalogFixture();
+  }
+
+  @AfterAll
+  static void stop() {
+    catalog.close();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"soft", "versioned", "soft-versioned", "versioned-suspended"})
+  void restoreMatchesItsDryRunAndCanBeRepeatedAndUndone(String kind) {
+    create(kind);
+    put("changed", "deleted", "same");
+    var good = now();
+    var before = data();
+    put("changed", "new");
+    delete("deleted");
+    var after = data();
+    var chart = catalog.call(BucketRestoreContract.GET_ACTIVITY, new GetActivity(bucket, null, null, null));
+    assertThat(chart.steps().stream().mapToLong(ActivityStep::deletes).sum()).isEqualTo(1);
+    assertThat(chart.steps().stream().mapToLong(ActivityStep::overwrites).sum()).isEqualTo(1);
+    if (kind.endsWith("suspended")) {
+      setVersioning("Suspended");
+    }
+
+    var dryRun = run(new RestoreScope(good, List.of(), List.of(), null, false, true));
+    assertThat(counts(dryRun)).isEqualTo("{changed=1, newer=1, returned=1, unchanged=1}");
+    assertThat(dryRun.complete()).isEqualTo(kind.contains("soft"));
+    assertThat(data()).isEqualTo(after);
+
+    var restore = run(to(good));
+    assertThat(counts(restore)).isEqualTo("{changed=1, removed=1, returned=1, unchanged=1}");
+    assertThat(data()).isEqualTo(before);
+    assertThat(counts(run(to(good)))).isEqualTo("{unchanged=3}");
+
+    run(to(restore.started()));
+    assertThat(data()).isEqualTo(after);
+  }
+
+  @Test
+  void keysThatClientsChangeAfterTheStartAreLeftAlone() {
+    create("soft-busy");
+    put("written", "deleted");
+    var good = now();
+    put("written", "deleted");
+    var restore = begin(to(good));
+    assertThat(refusal(to(good))).contains("is being restored");
+    put("written", "created");
+    delete("deleted");
+    var clients = data();
+
+    assertThat(counts(finish(restore))).isEqualTo("{skipped=3}");
+    assertThat(data()).isEqualTo(clients);
+  }
+
+  @Test
+  void historyListsAndRestoresFoldersKeysAndVersions() {
+    create("soft-browsed");
+    var first = catalog.put(session, bucket, "a").versionId();
+    put("a", "a.bak", "dir/1", "dir/2", "dir0", "kept/1", "é+%");
+    var good = now();
+    put("later/1");
+    delete("a", "a.bak", "dir/1", "dir/2");
+
+    assertThat(browse(good, null)).containsExactly("a", "a.bak", "dir/", "dir0", "kept/", "é+%");
+    assertThat(browse(null, null)).containsExactly("a", "a.bak", "dir/");
+    assertThat(browse(null, "a")).containsExactly("a", "a");
+
+    var selection = new RestoreScope(null, List.of("dir/"), List.of("dir/1", "b", "a"), null, false, false);
+    assertThat(counts(run(selection))).isEqualTo("{returned=3}");
+    assertThat(browse(null, null)).containsExactly("a.bak");
+    assertThat(counts(run(new RestoreScope(null, List.of(), List.of("a"), first, false, false))))
+        .isEqualTo("{changed=1}");
+    assertThat(refusal(new RestoreScope(null, List.of(), List.of("dir0"), first, false, false)))
+        .contains("no such version");
+  }
+
+  @Test
+  void timeSelectsTheDeletedBucketAndARefusalDoesNotReviveIt() {
+    create("soft-gone");
+    put("key");
+    var good = now();
+    var before = data();
+    delete("key");
+    catalog.call(CatalogContract.DELETE_BUCKET, new CatalogContract.DeleteBucket(bucket));
+
+    assertThat(refusal(to(good.minusSeconds(600)))).contains("too long ago", "earliest");
+    assertThat(refusal(to(good.plusSeconds(600)))).contains("in the future");
+    assertThat(refusal(to(now()))).contains("after its deletion");
+    assertThat(counts(run(new RestoreScope(good, List.of(), List.of(), null, false, true))))
+        .isEqualTo("{returned=1}");
+    catalog.createBucket(bucket);
+    assertThat(refusal(to(good))).contains("--as");
+
+    finish(catalog.call(BucketRestoreContract.CREATE_RESTORE, new NewRestore(bucket, "back", to(good))));
+    bucket = "back";
+    assertThat(data()).isEqualTo(before);
+    create("plain");
+    assertThat(refusal(to(now()))).contains("no history");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"purged", "off", "cancelled"})
+  void interruptedRestoreChangesNothingMore(String cause) {
+    create("soft-" + cause);
+    put("key");
+    var good = now();
+    put("key");
+    var after = data();
+    var restore = begin(to(good));
+    switch (cause) {
+      case "purged" -> catalog.call(CatalogRetainedContract.PURGE_RETAINED, new PurgeRetained(bucket, null, null, null));
+      case "off" -> catalog.call(CatalogContract.UPDATE_BUCKET, UpdateBucket.ofSoftDelete(bucket, 0, true));
+      default -> catalog.call(BucketRestoreContract.CANCEL_RESTORE, restore.id());
+    }
+
+    assertThat(finish(restore).state())
+        .isEqualTo(cause.equals("cancelled") ? RestoreState.CANCELLED : RestoreState.FAILED);
+    assertThat(data()).isEqualTo(after);
+  }
+
+  @Test
+  void pageEndsAmongTheVersionsOfOneKey() {
+    create("versioned-deep");
+    put("key");
+    var good = now();
+    put("key");
+    catalog.sql(
+        """
+        INSERT INTO version (version_id, bucket_id, key, seq, size_bytes, etag, headers, metadata,
+                             created, segments, part_sizes, null_version, noncurrent)
+        SELECT gen_random_uuid(), bucket_id, 'key', 1000 + n, 0, '', '{}', '{}', now(), 0, '{}', false, true
+          FROM bucket, generate_series(1, 30000) n WHERE name = 'versioned-deep'
+        """);
+
+    var request = new ListHistory(bucket, good, null, "", false, null, 10);
+    assertThat(catalog.rowsRead("version", () -> catalog.call(BucketRestoreContract.LIST_HISTORY, request)))
+        .isLessThan(26_000);
+    assertThat(browse(good, null)).containsExactly("key");
+  }
+
+  private void create(String name) {
+    bucket = name;
+    session = catalog.openSession();
+    catalog.createBucket(name);
+    if (name.contains("soft")) {
+      catalog.call(CatalogContract.UPDATE_BUCKET, UpdateBucket.ofSoftDelete(name, 3_600, false));
+    }
+    if (name.contains("versioned")) {
+      setVersioning("Enabled");
+    }
+  }
+
+  private void setVersioning(String status) {
+    catalog.call(CatalogContract.UPDATE_BUCKET, new UpdateBucket(bucket, null, null, null, null, null, status));
+  }
+
+  private void put(String... keys) {
+    Stream.of(keys).forEach(key -> catalog.put(session, bucket, key));
+  }
+
+  private void delete(String... keys) {
+    var deletes = Stream.of(keys).map(key -> new DeleteKey(key, null, WritePrecondition.NONE));
+    catalog.call(CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket, deletes.toList()));
+  }
+
+  private static Instant now() {
+    return Instant.now().truncatedTo(ChronoUnit.MICROS);
+  }
+
+  /// Returns a digest of the visible keys and the data that they refer to.
+  private long data() {
+    return catalog.sql(
+        """
+        SELECT sum(hashtext(o.key || coalesce(data_id, version_id)))
+          FROM object o JOIN bucket USING (bucket_id) JOIN version USING (version_id)
+         WHERE name = '%s' AND NOT o.marker
+        """
+            .formatted(bucket));
+  }
+
+  private List<String> browse(@Nullable Instant at, @Nullable String key) {
+    var names = new ArrayList<String>();
+    String after = null;
+    do {
+      var page = catalog.call(BucketRestoreContract.LIST_HISTORY, new ListHistory(bucket, at, key, "", true, after, 1));
+      page.objects().forEach(object -> names.add(object.key()));
+      names.addAll(page.folders());
+      after = page.next();
+    } while (after != null);
+    return names;
+  }
+
+  private static RestoreScope to(Instant time) {
+    return new RestoreScope(time, List.of(), List.of(), null, true, false);
+  }
+
+  private String refusal(RestoreScope scope) {
+    return catalog.expectFailure(BucketRestoreContract.CREATE_RESTORE, new NewRestore(bucket, null, scope)).text();
+  }
+
+  private Restore begin(RestoreScope scope) {
+    return catalog.call(BucketRestoreContract.CREATE_RESTORE, new NewRestore(bucket, null, scope));
+  }
+
+  private Restore run(RestoreScope scope) {
+    return finish(begin(scope));
+  }
+
+  private static Restore finish(Restore restore) {
+    var next = catalog.call(BucketRestoreContract.RESTORE_PAGE, restore.id());
+    return next.state() == RestoreState.RUNNING ? finish(next) : next;
+  }
+
+  private static String counts(Restore restore) {
+    var counts = new TreeMap<>(restore.counts());
+    counts.values().removeIf(count -> count == 0);
+    return counts.toString();
+  }
+}
