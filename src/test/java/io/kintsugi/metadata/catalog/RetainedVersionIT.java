@@ -12,29 +12,44 @@ import static io.kintsugi.contract.catalog.CatalogRetainedContract.PURGE_RETAINE
 import static io.kintsugi.contract.catalog.CatalogRetainedContract.SHARE_VERSIONS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
 import io.kintsugi.contract.catalog.CatalogLeaseContract.AcquireLease;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.Purged;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResult;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListRange;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentSource;
+import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SplitSegments;
 import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.heal.HealMode;
+import io.kintsugi.contract.model.heal.Priority;
+import io.kintsugi.contract.model.object.ByteRange;
 import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.model.scan.ScanTarget;
 import io.kintsugi.core.FailureCode;
 import io.vertx.core.Future;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Objects;
+import java.util.UUID;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -154,6 +169,56 @@ class RetainedVersionIT {
     catalog.sql("UPDATE version_tombstone SET since = since - interval '2 hours'");
     collect();
     assertThat(catalog.sql("SELECT count(*) FROM version WHERE data_id = '" + first + "'")).isZero();
+  }
+
+  private ShareVersions copying(ObjectEntry source, WritePrecondition condition) {
+    var copy = new ClientCopy(UUID.randomUUID().toString().replace("-", ""), source.info(), condition);
+    return new ShareVersions(bucket, List.of(new SharedVersion("k", source.versionId(), null, copy)), false);
+  }
+
+  private ObjectEntry current() {
+    return catalog.call(CatalogContract.FIND_OBJECT, new FindObject(bucket, "k", null));
+  }
+
+  @Test
+  void clientCopyIsConditionalAndIdempotent() {
+    setPeriod(0);
+    put("k");
+    var source = current();
+    var unchanged = new WritePrecondition(source.info().etag(), null);
+    var request = copying(source, unchanged);
+    var first = share(request);
+    var concurrent = idOf(share(copying(source, unchanged)));
+    assertThat(share(request)).isEqualTo(first);
+    assertThat(current().versionId()).isEqualTo(concurrent);
+    assertThat(current().segments()).isEqualTo(source.segments());
+    var runningRead = source.lookupOf(ByteRange.ALL);
+    assertThat(catalog.call(CatalogContract.FIND_OBJECT, runningRead).segments()).isEqualTo(source.segments());
+
+    delete("k", null);
+    assertThat(catalog.expectFailure(SHARE_VERSIONS, copying(source, unchanged)).code())
+        .isEqualTo(FailureCode.PRECONDITION_FAILED);
+    assertThat(share(copying(source, WritePrecondition.NONE)).outcome()).isEqualTo(ShareOutcome.SOURCE_GONE);
+    assertThat(catalog.expectFailure(CatalogContract.FIND_OBJECT, runningRead).code()).isEqualTo(FailureCode.NOT_FOUND);
+  }
+
+  @Test
+  void scansAndHealsOfAKeyReachSharedAndRetainedData() {
+    var owner = put("k");
+    share(copying(current(), WritePrecondition.NONE));
+    purge();
+    var retained = put("gone");
+    delete("gone", null);
+
+    var source = new SegmentSource(null, new ScanTarget(bucket, null, "", null));
+    var range = catalog.call(CatalogScanSelectionContract.SPLIT_SEGMENTS, new SplitSegments(source, "")).ranges().getFirst();
+    var list = new ListRange(source, "", range.until(), null);
+    assertThat(catalog.call(CatalogScanSelectionContract.LIST_SEGMENT_RANGE, list).writeIds()).containsExactly(owner, retained);
+
+    catalog.call(
+        CatalogHealContract.CREATE_HEAL_REQUEST,
+        new CreateHealRequest(bucket, "k", null, Priority.HIGH, HealMode.ON_DEMAND, 0, 10));
+    assertThat(catalog.sql("SELECT count(*) FROM heal_task WHERE write_id = '" + owner + "'")).isOne();
   }
 
   @Test
