@@ -26,6 +26,10 @@ interface ComparedStore extends AutoCloseable {
   /// Returns one client per node.
   List<BenchS3Client> endpoints();
 
+  default void createBucket(String bucket) throws Exception {
+    endpoints().getFirst().put("/" + bucket, new byte[0]);
+  }
+
   List<ProcessHandle> servers();
 
   /// Returns the database's process, if there is one.

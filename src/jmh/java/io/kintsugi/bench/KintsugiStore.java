@@ -30,6 +30,7 @@ final class KintsugiStore implements ComparedStore {
   private final Connection connection;
   private final ProcessHandle postmaster;
   private @Nullable EmbeddedPgServer sharedDatabase;
+  private boolean softDelete;
 
   /// @param launcher the `bin/kintsugi` of a build
   KintsugiStore(String name, String launcher, Path root, int nodeCount) throws Exception {
@@ -84,6 +85,19 @@ final class KintsugiStore implements ComparedStore {
     }
     nodes.getFirst().request("POST", "/api/v1/cluster/found", "{}");
     return database.address();
+  }
+
+  KintsugiStore withSoftDelete(boolean enabled) {
+    softDelete = enabled;
+    return this;
+  }
+
+  @Override
+  public void createBucket(String bucket) throws Exception {
+    ComparedStore.super.createBucket(bucket);
+    if (softDelete) {
+      nodes.getFirst().request("PUT", "/api/v1/buckets/" + bucket, "{\"soft_delete\":\"7d\"}");
+    }
   }
 
   @Override

@@ -72,6 +72,9 @@ public final class MinioBenchmark implements Callable<Integer> {
       description = "Instead of MinIO: seaweedfs, or the bin/kintsugi of another build.")
   private @Nullable String peerLauncher;
 
+  @Option(names = "--soft-delete", description = "Turn soft delete on, but not for the peer.")
+  private boolean softDelete;
+
   /// Set by `bin/bench regress`.
   @Option(names = "--regress", hidden = true)
   private boolean regress;
@@ -191,7 +194,7 @@ public final class MinioBenchmark implements Callable<Integer> {
     // Under root, PostgreSQL runs as another user.
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx--x--x"));
     if (only != Side.PEER) {
-      stores.add(new KintsugiStore("kintsugi", "bin/kintsugi", directory.resolve("ours"), nodes));
+      stores.add(new KintsugiStore("kintsugi", "bin/kintsugi", directory.resolve("ours"), nodes).withSoftDelete(softDelete));
     }
     if (only != Side.KINTSUGI) {
       var data = directory.resolve("peer");

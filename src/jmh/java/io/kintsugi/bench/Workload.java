@@ -128,7 +128,7 @@ record Workload(
 
   /// Creates the bucket and its objects.
   Turns setUp(ComparedStore store) throws Exception {
-    store.endpoints().getFirst().put("/" + name(), new byte[0]);
+    store.createBucket(name());
     put(store.endpoints(), 0, objects, UNLIMITED);
     var endpoints = endpoints(store);
     if (nodes > 1 && objects > 0) {

@@ -46,14 +46,20 @@ import static io.kintsugi.core.diagnostics.CrashPoint.PACK_SEALED;
 import static io.kintsugi.core.diagnostics.CrashPoint.PACK_WRITTEN;
 import static io.kintsugi.core.diagnostics.CrashPoint.PART_COMMITTED;
 import static io.kintsugi.core.diagnostics.CrashPoint.PART_COMMITTING;
+import static io.kintsugi.core.diagnostics.CrashPoint.PURGE_COMMITTED;
+import static io.kintsugi.core.diagnostics.CrashPoint.PURGE_COMMITTING;
 import static io.kintsugi.core.diagnostics.CrashPoint.RECORDS_COMMITTED;
 import static io.kintsugi.core.diagnostics.CrashPoint.RECORDS_COMMITTING;
+import static io.kintsugi.core.diagnostics.CrashPoint.RESTORE_PAGE_COMMITTED;
+import static io.kintsugi.core.diagnostics.CrashPoint.RESTORE_PAGE_COMMITTING;
 import static io.kintsugi.core.diagnostics.CrashPoint.RETIRE_COMMITTED;
 import static io.kintsugi.core.diagnostics.CrashPoint.RETIRE_COMMITTING;
 import static io.kintsugi.core.diagnostics.CrashPoint.SHARD_DURABLE;
 import static io.kintsugi.core.diagnostics.CrashPoint.SHARD_FLUSHED;
 import static io.kintsugi.core.diagnostics.CrashPoint.SHARD_STARTED;
 import static io.kintsugi.core.diagnostics.CrashPoint.SHARD_WRITTEN;
+import static io.kintsugi.core.diagnostics.CrashPoint.SHARE_COMMITTED;
+import static io.kintsugi.core.diagnostics.CrashPoint.SHARE_COMMITTING;
 import static io.kintsugi.core.diagnostics.CrashPoint.UPLOAD_COMMITTED;
 import static io.kintsugi.core.diagnostics.CrashPoint.UPLOAD_COMMITTING;
 import static io.kintsugi.core.diagnostics.CrashPoint.WRITE_COMMITTED;
@@ -92,11 +98,22 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     HEAL_SMALL,
     COLLECT,
     COMPACT,
-    STOP;
+    STOP,
+    /// Overwrites and deletes in a bucket with soft delete.
+    RETAIN,
+    SELF_COPY,
+    PURGE,
+    RESTORE,
+    /// A restore of a deleted bucket.
+    RESTORE_BUCKET;
+
+    boolean usesSoftDelete() {
+      return EnumSet.range(RETAIN, RESTORE_BUCKET).contains(this);
+    }
 
     /// Whether the workload needs a short grace period and manually triggered GC.
     boolean usesGc() {
-      return this == COLLECT || this == COMPACT;
+      return this == COLLECT || this == COMPACT || usesSoftDelete();
     }
   }
 
@@ -179,7 +196,22 @@ record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCata
     addCatalogLossCases(cases, Workload.DELETE, DELETE_COMMITTED, JOURNAL_SYNCED);
     addCatalogLossCases(cases, Workload.COLLECT, CLEANUP_DELETED, CLEANUP_QUARANTINED);
     addCatalogLossCases(cases, Workload.COMPACT, RECORDS_COMMITTED, PACK_QUARANTINED, PACK_REMOVED);
+    addSoftDeleteCases(cases);
     return List.copyOf(cases);
+  }
+
+  private static void addSoftDeleteCases(List<CrashCase> cases) {
+    add(cases, Workload.RETAIN, 2, OBJECT_COMMITTED, DELETE_COMMITTING, DELETE_COMMITTED);
+    addCatalogLossCases(cases, Workload.RETAIN, OBJECT_COMMITTED, DELETE_COMMITTED);
+    cases.add(new CrashCase(Workload.RETAIN, OBJECT_COMMITTED, 3, true));
+    add(cases, Workload.SELF_COPY, 2, SHARE_COMMITTING, SHARE_COMMITTED);
+    cases.add(new CrashCase(Workload.SELF_COPY, SHARE_COMMITTED, 3, true));
+    add(cases, Workload.PURGE, 1, PURGE_COMMITTING, PURGE_COMMITTED);
+    addCatalogLossCases(cases, Workload.PURGE, PURGE_COMMITTED, JOURNAL_SYNCED);
+    for (var workload : List.of(Workload.RESTORE, Workload.RESTORE_BUCKET)) {
+      add(cases, workload, 1, RESTORE_PAGE_COMMITTING, RESTORE_PAGE_COMMITTED);
+      addCatalogLossCases(cases, workload, RESTORE_PAGE_COMMITTED, JOURNAL_SYNCED);
+    }
   }
 
   private static void addGcCases(List<CrashCase> cases) {

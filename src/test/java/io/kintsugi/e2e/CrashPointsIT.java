@@ -111,7 +111,10 @@ class CrashPointsIT {
   private void runRound(RunningNode node, CrashCase crashCase, int round, ExpectedObjects expected)
       throws Exception {
     long startNanos = System.nanoTime();
-    var load = new CrashWorkload(crashCase.workload(), round, expected);
+    CrashRound load =
+        crashCase.workload().usesSoftDelete()
+            ? new SoftDeleteCrashWorkload(crashCase, round, node, () -> awaitGcComplete(node))
+            : new CrashWorkload(crashCase.workload(), round, expected);
     try (var store = new NodeS3Client(node.s3Url())) {
       load.prepare(store);
     }
@@ -134,7 +137,7 @@ class CrashPointsIT {
     if (crashCase.workload().usesGc()) {
       awaitGcComplete(node);
     }
-    load.detectDamage(node);
+    load.resume(node);
     int orphans = verify(node, crashCase, expected, crashedAt);
     try (var store = new NodeS3Client(node.s3Url())) {
       load.cleanUp(store);
@@ -153,7 +156,7 @@ class CrashPointsIT {
 
   /// Startup also hits some points. When cases are selected explicitly, those crashes are exercised
   /// first.
-  private static void runUntilCrash(RunningNode node, CrashCase crashCase, CrashWorkload load)
+  private static void runUntilCrash(RunningNode node, CrashCase crashCase, CrashRound load)
       throws Exception {
     for (int skippedHits = 0; skippedHits < MAX_STARTUP_HITS; skippedHits++) {
       var armed =

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 import software.amazon.awssdk.core.exception.SdkException;
 
 /// Generates the data, damage and client requests for one round of [CrashPointsIT].
-final class CrashWorkload {
+final class CrashWorkload implements CrashRound {
   static final String BUCKET = "crash";
   private static final int CLIENTS = 4;
   private static final int STEPS = 20;
@@ -63,8 +63,8 @@ final class CrashWorkload {
     };
   }
 
-  /// Writes the objects that the workload needs, before the crash point is armed.
-  void prepare(NodeS3Client store) {
+  @Override
+  public void prepare(NodeS3Client store) {
     for (int client = 0; client < CLIENTS; client++) {
       switch (workload) {
         case OVERWRITE_FILE, OVERWRITE_SMALL, REWRITE, COPY ->
@@ -94,13 +94,13 @@ final class CrashWorkload {
             expected.delete(store, key(client, number));
           }
         }
-        case PUT_FILE, PUT_SMALL, FAILED_WRITE, STOP -> {}
+        default -> {}
       }
     }
   }
 
-  /// Injects the workload's damage. The node must be stopped.
-  void damage(Path data) throws IOException, SQLException {
+  @Override
+  public void damage(Path data) throws IOException, SQLException {
     if (workload == Workload.HEAL_FILE) {
       var shards = new NodeShardFiles(data).shards(BUCKET);
       for (int client = 0; client < DAMAGED_OBJECTS; client++) {
@@ -164,7 +164,8 @@ final class CrashWorkload {
   }
 
   /// Deletes this round's objects, except the first client's, to keep later rounds fast.
-  void cleanUp(NodeS3Client store) {
+  @Override
+  public void cleanUp(NodeS3Client store) {
     var roundPrefix = "round-" + round + "/";
     var keptPrefix = roundPrefix + workload + "/0-";
     expected.presentKeys().stream()
@@ -172,20 +173,21 @@ final class CrashWorkload {
         .forEach(key -> expected.delete(store, key));
   }
 
-  /// False if the node crashed during startup, before any request.
-  boolean hasStarted() {
+  @Override
+  public boolean hasStarted() {
     return requestCount.get() > 0;
   }
 
   /// Scans again, because the node may have crashed before it found all the damage.
-  void detectDamage(RunningNode node) throws Exception {
+  @Override
+  public void resume(RunningNode node) throws Exception {
     if (workload == Workload.HEAL_FILE || workload == Workload.HEAL_SMALL) {
       node.rest().awaitScan(node.rest().startScan("Deep"));
     }
   }
 
-  /// Sends requests until the node crashes or the workload is exhausted.
-  void run(RunningNode node) throws Exception {
+  @Override
+  public void run(RunningNode node) throws Exception {
     switch (workload) {
       case HEAL_FILE, HEAL_SMALL -> {
         requestCount.incrementAndGet();

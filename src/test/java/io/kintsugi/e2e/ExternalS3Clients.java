@@ -5,12 +5,15 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 
 /// Runs the installed aws, rclone and restic commands against a node.
 final class ExternalS3Clients {
   private final RunningNode node;
   private final Path workDir;
   private boolean defaultAwsSettings;
+  private AwsBasicCredentials resticKey =
+      AwsBasicCredentials.create(NodeS3Client.ACCESS_KEY, NodeS3Client.SECRET_KEY);
 
   ExternalS3Clients(RunningNode node, Path workDir) {
     this.node = node;
@@ -20,6 +23,11 @@ final class ExternalS3Clients {
   /// Gives aws nothing but the endpoint and the credentials.
   ExternalS3Clients withDefaultAwsSettings() {
     defaultAwsSettings = true;
+    return this;
+  }
+
+  ExternalS3Clients withResticKey(AwsBasicCredentials key) {
+    resticKey = key;
     return this;
   }
 
@@ -93,8 +101,8 @@ final class ExternalS3Clients {
         new ArrayList<>(List.of("restic", "--cache-dir", workDir.resolve("cache").toString()));
     command.addAll(Arrays.asList(args));
     return new CommandRunner(workDir)
-        .withEnv("AWS_ACCESS_KEY_ID", NodeS3Client.ACCESS_KEY)
-        .withEnv("AWS_SECRET_ACCESS_KEY", NodeS3Client.SECRET_KEY)
+        .withEnv("AWS_ACCESS_KEY_ID", resticKey.accessKeyId())
+        .withEnv("AWS_SECRET_ACCESS_KEY", resticKey.secretAccessKey())
         .withEnv("RESTIC_REPOSITORY", "s3:" + node.s3Url() + "/" + bucket)
         .withEnv("RESTIC_PASSWORD", "secret")
         .withEnv("LC_ALL", "C.UTF-8")

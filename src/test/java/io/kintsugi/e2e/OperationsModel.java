@@ -26,6 +26,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
+import software.amazon.awssdk.services.s3.S3Client;
 
 /// Operates a real node and tracks the objects, versions, credentials, layouts and origins that it
 /// has acknowledged.
@@ -74,7 +75,7 @@ final class OperationsModel implements AutoCloseable {
   /// A segment with more parity than its bucket asks for can spare a shard.
   private static final String DEGRADED_SEGMENTS =
       """
-      SELECT concat_ws(' ', 'buckets', b.name, write_id, shard_index)
+      SELECT concat_ws(' ', 'buckets', bucket_label(b), write_id, shard_index)
         FROM lost_shard JOIN segment s USING (write_id)
         JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id)
        WHERE s.live AND s.m <= b.m
@@ -86,6 +87,18 @@ final class OperationsModel implements AutoCloseable {
       SELECT v.key || ' ' || s.k || '+' || s.m
         FROM segment s JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id)
        WHERE s.live AND (s.m <> b.m OR (s.k <> b.k AND s.size_bytes > 131072))
+      """;
+
+  private static final String SHARD_FILE =
+      """
+      'objects/' || lpad(to_hex(partition_id::int), 3, '0') || '/' || replace(
+        concat_ws('.', write_id, lpad(shard_index::text, 2, '0'), attempt_id), '-', '')
+      """;
+
+  private static final String HAS_SOFT_DELETE =
+      """
+      owner_id IN (SELECT version_id FROM version JOIN bucket USING (bucket_id)
+                    WHERE soft_delete_seconds IS NOT NULL)
       """;
 
   private static final class BucketModel {
@@ -108,6 +121,7 @@ final class OperationsModel implements AutoCloseable {
   private final List<BucketModel> buckets =
       List.of(new BucketModel("first"), new BucketModel("second"));
   private final ExpectedVersions versions = new ExpectedVersions();
+  private final List<ExpectedHistory> retaining;
   private final ExpectedCredentials credentials = new ExpectedCredentials();
   private final List<String> active = new ArrayList<>();
   private final List<String> draining = new ArrayList<>();
@@ -118,8 +132,8 @@ final class OperationsModel implements AutoCloseable {
   private int addedOrigins;
   private boolean hasUndetectedDamage;
 
-  OperationsModel(Path directory, Random random, boolean discardsRemovedDisks) throws IOException {
-    this.discardsRemovedDisks = discardsRemovedDisks;
+  OperationsModel(Path directory, Random random, long seed) throws IOException {
+    discardsRemovedDisks = seed % 2 == 1;
     this.directory = directory;
     this.random = random;
     for (int i = 1; i <= INITIAL_ORIGINS; i++) {
@@ -131,6 +145,11 @@ final class OperationsModel implements AutoCloseable {
     node = RunningNode.start(directory.resolve("data"), "--config", configFile.toString());
     rest = node.rest();
     database = new NodeDatabase(node.data());
+    var retainingRandom = new Random(seed);
+    retaining =
+        List.of(
+            new ExpectedHistory(node, retainingRandom, false),
+            new ExpectedHistory(node, retainingRandom, true));
   }
 
   void populate() throws Exception {
@@ -142,6 +161,8 @@ final class OperationsModel implements AutoCloseable {
     try (var store = new NodeS3Client(node.s3Url())) {
       versions.populate(store.client(), random);
     }
+    applyTo(retaining, ExpectedHistory::populate);
+    changeRetainedData();
     for (int i = 0; i < 3; i++) {
       writeObjects();
     }
@@ -200,6 +221,45 @@ final class OperationsModel implements AutoCloseable {
       for (int i = 0; i < 2; i++) {
         logDetail(versions.change(store.client(), random));
       }
+    }
+  }
+
+  /// Changes, restores, purges or deletes the buckets with soft delete.
+  void changeRetainedData() throws Exception {
+    applyTo(retaining, ExpectedHistory::change);
+    collectPurgedData();
+  }
+
+  private interface HistoryStep {
+    void apply(ExpectedHistory bucket, S3Client s3) throws Exception;
+  }
+
+  private void applyTo(List<ExpectedHistory> selected, HistoryStep step) throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
+      for (var bucket : selected) {
+        try {
+          step.apply(bucket, store.client());
+        } finally {
+          log("  " + bucket.takeSteps());
+        }
+      }
+    }
+  }
+
+  /// Ends the grace period in the buckets with soft delete, which would outlast the test and so
+  /// hide a wrong release. The pass overlaps with the following operations.
+  private void collectPurgedData() throws Exception {
+    var released =
+        database.query(
+            """
+            UPDATE segment SET deleted_at = deleted_at - interval '1 hour' WHERE write_id IN (
+              SELECT write_id FROM segment WHERE NOT live AND NOT restriped AND %s
+                 FOR UPDATE SKIP LOCKED)
+            RETURNING write_id
+            """
+                .formatted(HAS_SOFT_DELETE));
+    if (!released.isEmpty()) {
+      rest.post("/api/v1/gc/run", "{}");
     }
   }
 
@@ -350,15 +410,13 @@ final class OperationsModel implements AutoCloseable {
   private List<String> findExpendableShards(int indexRotation) throws Exception {
     return database.query(
         """
-        SELECT concat_ws(' ', origin_id, l.at_offset + l.length / 2, coalesce(container,
-                 'objects/' || lpad(to_hex(partition_id::int), 3, '0') || '/' || replace(
-                   concat_ws('.', write_id, lpad(shard_index::text, 2, '0'), attempt_id), '-', '')))
+        SELECT concat_ws(' ', origin_id, l.at_offset + l.length / 2, coalesce(container, %s))
           FROM location l JOIN segment USING (write_id)
          WHERE live AND (shard_index + %d) %% (k + m) < m
            AND write_id NOT IN (SELECT write_id FROM lost_shard) AND l.state = 'durable'
          ORDER BY write_id, shard_index
         """
-            .formatted(indexRotation));
+            .formatted(SHARD_FILE, indexRotation));
   }
 
   private void stop() throws Exception {
@@ -415,6 +473,7 @@ final class OperationsModel implements AutoCloseable {
   /// Rebuilds either with an outdated configuration and the removed disks still attached, or with
   /// only the current disks.
   private void loseDatabase() throws Exception {
+    applyTo(List.of(retaining.getFirst()), ExpectedHistory::deleteBucket);
     stop();
     discard(node.data().resolve("postgres"));
     TestPostgres.installTemplate(node.data());
@@ -428,6 +487,7 @@ final class OperationsModel implements AutoCloseable {
 
   /// Keeps only the cluster key, the configuration file and the disks.
   private void loseDataDirectory() throws Exception {
+    applyTo(List.of(retaining.getLast()), ExpectedHistory::deleteBucket);
     stop();
     var key = Files.createTempFile(directory, "cluster", ".key");
     Files.writeString(key, Files.readString(node.data().resolve("cluster.key")));
@@ -483,10 +543,14 @@ final class OperationsModel implements AutoCloseable {
             .isEqualTo(bucket.layout);
       }
       versions.assertMatches(store.client());
+      for (var bucket : retaining) {
+        bucket.assertMatches(store.client());
+      }
     }
     credentials.assertMatches(node);
     assertVerdictAdmitsFaults();
     assertThat(database.query(BucketUsageAudit.MISMATCHES)).as("usage counters").isEmpty();
+    assertThat(database.query(BucketUsageAudit.RETAINED_MISMATCHES)).as("references").isEmpty();
     eventually(() ->
         assertThat(database.query(CounterAudit.MISMATCHES)).as("placement counters").isEmpty());
     assertThat(rest.get(ORIGINS).path("origins").findValuesAsText("id"))
@@ -549,8 +613,32 @@ final class OperationsModel implements AutoCloseable {
     log("converged");
   }
 
+  /// Asserts that a purge removes the shard files of all data that no client sees, and no others.
+  void assertPurgeFreesSpace() throws Exception {
+    applyTo(retaining, ExpectedHistory::reviveIfDeleted);
+    var query =
+        """
+        SELECT origin_id || '/' || %s FROM location JOIN segment USING (write_id)
+         WHERE NOT live AND NOT restriped AND container IS NULL AND %s
+        """
+            .formatted(SHARD_FILE, HAS_SOFT_DELETE);
+    applyTo(retaining, ExpectedHistory::deleteAndPurge);
+    var files =
+        database.query(query).stream()
+            .filter(file -> active.contains(file.split("/", 2)[0]))
+            .map(this::root)
+            .toList();
+    assertThat(files).anyMatch(Files::exists);
+    eventually(() -> {
+      collectPurgedData();
+      assertThat(files).noneMatch(Files::exists);
+    });
+    assertMatchesNode();
+  }
+
   /// Stops the node right after some writes, and extracts everything from all disks but one.
   void assertExtractAgrees() throws Exception {
+    applyTo(retaining, ExpectedHistory::changeObjects);
     writeObjects();
     stop();
     var disks = new ArrayList<>(active);
@@ -574,8 +662,18 @@ final class OperationsModel implements AutoCloseable {
           "%s/%s %s %s".formatted(ExpectedVersions.BUCKET, version.key(), version.id(), latest),
           version.content());
     }
+    retaining.forEach(bucket -> expected.putAll(bucket.contentsByVersion()));
+    var retained = new ArrayList<String>();
     for (var line : Files.readAllLines(Extractor.manifestPath(target))) {
       var entry = AdminApiClient.readTree(line);
+      var path = entry.path("path").textValue();
+      var bytes = path == null ? new byte[0] : Files.readAllBytes(target.resolve(path));
+      if (entry.hasNonNull("deleted")) {
+        retained.add(
+            ExpectedHistory.describe(
+                entry.path("bucket").asText(), entry.path("key").asText(), bytes));
+        continue;
+      }
       var name =
           "%s/%s %s %s"
               .formatted(
@@ -585,13 +683,14 @@ final class OperationsModel implements AutoCloseable {
                   entry.path("current"));
       assertThat(expected).containsKey(name);
       var content = Objects.requireNonNull(expected.remove(name));
-      boolean equal =
-          entry.hasNonNull("path")
-              ? content.matches(Files.readAllBytes(target.resolve(entry.path("path").asText())))
-              : content.isNone();
+      boolean equal = path == null ? content.isNone() : content.matches(bytes);
       assertThat(equal).as("content of " + name).isTrue();
     }
     assertThat(expected).as("versions that were not extracted").isEmpty();
+    assertThat(retained)
+        .as("retained versions")
+        .containsExactlyInAnyOrderElementsOf(
+            retaining.stream().flatMap(bucket -> bucket.describeRetained().stream()).toList());
   }
 
   private void awaitHealed() throws Exception {

@@ -35,15 +35,17 @@ class OperationsModelIT {
     // The first values of Random are nearly equal for consecutive seeds.
     var random = new Random(new SplittableRandom(seed).nextLong());
     var operations = plan(random, Math.floorMod(seed - 1, MAX_EXTRA_OPERATIONS + 1));
-    try (var model = new OperationsModel(directory, random, seed % 2 == 1)) {
+    try (var model = new OperationsModel(directory, random, seed)) {
       try {
         model.populate();
         for (var operation : operations) {
           model.apply(operation);
+          model.changeRetainedData();
           model.writeObjects();
           model.assertMatchesNode();
         }
         model.assertConverges();
+        model.assertPurgeFreesSpace();
         model.assertExtractAgrees();
         System.out.printf("Seed %d passed:%n%s%n", seed, model.history());
       } catch (Exception | AssertionError failure) {
