@@ -1,7 +1,6 @@
 package io.kintsugi.gateway.rest;
 
 import static java.util.Objects.requireNonNull;
-import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.AccessDecision;
 import io.kintsugi.common.authorization.AccessPolicy;
@@ -138,7 +137,7 @@ final class RestBucketPolicyCheck {
             .access()
             .action(action, null, null)
             .withListing(
-                requireNonNullElse(query.text("prefix"), ""),
+                query.textOrEmpty("prefix"),
                 query.text("delimiter"),
                 query.requiredInt("limit")));
   }

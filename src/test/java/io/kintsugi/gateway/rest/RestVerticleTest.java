@@ -256,6 +256,10 @@ class RestVerticleTest extends RestFixture {
         // These need an S3 server; see AdministrationDashboardIT.
         continue;
       }
+      if (template.matches("/api/v1/buckets/.*/(history|activity|restores.*)")) {
+        // See BucketRestoreResourceTest.
+        continue;
+      }
       if (template.contains("/uploads")) {
         // See BucketAuthorizationIT and DashboardUploadAndSystemIT.
         continue;

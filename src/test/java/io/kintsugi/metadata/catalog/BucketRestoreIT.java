@@ -17,6 +17,11 @@ import io.kintsugi.contract.retention.BucketRestoreContract.NewRestore;
 import io.kintsugi.contract.retention.BucketRestoreContract.Restore;
 import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
 import io.kintsugi.contract.retention.BucketRestoreContract.RestoreState;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionContract.ExpirePage;
+import io.kintsugi.contract.retention.RetentionContract.SweepPhase;
+import io.kintsugi.contract.retention.RetentionRule;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -157,6 +162,22 @@ class BucketRestoreIT {
     assertThat(finish(restore).state())
         .isEqualTo(cause.equals("cancelled") ? RestoreState.CANCELLED : RestoreState.FAILED);
     assertThat(data()).isEqualTo(after);
+  }
+
+  @Test
+  void expiryWaitsForARunningRestore() {
+    create("versioned-expiring");
+    put("key");
+    var good = now();
+    put("key");
+    var rule = new RetentionRule("all", true, "", 1_000L, 1_000L, 0, false, null, null, null, false);
+    catalog.call(RetentionContract.CHANGE_RETENTION_POLICY, ChangeRetentionPolicy.ofBucket(bucket, List.of(rule)));
+    var restore = begin(to(good));
+
+    var sweep = new ExpirePage(bucket, SweepPhase.NONCURRENT, null, 0, null);
+    assertThat(catalog.call(RetentionContract.EXPIRE_PAGE, sweep).items()).isEmpty();
+    assertThat(restore.hasExpiry()).isTrue();
+    assertThat(counts(finish(restore))).isEqualTo("{changed=1}");
   }
 
   @Test

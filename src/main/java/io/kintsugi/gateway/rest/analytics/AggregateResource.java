@@ -87,7 +87,7 @@ public final class AggregateResource {
   private Request readAggregate(JsonFieldReader fields) {
     var range = readRange(fields);
     var window = fields.text("window");
-    boolean rolling = Boolean.TRUE.equals(fields.flag("rolling"));
+    boolean rolling = fields.isSet("rolling");
     if (rolling && !fields.has("window")) {
       fields.reject("rolling", "requires window");
     }

@@ -141,6 +141,18 @@ public final class JsonFieldReader {
     return isRejected(name) ? null : json.getBoolean(name);
   }
 
+  public boolean isSet(String name) {
+    return Boolean.TRUE.equals(flag(name));
+  }
+
+  public String textOrEmpty(String name) {
+    return Objects.requireNonNullElse(text(name), "");
+  }
+
+  public List<String> textsOrEmpty(String name) {
+    return Objects.requireNonNullElse(texts(name), List.of());
+  }
+
   /// Reads a number of bytes, or a size with a unit such as `500GB`.
   public @Nullable Long sizeBytes(String name) {
     if (!(json.getValue(name) instanceof String text)) {

@@ -3,7 +3,9 @@ package io.kintsugi.gateway.rest.support;
 import io.kintsugi.gateway.web.DownloadWindow;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.JsonObject;
+import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// The result of a route handler, by kind of body.
@@ -59,6 +61,10 @@ public sealed interface RestResponse {
 
   static RestResponse data(JsonObject data) {
     return new Data(OK, data, Map.of());
+  }
+
+  static <T> RestResponse list(String field, List<T> items, Function<T, JsonObject> toJson) {
+    return data(JsonObject.of(field, items.stream().map(toJson).toList()));
   }
 
   static RestResponse created(JsonObject data) {

@@ -218,7 +218,7 @@ public final class AccessResource {
   }
 
   private Future<RestResponse> changeKey(RestRequest request) {
-    boolean disabled = request.body(body -> Boolean.TRUE.equals(body.flag("disabled")));
+    boolean disabled = request.body(body -> body.isSet("disabled"));
     return env.bus()
         .request(
             IdentityContract.SET_KEY_DISABLED,
@@ -278,7 +278,7 @@ public final class AccessResource {
             new CreateCredential(
                 kind,
                 requireNonNullElse(body.text("user"), Principal.ADMIN_USER),
-                requireNonNullElse(body.text("description"), ""),
+                body.textOrEmpty("description"),
                 // A token that is limited to some buckets must not inherit its user's permissions.
                 body.has("permissions") || body.has("grants") || body.has("policy")
                     ? readPermissions(body)
@@ -321,7 +321,7 @@ public final class AccessResource {
             new CreateCredential(
                 CredentialKind.S3_KEY,
                 ownerOf(request),
-                requireNonNullElse(body.text("description"), ""),
+                body.textOrEmpty("description"),
                 null,
                 Map.of(),
                 readExpiry(CredentialKind.S3_KEY, body),
@@ -401,7 +401,7 @@ public final class AccessResource {
   }
 
   static List<Permission> readPermissions(JsonFieldReader body) {
-    return requireNonNullElse(body.texts("permissions"), List.<String>of()).stream()
+    return body.textsOrEmpty("permissions").stream()
         .map(label -> LabeledEnum.parse(Permission.class, label))
         .toList();
   }

@@ -1,7 +1,5 @@
 package io.kintsugi.gateway.rest.resource.access;
 
-import static java.util.Objects.requireNonNullElse;
-
 import io.kintsugi.contract.access.IamImportContract;
 import io.kintsugi.contract.access.IamImportContract.IamItem;
 import io.kintsugi.contract.access.IamImportContract.IamItemOutcome;
@@ -50,10 +48,7 @@ public record IdentityResource(MessageBus bus) {
 
   private Future<RestResponse> listGroups() {
     return bus.request(IdentityContract.LIST_GROUPS, new ListGroups())
-        .map(list ->
-            RestResponse.data(
-                JsonObject.of(
-                    "groups", AccessResource.array(list.groups(), IdentityResource::group))));
+        .map(list -> RestResponse.list("groups", list.groups(), IdentityResource::group));
   }
 
   private Future<RestResponse> createGroup(RestRequest request) {
@@ -63,8 +58,8 @@ public record IdentityResource(MessageBus bus) {
                 body.requiredText("name"),
                 false,
                 AccessResource.readPermissions(body),
-                NameChanges.adding(requireNonNullElse(body.texts("policies"), List.of())),
-                NameChanges.adding(requireNonNullElse(body.texts("members"), List.of()))));
+                NameChanges.adding(body.textsOrEmpty("policies")),
+                NameChanges.adding(body.textsOrEmpty("members"))));
     return bus.request(IdentityContract.CREATE_GROUP, create)
         .map(group -> RestResponse.created(group(group)));
   }
@@ -94,7 +89,7 @@ public record IdentityResource(MessageBus bus) {
             new ImportIam(
                 archive,
                 query.text("root_user"),
-                Boolean.TRUE.equals(query.flag("dry_run")),
+                query.isSet("dry_run"),
                 null,
                 LineageFields.creatorOf(request),
                 null));
@@ -124,10 +119,7 @@ public record IdentityResource(MessageBus bus) {
 
   private Future<RestResponse> listPolicies() {
     return bus.request(IdentityContract.LIST_ACCESS_POLICIES, new ListAccessPolicies())
-        .map(list ->
-            RestResponse.data(
-                JsonObject.of(
-                    "policies", AccessResource.array(list.policies(), IdentityResource::summary))));
+        .map(list -> RestResponse.list("policies", list.policies(), IdentityResource::summary));
   }
 
   private Future<RestResponse> putPolicy(RestRequest request) {

@@ -43,7 +43,7 @@ final class BucketPurge {
             new Options(
                 body.pastTime("before", env.clock().instant()),
                 body.longValue("deleted_id"),
-                Boolean.TRUE.equals(body.flag("confirm_purge"))));
+                body.isSet("confirm_purge")));
   }
 
   Future<RestResponse> run() {

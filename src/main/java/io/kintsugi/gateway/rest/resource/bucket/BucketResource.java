@@ -87,7 +87,7 @@ public record BucketResource(RuntimeEnvironment env) {
 
   private Future<RestResponse> list(RestRequest httpRequest) {
     int limit = httpRequest.query(query -> requireNonNullElse(query.intValue("limit"), NO_LIMIT));
-    boolean deleted = httpRequest.query(query -> Boolean.TRUE.equals(query.flag("deleted")));
+    boolean deleted = httpRequest.query(query -> query.isSet("deleted"));
     if (deleted) {
       AccessPolicy.require(requireNonNull(httpRequest.principal()), Permission.ADMIN);
     }
@@ -182,7 +182,7 @@ public record BucketResource(RuntimeEnvironment env) {
     if (seconds.isEmpty()) {
       body.reject("soft_delete", DurationFormat.PERIOD_HINT);
     }
-    return new SoftDeleteChange(seconds.orElse(0), Boolean.TRUE.equals(body.flag("confirm_purge")));
+    return new SoftDeleteChange(seconds.orElse(0), body.isSet("confirm_purge"));
   }
 
   private static @Nullable RemoteWritesChange readRemoteWrites(@Nullable JsonFieldReader body) {

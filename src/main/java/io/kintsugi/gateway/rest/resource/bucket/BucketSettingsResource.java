@@ -112,9 +112,9 @@ public final class BucketSettingsResource {
     var wanted =
         request.body(body ->
             new NewBucket(
-                Boolean.TRUE.equals(body.flag("versioning")),
-                Boolean.TRUE.equals(body.flag("object_lock")),
-                Boolean.TRUE.equals(body.flag("encryption")),
+                body.isSet("versioning"),
+                body.isSet("object_lock"),
+                body.isSet("encryption"),
                 BucketResource.layout(body.object("layout"))));
     var principal = requireNonNull(request.principal());
     var access = BucketSettingAccess.withoutDocuments(request, name);
@@ -152,8 +152,7 @@ public final class BucketSettingsResource {
   }
 
   private Future<RestResponse> listExposure(RestRequest request) {
-    List<String> names =
-        request.query(query -> requireNonNullElse(query.texts("names"), List.of()));
+    List<String> names = request.query(query -> query.textsOrEmpty("names"));
     var permitted =
         names.stream()
             .distinct()
@@ -286,7 +285,7 @@ public final class BucketSettingsResource {
   }
 
   private Future<RestResponse> putEncryption(RestRequest request) {
-    boolean enabled = request.body(body -> Boolean.TRUE.equals(body.flag("enabled")));
+    boolean enabled = request.body(body -> body.isSet("enabled"));
     // Trees cannot be encrypted, and are not found here.
     return env.bus()
         .request(CatalogContract.GET_BUCKET, new GetBucket(request.bucket()))
@@ -296,7 +295,7 @@ public final class BucketSettingsResource {
   private Future<RestResponse> putObjectLock(RestRequest request) {
     var configuration =
         request.body(body -> {
-          if (!Boolean.TRUE.equals(body.flag("enabled"))) {
+          if (!body.isSet("enabled")) {
             body.reject("enabled", "must be true, because Object Lock cannot be turned off");
           }
           return new ObjectLockConfiguration(readRetention(body.object("default_retention")));
@@ -328,7 +327,7 @@ public final class BucketSettingsResource {
   }
 
   private Future<RestResponse> putPublicAccessBlock(RestRequest request) {
-    List<String> names = request.body(body -> requireNonNullElse(body.texts("flags"), List.of()));
+    List<String> names = request.body(body -> body.textsOrEmpty("flags"));
     var flags = EnumSet.allOf(PublicAccessBlock.Flag.class);
     flags.removeIf(flag -> !names.contains(flag.wireName()));
     var text = flags.isEmpty() ? PublicAccessBlock.DELETED : new PublicAccessBlock(flags).encode();
@@ -414,10 +413,10 @@ public final class BucketSettingsResource {
   private static CorsRuleFields readCorsRule(JsonFieldReader rule) {
     return new CorsRuleFields(
         rule.text("id"),
-        requireNonNullElse(rule.texts("origins"), List.of()),
-        requireNonNullElse(rule.texts("methods"), List.of()),
-        requireNonNullElse(rule.texts("allowed_headers"), List.of()),
-        requireNonNullElse(rule.texts("exposed_headers"), List.of()),
+        rule.textsOrEmpty("origins"),
+        rule.textsOrEmpty("methods"),
+        rule.textsOrEmpty("allowed_headers"),
+        rule.textsOrEmpty("exposed_headers"),
         rule.intValue("max_age_seconds"));
   }
 

@@ -141,8 +141,7 @@ public record CapacityResource(MessageBus bus) {
             .toList();
     var replaced = new LinkedHashMap<String, Long>();
     body.objects("replace").forEach(disk -> replaced.put(disk.requiredText("id"), readSize(disk)));
-    return new PoolPlan.Change(
-        added, Objects.requireNonNullElse(body.texts("remove"), List.of()), replaced);
+    return new PoolPlan.Change(added, body.textsOrEmpty("remove"), replaced);
   }
 
   private static long readSize(JsonFieldReader disk) {

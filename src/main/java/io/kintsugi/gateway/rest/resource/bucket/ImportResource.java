@@ -88,11 +88,7 @@ public record ImportResource(RuntimeEnvironment env) {
   private Future<RestResponse> list() {
     return env.bus()
         .request(ImportContract.LIST_IMPORTS, new ListImports())
-        .map(list ->
-            RestResponse.data(
-                JsonObject.of(
-                    "imports",
-                    list.imports().stream().map(status -> toJson(status, false)).toList())));
+        .map(list -> RestResponse.list("imports", list.imports(), status -> toJson(status, false)));
   }
 
   private Future<RestResponse> start(RestRequest request) {
@@ -114,9 +110,9 @@ public record ImportResource(RuntimeEnvironment env) {
         requireNonNullElse(body.text("region"), "us-east-1"),
         requireNonNullElse(body.flag("path_style"), true),
         body.text("ca_certificates"),
-        requireNonNullElse(body.texts("buckets"), List.of()),
-        requireNonNullElse(body.flag("merge"), false),
-        requireNonNullElse(body.flag("users"), false));
+        body.textsOrEmpty("buckets"),
+        body.isSet("merge"),
+        body.isSet("users"));
   }
 
   private static StartImport readStart(JsonFieldReader body) {
@@ -126,7 +122,7 @@ public record ImportResource(RuntimeEnvironment env) {
         new ImportPace(
             requireNonNullElse(body.sizeBytes("bytes_per_second"), 0L),
             requireNonNullElse(readInterval(body), 0L)),
-        requireNonNullElse(body.flag("dry_run"), false));
+        body.isSet("dry_run"));
   }
 
   private static SourceCredentials readCredentials(JsonFieldReader body) {

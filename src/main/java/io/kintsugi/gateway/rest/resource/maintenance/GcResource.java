@@ -31,7 +31,7 @@ public record GcResource(MessageBus bus) {
         httpRequest.body(fields ->
             new RunGc(
                 fields.text("confirm_orphans"),
-                Boolean.TRUE.equals(fields.flag("release_orphans"))));
+                fields.isSet("release_orphans")));
     return bus.request(GcContract.RUN_GC, request).map(status -> RestResponse.data(toJson(status)));
   }
 

@@ -60,7 +60,7 @@ public record HealResource(MessageBus bus) {
     var object = body.requiredText("object");
     var version = body.text("version_id");
     var mode = Objects.requireNonNullElse(body.choice("mode", HealMode.class), HealMode.ON_DEMAND);
-    var priority = Priority.parse(Objects.requireNonNullElse(body.text("priority"), ""));
+    var priority = Priority.parse(body.textOrEmpty("priority"));
     var defaultPriority = mode == HealMode.EMERGENCY ? Priority.EMERGENCY : Priority.NORMAL;
     var retries = body.intValue("max_retries");
     return new RequestHeal(
@@ -135,11 +135,7 @@ public record HealResource(MessageBus bus) {
 
   private Future<RestResponse> backlog() {
     return bus.request(CatalogRepairHistoryContract.GET_HEAL_BACKLOG, new GetHealBacklog())
-        .map(backlog ->
-            RestResponse.data(
-                JsonObject.of(
-                    "causes",
-                    backlog.causes().stream().map(HealResource::backlogToJson).toList())));
+        .map(backlog -> RestResponse.list("causes", backlog.causes(), HealResource::backlogToJson));
   }
 
   private static JsonObject backlogToJson(CauseBacklog backlog) {

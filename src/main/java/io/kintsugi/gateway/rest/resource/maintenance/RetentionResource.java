@@ -141,7 +141,7 @@ public final class RetentionResource {
         rule.durationMillis("expire_after"),
         rule.durationMillis("noncurrent_after"),
         requireNonNullElse(rule.intValue("keep_noncurrent"), 0),
-        requireNonNullElse(rule.flag("remove_delete_markers"), false),
+        rule.isSet("remove_delete_markers"),
         rule.durationMillis("abort_uploads_after"),
         readFilter(rule.object("filter")),
         rule.time("expire_at"),

@@ -54,7 +54,7 @@ public record ScanResource(RuntimeEnvironment env) {
   }
 
   private StartScan readStart(JsonFieldReader body) {
-    var priority = Priority.parse(Objects.requireNonNullElse(body.text("priority"), ""));
+    var priority = Priority.parse(body.textOrEmpty("priority"));
     var strategy = Objects.requireNonNull(body.object("strategy"));
     var mode = strategy.choice("mode", ScanMode.class);
     var scope = strategy.object("scope");

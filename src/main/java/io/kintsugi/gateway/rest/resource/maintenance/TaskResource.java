@@ -24,9 +24,7 @@ public final class TaskResource {
   private Future<RestResponse> list() {
     return collector
         .collect()
-        .map(tasks ->
-            RestResponse.data(
-                JsonObject.of("tasks", tasks.stream().map(TaskResource::toJson).toList())));
+        .map(tasks -> RestResponse.list("tasks", tasks, TaskResource::toJson));
   }
 
   private static JsonObject toJson(TaskSummary task) {

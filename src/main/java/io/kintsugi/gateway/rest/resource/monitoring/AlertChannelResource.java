@@ -35,12 +35,7 @@ public record AlertChannelResource(MessageBus bus) {
 
   private Future<RestResponse> list() {
     return bus.request(AlertContract.LIST_CHANNELS, new ListChannels())
-        .map(list ->
-            RestResponse.data(
-                new JsonObject()
-                    .put(
-                        "channels",
-                        list.channels().stream().map(AlertChannelResource::toJson).toList())));
+        .map(list -> RestResponse.list("channels", list.channels(), AlertChannelResource::toJson));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {

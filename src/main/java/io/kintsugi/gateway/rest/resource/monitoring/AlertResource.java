@@ -77,7 +77,7 @@ public record AlertResource(MessageBus bus) {
                     fields.choice("severity", AlertSeverity.class), AlertSeverity.WARNING),
                 requireNonNullElse(fields.choice("source", AlertSource.class), AlertSource.SYSTEM),
                 fields.requiredText("title"),
-                requireNonNullElse(fields.text("message"), ""),
+                fields.textOrEmpty("message"),
                 fields.text("resource_type"),
                 fields.text("resource_id"),
                 requireNonNullElse(fields.textMap("labels"), Map.of())));
@@ -101,11 +101,7 @@ public record AlertResource(MessageBus bus) {
 
   private Future<RestResponse> listSilences() {
     return bus.request(AlertContract.LIST_SILENCES, new ListSilences())
-        .map(list ->
-            RestResponse.data(
-                new JsonObject()
-                    .put(
-                        "silences", list.silences().stream().map(AlertResource::toJson).toList())));
+        .map(list -> RestResponse.list("silences", list.silences(), AlertResource::toJson));
   }
 
   private Future<RestResponse> createSilence(RestRequest httpRequest) {
@@ -115,7 +111,7 @@ public record AlertResource(MessageBus bus) {
                 requireNonNullElse(fields.textMap("matchers"), Map.of()),
                 fields.time("starts_at"),
                 requireNonNullElse(fields.durationMillis("duration"), 0L),
-                requireNonNullElse(fields.text("comment"), ""),
+                fields.textOrEmpty("comment"),
                 user(httpRequest)));
     return bus.request(AlertContract.CREATE_SILENCE, request)
         .map(silence -> RestResponse.created(toJson(silence)));

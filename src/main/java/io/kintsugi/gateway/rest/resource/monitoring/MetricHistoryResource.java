@@ -50,10 +50,10 @@ public record MetricHistoryResource(RuntimeEnvironment env) {
     }
     long toMillis = inRange ? to.toEpochMilli() : 0;
     return new HistoryQuery(
-        requireNonNullElse(fields.texts("metrics"), List.of()),
+        fields.textsOrEmpty("metrics"),
         requireNonNullElse(fields.choice("statistic", Statistic.class), Statistic.AVG),
         SeriesResource.readLabels(fields),
-        requireNonNullElse(fields.texts("group_by"), List.of()),
+        fields.textsOrEmpty("group_by"),
         toMillis - periodMillis,
         toMillis,
         fields.requiredInt("points"));

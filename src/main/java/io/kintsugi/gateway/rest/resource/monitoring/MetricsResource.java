@@ -69,7 +69,7 @@ public record MetricsResource(Vertx vertx, RuntimeEnvironment env) {
     if (periodMillis == 0) {
       query.reject("period", "must be longer than zero");
     }
-    List<String> names = Objects.requireNonNullElse(query.texts("metrics"), List.of());
+    List<String> names = query.textsOrEmpty("metrics");
     return new MetricsQuery(new QueryMetrics(periodMillis, names), query.requiredText("format"));
   }
 

@@ -90,7 +90,7 @@ public record NotificationResource(MessageBus bus) {
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
     var name = httpRequest.pathParam("name");
-    boolean force = httpRequest.query(fields -> Boolean.TRUE.equals(fields.flag("force")));
+    boolean force = httpRequest.query(fields -> fields.isSet("force"));
     return bus.request(CatalogNotificationContract.DELETE_TARGET, new DeleteTarget(name, force))
         .map(RestResponse.data(JsonObject.of("deleted", name)));
   }
@@ -143,14 +143,14 @@ public record NotificationResource(MessageBus bus) {
     var target = fields.requiredText("target");
     var rule =
         new NotificationRule(
-            requireNonNullElse(fields.text("id"), ""),
+            fields.textOrEmpty("id"),
             requireNonNullElse(
                 fields.choice("kind", NotificationRule.Kind.class), NotificationRule.Kind.QUEUE),
             requireNonNullElse(fields.text("arn"), NotificationRule.arnOf(target)),
             new EventFilter(
-                requireNonNullElse(fields.texts("events"), List.of()),
-                requireNonNullElse(fields.text("prefix"), ""),
-                requireNonNullElse(fields.text("suffix"), "")));
+                fields.textsOrEmpty("events"),
+                fields.textOrEmpty("prefix"),
+                fields.textOrEmpty("suffix")));
     if (fields.text("arn") != null && !target.equals(rule.findTarget())) {
       fields.reject("arn", "must name the target");
     }

@@ -41,7 +41,7 @@ public record SeriesResource(MessageBus bus) {
                 readLabels(query),
                 requireNonNullElse(query.durationMillis("period"), 0L),
                 query.requiredInt("points"),
-                Boolean.TRUE.equals(query.flag("rate"))));
+                query.isSet("rate")));
     return bus.request(MetricsContract.QUERY_SERIES, request)
         .map(list ->
             RestResponse.data(

@@ -1,7 +1,5 @@
 package io.kintsugi.gateway.rest.resource.object;
 
-import static java.util.Objects.requireNonNullElse;
-
 import io.kintsugi.common.config.CommandText;
 import io.kintsugi.contract.retention.BucketRestoreContract;
 import io.kintsugi.contract.retention.BucketRestoreContract.ActivityStep;
@@ -50,7 +48,7 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
                 request.bucket(),
                 query.pastTime("at", env.clock().instant()),
                 query.text("key"),
-                requireNonNullElse(query.text("prefix"), ""),
+                query.textOrEmpty("prefix"),
                 query.has("delimiter"),
                 query.text("after"),
                 query.requiredInt("limit")));
@@ -87,8 +85,7 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
   private Future<RestResponse> list(RestRequest request) {
     return env.bus()
         .request(BucketRestoreContract.LIST_RESTORES, new ListRestores(request.bucket()))
-        .map(found -> found.restores().stream().map(BucketRestoreResource::toJson).toList())
-        .map(restores -> RestResponse.data(JsonObject.of("restores", restores)));
+        .map(all -> RestResponse.list("restores", all.restores(), BucketRestoreResource::toJson));
   }
 
   private Future<RestResponse> start(RestRequest request) {
@@ -100,8 +97,8 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
   }
 
   private RestoreScope readScope(JsonFieldReader body) {
-    List<String> prefixes = requireNonNullElse(body.texts("prefixes"), List.of());
-    List<String> keys = requireNonNullElse(body.texts("keys"), List.of());
+    var prefixes = body.textsOrEmpty("prefixes");
+    var keys = body.textsOrEmpty("keys");
     if (body.has("version_id") && (body.has("to") || keys.size() != 1 || !prefixes.isEmpty())) {
       body.reject("version_id", "needs exactly one key, and neither 'to' nor prefixes");
     }
@@ -110,8 +107,8 @@ public record BucketRestoreResource(RuntimeEnvironment env) {
         prefixes,
         keys,
         body.text("version_id"),
-        Boolean.TRUE.equals(body.flag("remove_newer")),
-        Boolean.TRUE.equals(body.flag("dry_run")));
+        body.isSet("remove_newer"),
+        body.isSet("dry_run"));
   }
 
   private Future<RestResponse> call(RpcMethod<RestoreId, Restore> method, RestRequest request) {

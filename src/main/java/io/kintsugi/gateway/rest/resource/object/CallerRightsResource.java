@@ -1,7 +1,6 @@
 package io.kintsugi.gateway.rest.resource.object;
 
 import static java.util.Objects.requireNonNull;
-import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.AccessPolicy;
 import io.kintsugi.common.authorization.BucketAccess;
@@ -217,8 +216,7 @@ public final class CallerRightsResource {
   private static Rights requireSomeRights(RestRequest request) {
     var access = request.access();
     var key = request.query(query -> Optional.ofNullable(query.text("key")));
-    var prefix =
-        key.orElseGet(() -> request.query(query -> requireNonNullElse(query.text("prefix"), "")));
+    var prefix = key.orElseGet(() -> request.query(query -> query.textOrEmpty("prefix")));
     var folder = prefix.substring(0, prefix.lastIndexOf('/') + 1);
     access.expectDecisions(LISTINGS.size() + OBJECT_ACTIONS.size() + SETTINGS.size());
     Predicate<S3Action> allowsOnObjects =

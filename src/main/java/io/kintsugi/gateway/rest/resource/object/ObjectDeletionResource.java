@@ -51,7 +51,7 @@ public record ObjectDeletionResource(MessageBus bus) {
   }
 
   static boolean asksForBypass(RestRequest request) {
-    return request.query(query -> Boolean.TRUE.equals(query.flag("bypass_governance")));
+    return request.query(query -> query.isSet("bypass_governance"));
   }
 
   /// Says why the catalog has refused to delete a key.

@@ -41,7 +41,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -96,7 +95,7 @@ public record ObjectResource(RuntimeEnvironment env) {
         httpRequest.query(query ->
             new ListObjects(
                 bucket,
-                Objects.requireNonNullElse(query.text("prefix"), ""),
+                query.textOrEmpty("prefix"),
                 query.text("delimiter"),
                 query.text("after"),
                 query.requiredInt("limit")));

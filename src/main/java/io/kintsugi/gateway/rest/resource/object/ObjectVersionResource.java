@@ -67,13 +67,13 @@ public record ObjectVersionResource(RuntimeEnvironment env) {
         request.query(query ->
             new ListVersions(
                 bucket,
-                requireNonNullElse(query.text("prefix"), ""),
+                query.textOrEmpty("prefix"),
                 query.text("delimiter"),
                 query.text("after"),
                 query.text("after_version"),
                 query.requiredInt("limit")));
     var page =
-        request.query(query -> Boolean.TRUE.equals(query.flag("latest")))
+        request.query(query -> query.isSet("latest"))
             ? listLatest(listing, MAX_QUERIES_PER_PAGE)
             : env.bus().request(CatalogContract.LIST_VERSIONS, listing);
     return page.map(found ->
@@ -282,7 +282,7 @@ public record ObjectVersionResource(RuntimeEnvironment env) {
   }
 
   private Future<RestResponse> putLegalHold(RestRequest request) {
-    var status = request.body(body -> Boolean.TRUE.equals(body.flag("enabled")) ? "ON" : "OFF");
+    var status = request.body(body -> body.isSet("enabled") ? "ON" : "OFF");
     return update(
         request,
         S3Action.PUT_OBJECT_LEGAL_HOLD,

@@ -1,7 +1,6 @@
 package io.kintsugi.gateway.rest.resource.object;
 
 import static java.util.Objects.requireNonNull;
-import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.filesystem.PathExclusions;
 import io.kintsugi.contract.access.Principal;
@@ -96,7 +95,7 @@ public final class UploadResource {
             httpRequest.query(query ->
                 new ListUploads(
                     name,
-                    requireNonNullElse(query.text("prefix"), ""),
+                    query.textOrEmpty("prefix"),
                     query.text("after"),
                     query.has("after") ? query.text("after_id") : null,
                     query.requiredInt("limit"))))

@@ -204,7 +204,7 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
   }
 
   private Future<RestResponse> remove(RestRequest httpRequest) {
-    boolean force = httpRequest.query(query -> Boolean.TRUE.equals(query.flag("force")));
+    boolean force = httpRequest.query(query -> query.isSet("force"));
     return env.bus()
         .request(
             OriginRegistryContract.REMOVE_ORIGIN,

@@ -128,7 +128,7 @@ public record BackupResource(MessageBus bus) {
   }
 
   private Future<RestResponse> restore(RestRequest request) {
-    boolean dryRun = request.query(query -> Boolean.TRUE.equals(query.flag("dry_run")));
+    boolean dryRun = request.query(query -> query.isSet("dry_run"));
     return bus.request(
             BackupContract.RESTORE_BACKUP,
             new RestoreBackup(request.bytes().toString(ISO_8859_1), dryRun))

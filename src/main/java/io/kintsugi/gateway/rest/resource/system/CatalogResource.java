@@ -45,7 +45,7 @@ public record CatalogResource(RuntimeEnvironment env) {
   }
 
   private Future<RestResponse> found(RestRequest httpRequest) {
-    var request = httpRequest.body(body -> new FoundStore(Boolean.TRUE.equals(body.flag("force"))));
+    var request = httpRequest.body(body -> new FoundStore(body.isSet("force")));
     return env.bus()
         .request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
         .compose(before -> foundStore(httpRequest, request, before))
@@ -105,10 +105,10 @@ public record CatalogResource(RuntimeEnvironment env) {
 
   private static StartRebuild parseRequest(JsonFieldReader body) {
     return new StartRebuild(
-        Boolean.TRUE.equals(body.flag("dry_run")),
-        Boolean.TRUE.equals(body.flag("accept_gap")),
-        Boolean.TRUE.equals(body.flag("from_empty")),
-        Objects.requireNonNullElse(body.texts("discard_journals"), List.of()));
+        body.isSet("dry_run"),
+        body.isSet("accept_gap"),
+        body.isSet("from_empty"),
+        body.textsOrEmpty("discard_journals"));
   }
 
   private static JsonObject toJson(JournalView view, @Nullable String pendingCheck) {

@@ -120,7 +120,7 @@ public record ClusterResource(MessageBus bus) {
   }
 
   private Future<RestResponse> remove(RestRequest request) {
-    boolean force = request.query(query -> Boolean.TRUE.equals(query.flag("force")));
+    boolean force = request.query(query -> query.isSet("force"));
     return bus.request(
             ClusterContract.REMOVE_NODE, new RemoveNode(request.pathParam("name"), force))
         .map(removed ->

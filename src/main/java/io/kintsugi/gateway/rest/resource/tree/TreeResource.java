@@ -79,17 +79,17 @@ public record TreeResource(RuntimeEnvironment env) {
       sources.add(
           new Source(
               source.requiredText("origin"),
-              Objects.requireNonNullElse(source.text("path"), ""),
+              source.textOrEmpty("path"),
               priority == null ? DEFAULT_PRIORITY : priority));
     }
     var conflicts =
         Objects.requireNonNullElse(
             body.choice("conflicts", ConflictPolicy.class), ConflictPolicy.PRIORITY);
-    boolean writes = Boolean.TRUE.equals(body.flag("writes"));
+    boolean writes = body.isSet("writes");
     var copies = body.intValue("replication_factor");
     var maintenance = TreeMaintenanceResource.readPolicy(body, writes);
-    boolean partialListings = Boolean.TRUE.equals(body.flag("partial_listings"));
-    var exclude = Objects.requireNonNullElse(body.texts("exclude"), List.<String>of());
+    boolean partialListings = body.isSet("partial_listings");
+    var exclude = body.textsOrEmpty("exclude");
     return new PutTree(
         name, sources, conflicts, ifMatch, writes, copies, maintenance, partialListings, exclude);
   }
@@ -107,7 +107,7 @@ public record TreeResource(RuntimeEnvironment env) {
         httpRequest.query(query ->
             new ListEntries(
                 name,
-                Objects.requireNonNullElse(query.text("prefix"), ""),
+                query.textOrEmpty("prefix"),
                 query.text("delimiter"),
                 query.text("after"),
                 query.requiredInt("limit")));
