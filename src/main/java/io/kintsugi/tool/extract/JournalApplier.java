@@ -212,6 +212,10 @@ final class JournalApplier {
   }
 
   private void saveBucket(BucketChanges.BucketSaved body, ChangeKind kind) {
+    if (body.name().contains("~")) {
+      // A deleted bucket has got another layout.
+      return;
+    }
     if (kind == ChangeKind.BUCKET_CREATED) {
       // The deletion of an earlier bucket with this name may be among the missing changes.
       index.buckets.remove(body.name());
