@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
@@ -506,6 +507,79 @@ class ObjectBrowserIT extends DashboardFixture {
     open("buckets?bucket=plain");
     awaitScript("localStorage.getItem('taken') === null");
     assertPageWasNotReloadedOrTakenOver();
+  }
+
+  @Test
+  void deletedDataIsFoundRestoredAndPurged() {
+    var base = "/api/v1/buckets/diary";
+    open("buckets");
+    browser.click("Create bucket");
+    browser.type("dialog [name=name]", "diary");
+    browser.click(By.name("soft_delete"));
+    browser.click("Create");
+    browser.awaitText("#buckets", "7 days");
+    Stream.of("a", "a.bak", "b", "old/" + MARKUP).forEach(key -> put(base, key, "good"));
+    var beforeDamage = Instant.now();
+    Stream.of("b", "ransom").forEach(key -> put(base, key, "junk"));
+    deleteAll(base, "a", "a.bak", "old/" + MARKUP);
+
+    browser.click("diary");
+    browser.click("History");
+    browser.awaitText("#activity", "Deletes 3");
+    select("a");
+    browser.click("Restore selected");
+    confirmRestore("Come back\n1 object\n", "1 came back");
+    assertThat(keysOf(base)).containsExactly("a", "b", "ransom");
+
+    browser.click(By.cssSelector("#activity .u-over"));
+    browser.awaitText(".page-header", "As it was at");
+    open("buckets?bucket=diary&history=true&at=" + beforeDamage);
+    browser.awaitText("#history", "Overwritten");
+    browser.assertAccessible();
+    browser.click("Restore bucket");
+    browser.click(By.name("remove_newer"));
+    assertThat(read(base, "b")).isEqualTo("junk");
+    confirmRestore("Disappear\n1 object", "2 came back, 1 changed, 1 removed");
+    assertThat(read(base, "b")).isEqualTo("good");
+    browser.click("Undo");
+    confirmRestore("Disappear\n2 objects", "1 came back, 1 changed, 2 removed");
+    assertThat(read(base, "b")).isEqualTo("junk");
+
+    deleteAll(base, "a", "b", "ransom");
+    admin("DELETE", base, null);
+    admin("PUT", base, "{}");
+    open("buckets");
+    browser.click("Browse and restore");
+    browser.awaitText("#history", "Choose a time");
+    browser.driver().executeScript("location.hash += arguments[0]", "&at=" + beforeDamage);
+    browser.click("old/");
+    browser.awaitText("#history", MARKUP);
+    browser.click("Restore folder");
+    browser.type("dialog [name=as]", "diary2", Keys.ENTER);
+    confirmRestore("Come back\n1 object\n", "1 came back, 0 changed");
+
+    open("buckets?bucket=diary2&settings=protection");
+    browser.click("Purge");
+    browser.type("dialog [name=confirmation]", "diary2", Keys.ENTER);
+    browser.awaitText("#soft-delete", "Retained now: 0 versions");
+    assertThat(read(base + "2", "old/" + MARKUP)).isEqualTo("good");
+    assertThat(keysOf(base)).isEmpty();
+    assertPageWasNotReloadedOrTakenOver();
+  }
+
+  private void deleteAll(String base, String... keys) {
+    Stream.of(keys).forEach(key -> admin("DELETE", base + "/content?key=" + encode(key), null));
+  }
+
+  private List<String> keysOf(String base) {
+    return column(admin("GET", base + "/objects", null), "objects", "key");
+  }
+
+  private void confirmRestore(String dryRun, String outcome) {
+    browser.awaitText("dialog", dryRun);
+    browser.click("Restore");
+    browser.awaitText("#restores tbody tr", outcome);
+    browser.awaitText("#restores tbody tr", "Completed");
   }
 
   private void awaitScript(String condition) {

@@ -51,8 +51,8 @@ export function Advice({ text }) {
   return html`<span class="advice">${parts}${text.slice(end)}</span>`;
 }
 
-const capacity = ['Add an origin, or delete data that is no longer needed.', 'plan'];
-const quota = ['Delete data, or raise the quota.', 'bucket'];
+const capacity = ['Add an origin, delete data that is no longer needed, or purge what soft delete retains.', 'plan'];
+const quota = ['Delete data, purge what soft delete retains, or raise the quota.', 'bucket'];
 
 /**
  * What to do about the alerts of the built-in rules: a sentence and the names of its controls. A

@@ -158,8 +158,9 @@ const MarkTooltip = ({ marks }) => marks.length > 0 && html`
  * A time series chart.
  *
  * @param {{title: string, plot: Plot, marks?: Mark[], onZoom?: (fromMillis: number, toMillis: number) => void}} props
+ * @param {(millis: number) => void} [props.onPick] is given the start of the step that was clicked
  */
-export function Chart({ title, plot, marks = [], onZoom }) {
+export function Chart({ title, plot, marks = [], onZoom, onPick }) {
   const container = useRef();
   const canvas = useRef();
   const latest = useRef();
@@ -167,13 +168,15 @@ export function Chart({ title, plot, marks = [], onZoom }) {
   const [hidden, setHidden] = useState([]);
   const columns = useMemo(() => toColumns(plot), [plot]);
   const lines = JSON.stringify(plot.series.map(({ label }) => label));
-  latest.current = { plot, marks, onZoom };
+  latest.current = { plot, marks, onZoom, onPick };
   useEffect(() => {
     const element = container.current;
     const created = new uPlot(options(latest, element.clientWidth, setCursor), columns, element);
     const observer = new ResizeObserver(() => created.setSize({ width: element.clientWidth, height: HEIGHT }));
     const unsubscribe = onChange((type) => type === 'theme' && created.redraw(false, true));
     observer.observe(element);
+    // uPlot swallows the click that ends a drag.
+    created.over.addEventListener('click', ({ offsetX }) => latest.current.onPick?.(stepStart(latest.current.plot, created.posToIdx(offsetX))));
     canvas.current = created;
     return () => {
       unsubscribe();

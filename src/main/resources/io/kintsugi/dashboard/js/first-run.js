@@ -67,7 +67,7 @@ function useSteps(clusterKey) {
       html`<${ClusterKeyDialog} clusterKey=${clusterKey} />`),
     password && step('Set a password', `Sign in as ${user.user} instead of pasting a token.`, 'Set password', password.has_password,
       html`<${PasswordDialog} user=${user.user} reset />`),
-    step('Create a bucket', 'Its objects are spread over the disks and repaired automatically.', 'Create bucket', buckets.length > 0,
+    step('Create a bucket', 'Damage is repaired automatically. Choose soft delete, and you have seven days to undo a deletion.', 'Create bucket', buckets.length > 0,
       html`<${CreateBucketDialog} />`),
     step('Create an access key', 'It comes with settings for aws, rclone, restic and mc.', 'Create key',
       keys.some((key) => key.description !== INITIAL_KEY), html`<${CreateKeyDialog} bucket=${buckets[0]?.name} />`),

@@ -39,6 +39,17 @@ export function duration(seconds) {
   return `${Math.floor(whole / 86400)} d`;
 }
 
+const PERIOD_UNITS = [['day', 86400], ['hour', 3600], ['minute', 60], ['second', 1]];
+
+/** Returns the number and the name of the largest unit that expresses a period exactly. */
+export function periodParts(seconds) {
+  const [unit, length] = PERIOD_UNITS.find(([, size]) => seconds % size === 0);
+  return [seconds / length, unit];
+}
+
+/** Words a configured period, which `duration` would round. */
+export const period = (seconds) => plural(...periodParts(seconds));
+
 /** Keeps the hours of an estimate of days, which `duration` would cut by up to half. */
 export function estimate(seconds) {
   const hours = Math.round(seconds / 3600);

@@ -18,7 +18,8 @@ export function localTime(millis) {
 }
 
 /** Returns the value of a `datetime-local` field. */
-const toFieldValue = (millis) => new Date(millis - new Date(millis).getTimezoneOffset() * MINUTE).toISOString().slice(0, 16);
+export const toFieldValue = (millis, withSeconds) =>
+  new Date(millis - new Date(millis).getTimezoneOffset() * MINUTE).toISOString().slice(0, withSeconds ? 19 : 16);
 
 /** Returns the current page's address with some parameters changed. An empty value removes one. */
 export function linkWith(query, changes) {

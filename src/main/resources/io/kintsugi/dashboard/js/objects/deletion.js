@@ -22,16 +22,24 @@ function requireConfirmation({ confirmation }) {
 
 const keepsVersions = (rights) => rights.versioning === 'Enabled';
 
+/** Says what soft delete does with deleted data, or nothing if it is off. */
+export const describeRetained = (seconds) =>
+  seconds > 0 && `An administrator can restore deleted data for ${format.period(seconds)}. Until then it takes space.`;
+
+const forGood = (rights) => (rights.soft_delete_seconds ? '' : ' for good');
+
 function consequenceOf(rights, version) {
+  const retained = describeRetained(rights.soft_delete_seconds);
   if (version?.delete_marker) return 'If this is the newest entry, the version before it becomes current. No content is lost.';
-  if (version) return 'Its content is removed for good and cannot be restored. If it is current, the version before it takes its place.';
+  if (version) return `${retained || 'Its content is removed for good and cannot be restored.'} If it is current, the version before it takes its place.`;
   if (keepsVersions(rights)) return 'The bucket keeps versions, so you can undo this with “Show deleted”.';
+  if (retained) return retained;
   return rights.versioning
     ? 'Versioning is suspended, so what was written without a version is removed for good.'
     : 'This cannot be undone.';
 }
 
-/** Deletes the current object or, if there is a `version` with its `version_id`, that one for good. */
+/** Deletes the current object or, if there is a `version` with its `version_id`, that one. */
 export function DeleteButton({ bucket, rights, objectKey: key, version, style, onDone }) {
   const destroys = version ? !version.delete_marker : !keepsVersions(rights);
   const label = !version ? 'Delete' : version.delete_marker ? 'Remove marker' : 'Delete version';
@@ -43,7 +51,7 @@ export function DeleteButton({ bucket, rights, objectKey: key, version, style, o
       : request('DELETE', url`/api/v1/buckets/${bucket.name}/content?key=${key}` + options));
     onDone?.();
   }
-  const title = !version ? 'Delete this object?' : version.delete_marker ? 'Remove this delete marker?' : 'Delete this version for good?';
+  const title = !version ? 'Delete this object?' : version.delete_marker ? 'Remove this delete marker?' : `Delete this version${forGood(rights)}?`;
   const dialog = html`
     <${FormDialog} title=${title} submitLabel=${label} danger onSubmit=${remove} done=${version ? 'Version deleted' : 'Object deleted'}>
       <div class="full">
@@ -119,9 +127,11 @@ function SelectionForm({ bucket, rights, selection, onConfirm }) {
           ', including everything in the selected folders'}.
         ${!count.complete && (count.error ? ` Counting failed. ${count.error.message}` : ' Still counting…')}
       </p>
-      <p class="full">${allVersions ? 'The whole history is removed for good. This cannot be undone.' : consequenceOf(rights)}</p>
+      <p class="full">
+        ${allVersions ? describeRetained(rights.soft_delete_seconds) || 'The whole history is removed for good. This cannot be undone.' : consequenceOf(rights)}
+      </p>
       ${rights.versioning && rights.may('DeleteObjectVersion') && rights.may('ListBucketVersions') && html`
-        <${Field} type="checkbox" name="versions" label="Delete all versions for good" onChange=${({ target }) => setAllVersions(target.checked)} />`}
+        <${Field} type="checkbox" name="versions" label="Delete all versions${forGood(rights)}" onChange=${({ target }) => setAllVersions(target.checked)} />`}
       ${allVersions && html`<${BypassField} rights=${rights} />`}
       ${destroys && html`<${ConfirmationField} />`}
     <//>`;

@@ -75,7 +75,10 @@ function ObjectPage({ bucket, rights, objectKey: key, version, title }) {
     return object ? html`<${PreviewCard} ...${shown} />` : html`<${Card}><${Loaded} resource=${details} /><//>`;
   }
   return html`
-    <${PageHeader} title=${title}>${!missing && html`<${Actions} ...${target} object=${object} />`}<//>
+    <${PageHeader} title=${title}>
+      ${rights.soft_delete_seconds > 0 && can('admin') && html`<a class="btn btn-default" href=${bucket.link({ history: true, key })}>Deleted versions</a>`}
+      ${!missing && html`<${Actions} ...${target} object=${object} />`}
+    <//>
     ${object && details.error && html`<div class="outdated">Could not refresh. ${details.error.message}</div>`}
     ${version && object && html`
       <div class="alert alert-info">

@@ -13,7 +13,7 @@ import { ShareButton } from './share.js';
 import { UndeleteButton, mayRestore } from './versions.js';
 
 const PAGE_SIZES = [25, 100, 500, 1000];
-const DEFAULT_PAGE_SIZE = 100;
+export const DEFAULT_PAGE_SIZE = 100;
 const SEARCH_DELAY_MILLIS = 300;
 const DOWNLOAD_GAP_MILLIS = 300;
 const MAX_REMEMBERED_PAGES = 10_000;
@@ -28,12 +28,12 @@ function trailOf(listing) {
 }
 
 /** Reads the part of the route that describes a page of a folder. */
-function readView(query) {
+export function readView(query) {
   const view = Object.fromEntries(['prefix', 'search', 'after', 'deleted'].map((name) => [name, query.get(name) ?? '']));
   return { ...view, size: PAGE_SIZES.find((size) => size === Number(query.get('size'))) };
 }
 
-function SearchForm({ bucket, view }) {
+export function SearchForm({ bucket, view }) {
   const input = useRef();
   const timer = useRef();
   const text = () => input.current.value.toWellFormed();
@@ -83,20 +83,25 @@ async function downloadAll(bucket, files) {
   }
 }
 
+export function SelectAll({ rows, selected, onSelect }) {
+  const all = selected.length === rows.length;
+  return html`
+    <label class="form-check mb-0">
+      <input class="form-check-input" type="checkbox" name="all" checked=${all} indeterminate=${selected.length > 0 && !all}
+        onChange=${() => onSelect(all ? [] : rows.map((row) => row.key))} />
+      ${selected.length ? `${format.count(selected.length)} selected` : 'Select all on this page'}
+    </label>`;
+}
+
 function SelectionBar({ bucket, rights, rows, selected, onSelect }) {
   const files = selected.filter((row) => !row.folder && !row.delete_marker);
-  const all = selected.length === rows.length;
   function download() {
     if (files.length < selected.length) toast('Folders and deleted objects are not downloaded.', 'info');
     return downloadAll(bucket, files);
   }
   return html`
     <div class="selection-bar">
-      <label class="form-check mb-0">
-        <input class="form-check-input" type="checkbox" name="all" checked=${all} indeterminate=${selected.length > 0 && !all}
-          onChange=${() => onSelect(all ? [] : rows.map((row) => row.key))} />
-        ${selected.length ? `${format.count(selected.length)} selected` : 'Select all on this page'}
-      </label>
+      <${SelectAll} rows=${rows} selected=${selected} onSelect=${onSelect} />
       ${files.length > 0 && rights.may('GetObject') && html`<${ActionButton} action=${download}>Download selected<//>`}
       ${selected.length > 0 && rights.may('DeleteObject') && html`
         <${DialogButton} dialog=${html`
@@ -106,7 +111,7 @@ function SelectionBar({ bucket, rights, rows, selected, onSelect }) {
     </div>`;
 }
 
-function Pager({ bucket, view, next, children }) {
+export function Pager({ bucket, view, next, children }) {
   const previous = trailOf(bucket.link({ ...view, after: '' }));
   const link = (after, label, onClick) => html`
     <a class="btn btn-sm btn-default" href=${bucket.link({ ...view, after })} onClick=${onClick}>${label}</a>`;
@@ -217,6 +222,8 @@ export function Folder({ bucket, query }) {
   return html`
     <${Breadcrumbs} bucket=${bucket} path=${view.prefix} />
     <${PageHeader} title=${view.prefix ? visibleName(view.prefix.split('/').at(-2) || view.prefix) : bucket.name}>
+      ${(rights.data?.versioning || rights.data?.soft_delete_seconds > 0) && can('admin') && html`
+        <a class="btn btn-default" href=${bucket.link({ history: true, prefix: view.prefix })}><${Icon} name="clock-history" /> History</a>`}
       ${rights.data?.may_configure && can('monitoring:read') && html`
         <a class="btn btn-default" href=${bucket.link({ settings: 'charts' })}><${Icon} name="graph-up" /> Charts</a>`}
       ${rights.data?.may_configure && html`

@@ -2,14 +2,19 @@ import { html, useEffect, useRef, useState } from '../lib.js';
 import { can, request, url, useResource } from '../api.js';
 import { Card, Detail, DialogButton, Facts, Field, FormDialog, Progress, Time } from '../components.js';
 import { parseIfEdited } from '../edits.js';
+import { describeRetained } from '../objects/deletion.js';
 import * as format from '../format.js';
 import { updateBucket } from './bucket-layout.js';
+import { retainedAmount } from './bucket-soft-delete.js';
 import { TagsCard } from './bucket-tags.js';
 
 const DELETE_BATCH = 100;
 
-/** Returns the objects of a bucket, with the delete markers and uploads if a quota counts those. */
-export const countedObjects = ({ usage, quota }) => usage.objects + (quota?.max_objects ? usage.delete_markers + usage.uploads : 0);
+/** Returns the objects of a bucket, with the delete markers, uploads and retained versions if a quota counts those. */
+export const countedObjects = ({ usage, quota }) => usage.objects + (quota?.max_objects ? usage.delete_markers + usage.uploads + usage.retained_objects : 0);
+
+/** Returns the size of a bucket, with the retained data if a quota counts that. */
+export const countedBytes = ({ usage, quota }) => usage.bytes + (quota?.max_bytes ? usage.retained_bytes : 0);
 
 /** Returns the change for a limit that was shown in a field. Null keeps it. */
 export function toLimit(typed, shown, parse) {
@@ -26,10 +31,10 @@ function QuotaDialog({ bucket: { name, quota, usage } }) {
   }
   return html`
     <${FormDialog} title="Quota of ${name}" submitLabel="Save" done="Quota saved" onSubmit=${save}>
-      <${Field} half name="max_bytes" label="Size" value=${size} placeholder="No limit; for example 500 GB" help="Now ${format.bytes(usage.bytes)}" />
+      <${Field} half name="max_bytes" label="Size" value=${size} placeholder="No limit; for example 500 GB" help="Now ${format.bytes(usage.bytes + usage.retained_bytes)}" />
       <${Field} half name="max_objects" label="Object versions" type="number" min="1" value=${count} placeholder="No limit"
-        help="Now ${format.count(usage.objects)}" />
-      <p class="full detail">Old versions, delete markers and unfinished uploads count, and parity does not. Writes beyond a limit fail; nothing is deleted.</p>
+        help="Now ${format.count(usage.objects + usage.retained_objects)}" />
+      <p class="full detail">Old versions, retained data, delete markers and unfinished uploads count, and parity does not. Writes beyond a limit fail; nothing is deleted.</p>
     <//>`;
 }
 
@@ -44,10 +49,11 @@ function UsageCard({ bucket }) {
   return html`
     <${Card} title="Usage" id="usage" actions=${can('admin') && change}>
       <${Facts} items=${[
-        ['Size', html`<${Usage} label="Size" show=${format.bytes} used=${usage.bytes} limit=${quota?.max_bytes} />`],
+        ['Size', html`<${Usage} label="Size" show=${format.bytes} used=${countedBytes(bucket)} limit=${quota?.max_bytes} />`],
         [bucket.versioning ? 'Objects and old versions' : 'Objects',
           html`<${Usage} label="Objects" show=${format.count} used=${countedObjects(bucket)} limit=${quota?.max_objects} />`],
         ...(usage.part_bytes ? [['Unfinished uploads', format.bytes(usage.part_bytes)]] : []),
+        (bucket.soft_delete || usage.retained_objects > 0) && ['Retained by soft delete', html`${retainedAmount(bucket)}<${Detail}>${quota && 'Counts for the quota'}<//>`],
         ['Created', html`<${Time} value=${bucket.created_at} />`],
       ]} />
     <//>`;
@@ -112,14 +118,16 @@ function DeleteDialog({ settings: { name, bucket, object_lock: lock }, keepsBuck
     await request('DELETE', url`/api/v1/buckets/${name}`);
     location.hash = '#/buckets';
   }
+  const retained = describeRetained(bucket.soft_delete?.seconds);
   const verb = keepsBucket ? 'Empty' : 'Delete';
   return html`
     <${FormDialog} title="${verb} the bucket ${name}?" submitLabel="${verb} bucket" danger onSubmit=${run}
       done=${keepsBucket ? 'Bucket emptied' : 'Bucket deleted'}>
       <p class="full">
-        ${hasObjects ? html`This deletes <strong><${Contents} bucket=${bucket} /></strong> for good.` : 'The bucket has no objects.'}
+        ${hasObjects ? html`This deletes <strong><${Contents} bucket=${bucket} /></strong>${retained ? '' : ' for good'}.` : 'The bucket has no objects.'}
         ${!keepsBucket && ' Its policy, rules and unfinished uploads are deleted with it.'}
         ${hasObjects && lock?.enabled && ' Locked versions stay, and so does the bucket while it has any; everything else is deleted.'}
+        ${retained && ` ${retained}`}
       </p>
       <${Field} name="confirmation" label=${html`Type <code>${name}</code> to confirm`} required />
       ${deleted !== undefined && html`
@@ -138,7 +146,9 @@ function DeleteCard({ settings }) {
   return html`
     <${Card} title="Delete" id="delete" actions=${[usage.objects > 0 && button('Empty bucket', true), !keptByQuota && button('Delete bucket', false)]}>
       <div class="card-body">
-        ${keptByQuota ? 'Only an administrator can delete a bucket that has a quota.' : 'Deleted objects and versions cannot be restored.'}
+        ${keptByQuota
+          ? 'Only an administrator can delete a bucket that has a quota.'
+          : describeRetained(settings.bucket.soft_delete?.seconds) || 'Deleted objects and versions cannot be restored.'}
       </div>
     <//>`;
 }

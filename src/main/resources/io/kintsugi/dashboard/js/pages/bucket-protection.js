@@ -1,8 +1,9 @@
 import { html, useState } from '../lib.js';
-import { request, url } from '../api.js';
+import { can, request, url } from '../api.js';
 import { ActionButton, Card, ConfirmButton, DialogButton, Field, FormDialog, Status } from '../components.js';
 import { explainConflict } from '../edits.js';
 import * as format from '../format.js';
+import { PeriodDialog, PurgeButton, retainedAmount, turnOffSoftDelete } from './bucket-soft-delete.js';
 
 const MODES = [
   ['', 'None'],
@@ -18,12 +19,29 @@ const SettingCard = ({ title, id, state, actions, children }) => html`
     <div class="card-body setting"><${Status} value=${state} /><span>${children}</span></div>
   <//>`;
 
+function SoftDeleteCard({ bucket }) {
+  const { name, soft_delete: setting, usage } = bucket;
+  const actions = html`
+    <${DialogButton} dialog=${html`<${PeriodDialog} bucket=${bucket} />`}>${setting ? 'Change period' : 'Enable'}<//>
+    ${usage.retained_objects > 0 && html`<${PurgeButton} bucket=${bucket} />`}
+    ${setting && html`
+      <${ConfirmButton} label="Turn off" title="Turn off soft delete?" confirmName=${name} done="Soft delete turned off" action=${() => turnOffSoftDelete(name)}>
+        This purges all that is retained, now ${retainedAmount(bucket)}. It can never be restored.
+      <//>`}`;
+  return html`
+    <${SettingCard} title="Soft delete" id="soft-delete" state=${setting ? 'enabled' : 'off'} actions=${can('admin') && actions}>
+      ${setting
+        ? `For ${format.period(setting.seconds)}, an administrator can restore what is deleted, overwritten or expired. Retained now: ${retainedAmount(bucket)}.`
+        : 'Soft delete keeps deleted and overwritten data for a set time, out of the reach of S3 keys.'}
+    <//>`;
+}
+
 function VersioningCard({ settings: { name, bucket, object_lock: lock }, editable }) {
   const enabled = bucket.versioning === 'Enabled';
   const action = enabled
     ? html`
       <${ConfirmButton} label="Suspend" title="Suspend versioning?" done="Versioning suspended" action=${() => setVersioning(name, 'Suspended')}>
-        Existing versions stay. Objects that are written from now on cannot be restored after they are overwritten or deleted.
+        Existing versions stay. Objects that are written from now on leave no old version when they are overwritten or deleted.
       <//>`
     : html`
       <${DialogButton} dialog=${html`
@@ -32,7 +50,8 @@ function VersioningCard({ settings: { name, bucket, object_lock: lock }, editabl
         <//>`}>Enable<//>`;
   return html`
     <${SettingCard} title="Versioning" id="versioning" state=${bucket.versioning ?? 'off'} actions=${editable && !lock?.enabled && action}>
-      ${enabled ? 'Overwritten and deleted objects are kept and can be restored.' : 'Overwriting or deleting an object is final.'}
+      ${enabled && 'Overwritten and deleted objects are kept and can be restored.'}
+      ${!enabled && (bucket.soft_delete ? 'Clients cannot restore what they overwrite or delete.' : 'Overwriting or deleting an object is final.')}
       ${lock?.enabled && ' Object Lock keeps versioning enabled.'}
     <//>`;
 }
@@ -97,6 +116,7 @@ function EncryptionCard({ settings: { name, encryption: { enabled } }, editable 
 }
 
 export const ProtectionTab = ({ settings, allows }) => html`
+  <${SoftDeleteCard} bucket=${settings.bucket} />
   <${VersioningCard} settings=${settings} editable=${allows('PutBucketVersioning')} />
   ${settings.object_lock && html`<${LockCard} settings=${settings} allows=${allows} />`}
   ${settings.encryption && html`<${EncryptionCard} settings=${settings} editable=${allows('PutEncryptionConfiguration')} />`}`;

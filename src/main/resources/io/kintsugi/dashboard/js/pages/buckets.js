@@ -1,11 +1,12 @@
 import { html, useEffect, useState } from '../lib.js';
 import { can, request, session, url, useResource } from '../api.js';
-import { Card, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Table, Time, useSorting } from '../components.js';
+import { Card, Detail, DialogButton, Empty, Field, FormDialog, Icon, Loaded, PageHeader, Table, Time, toast, useSorting } from '../components.js';
 import { LoadingRest, useLongList } from '../filtered-table.js';
 import * as format from '../format.js';
-import { countedObjects } from './bucket-general.js';
-import { LayoutPicker, Tolerance, layoutName, readLayout } from './bucket-layout.js';
+import { countedBytes, countedObjects } from './bucket-general.js';
+import { LayoutPicker, Tolerance, layoutName, readLayout, updateBucket } from './bucket-layout.js';
 import { BucketSettings, PublicMark } from './bucket-settings.js';
+import { DeletedBuckets, OFFERED_SECONDS } from './bucket-soft-delete.js';
 import { ObjectBrowser } from './objects.js';
 import { CreateTreeDialog, NAME_RULE, describeSource } from './trees.js';
 
@@ -15,15 +16,25 @@ const PAGE_SIZE = 50;
 export function CreateBucketDialog({ onCreated }) {
   const [locks, setLocks] = useState(false);
   const [choosesLayout, setChoosesLayout] = useState(false);
-  async function create({ name, versioning, object_lock, encryption, ...values }) {
+  async function create({ name, soft_delete, versioning, object_lock, encryption, ...values }) {
     const layout = readLayout(values);
-    await request('POST', url`/api/v1/buckets/${name}`, { versioning, object_lock, encryption, layout: layout === 'auto' ? undefined : layout });
+    const created = await request('POST', url`/api/v1/buckets/${name}`, { versioning, object_lock, encryption, layout: layout === 'auto' ? undefined : layout });
+    // The node's default is known only now, and the offer must not shorten it.
+    const defaultSeconds = created.soft_delete?.seconds ?? 0;
+    if (soft_delete && defaultSeconds < OFFERED_SECONDS) {
+      await updateBucket(name, { soft_delete: `${OFFERED_SECONDS}s` }).catch((cause) => {
+        throw new Error(`The bucket was created, but soft delete could not be set. ${cause.message}`, { cause });
+      });
+    } else if (defaultSeconds) toast(`By default, soft delete keeps its deleted data for ${format.period(defaultSeconds)}.`, 'info');
     onCreated?.(name);
   }
   return html`
     <${FormDialog} title="Create a bucket" submitLabel="Create" done="Bucket created" onSubmit=${create}>
       <${Field} name="name" label="Name" required ...${NAME_RULE} />
-      <${Field} name="versioning" type="checkbox" label="Versioning" help="Keeps overwritten and deleted objects, so that they can be restored." />
+      ${can('admin') && html`
+        <${Field} name="soft_delete" type="checkbox" label="Soft delete for ${format.period(OFFERED_SECONDS)} (recommended)"
+          help="Lets you undo a mistake or an attack, whatever an S3 key has deleted or overwritten. That data takes space meanwhile." />`}
+      <${Field} name="versioning" type="checkbox" label="Versioning" help="Keeps overwritten and deleted objects, so that clients can restore them." />
       <${Field} name="object_lock" type="checkbox" label="Object Lock" onChange=${(event) => setLocks(event.target.checked)}
         help=${html`Lets versions be locked against deletion. ${locks && html`<strong>It includes versioning, and neither can ever be turned off.</strong>`}`} />
       <${Field} name="encryption" type="checkbox" label="Encryption" help="Encrypts objects with the cluster key before they are stored." />
@@ -96,10 +107,14 @@ function AllBuckets({ filter }) {
   const layout = (bucket) => (bucket.strategy === 'Replicated'
     ? 'Copies'
     : html`${layoutName(bucket.layout)}<${Detail}>${bucket.layout_mode === 'auto' && 'Automatic'}<//>`);
+  const softDelete = ({ soft_delete, usage }) => html`
+    ${soft_delete ? format.period(soft_delete.seconds) : 'Off'}
+    <${Detail}>${usage.retained_objects > 0 && `${format.bytes(usage.retained_bytes)} retained`}<//>`;
   const columns = [
     ['Layout', layout],
     ['Versions', (bucket) => withLimit(format.count, countedObjects(bucket), bucket.quota?.max_objects), 'number', countedObjects],
-    ['Size', (bucket) => withLimit(format.bytes, bucket.usage.bytes, bucket.quota?.max_bytes), 'number', (bucket) => bucket.usage.bytes],
+    ['Size', (bucket) => withLimit(format.bytes, countedBytes(bucket), bucket.quota?.max_bytes), 'number', countedBytes],
+    ['Soft delete', softDelete, 'text-nowrap', (bucket) => bucket.usage.retained_bytes],
     ['Survives', (bucket) => (report(bucket) ? html`<${Tolerance} bucket=${report(bucket)} />` : format.MISSING), '', (bucket) => report(bucket)?.survives_losses],
     ['Versioning', (bucket) => bucket.versioning ?? 'Off'],
     CREATED,
@@ -152,7 +167,8 @@ function BucketList() {
       ${mayCreateBuckets() && html`
         <${DialogButton} style="btn-primary" dialog=${html`<${CreateBucketDialog} />`}><${Icon} name="plus-lg" /> Create bucket<//>`}
     <//>
-    <${can('monitoring:read') ? AllBuckets : OwnBuckets} filter=${filter} />`;
+    <${can('monitoring:read') ? AllBuckets : OwnBuckets} filter=${filter} />
+    ${can('admin') && html`<${DeletedBuckets} />`}`;
 }
 
 export function BucketsPage({ query }) {

@@ -164,7 +164,7 @@ function HeldDeletions({ id, bucket, versions }) {
         <//>
         <${ConfirmButton} style="btn-default" label="Confirm the deletions" title="Delete the copies in ${bucket}?" confirmName=${bucket}
           action=${decide('confirm_deletions', `${bucket}:${versions}`)} done="Confirmed the deletions in ${bucket}">
-          This deletes the ${count} that the source no longer has. It cannot be undone.
+          This deletes the ${count} that the source no longer has. Without soft delete, it cannot be undone.
         <//>
       </div>
     </div>`;

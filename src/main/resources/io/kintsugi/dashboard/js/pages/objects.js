@@ -1,10 +1,12 @@
 import { html } from '../lib.js';
 import { ObjectDetails } from '../objects/details.js';
 import { Folder } from '../objects/folder.js';
+import { History } from '../objects/history.js';
 import { locate } from '../objects/location.js';
 
 export function ObjectBrowser({ query }) {
   const bucket = locate(query);
+  if (query.has('history')) return html`<${History} key=${bucket.name} bucket=${bucket} query=${query} />`;
   const key = query.get('key');
   return key
     ? html`<${ObjectDetails} key=${bucket.link({ key })} bucket=${bucket} objectKey=${key} version=${query.get('version')} />`

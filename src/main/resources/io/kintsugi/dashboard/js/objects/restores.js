@@ -1,0 +1,141 @@
+// Restores from a bucket's history: the dry run, the progress and the way back.
+import { html, useEffect, useRef, useState } from '../lib.js';
+import { request, url, useResource } from '../api.js';
+import { notifyChange } from '../events.js';
+import { Card, ConfirmButton, Detail, DialogButton, Facts, Field, FormDialog, Loaded, Status, Table, Time, showDialog } from '../components.js';
+import { NAME_RULE } from '../pages/trees.js';
+import { localTime } from '../time-range.js';
+import * as format from '../format.js';
+import { visibleName } from './location.js';
+
+const DRY_RUN_POLL_MILLIS = 500;
+const POLL_MILLIS = 2_000;
+const LISTED_RESTORES = 5;
+
+/**
+ * @typedef {{to?: string, prefixes?: string[], keys?: string[], version_id?: string, remove_newer?: boolean, as?: string}} Scope
+ *   The body of a request. Without `to`, it brings back what is deleted now.
+ */
+
+export const CANCEL_RESTORE = 'What has been restored so far stays. You can undo it, or start again.';
+
+export const cancelRestore = ({ bucket, id }) => request('DELETE', url`/api/v1/buckets/${bucket}/restores/${id}`);
+
+const startRestore = (name, scope) => request('POST', url`/api/v1/buckets/${name}/restores`, scope);
+
+function describeSelection({ prefixes = [], keys = [] }) {
+  return prefixes.length + keys.length ? format.someOf([...prefixes, ...keys].map(visibleName), 3) : 'The whole bucket';
+}
+
+const describeSource = ({ to }) => (to ? `As it was at ${localTime(Date.parse(to))}` : 'From deleted data');
+
+/** Starts a dry run and follows it to its end, or cancels it when the component goes. */
+function useDryRun(name, scope) {
+  const [state, setState] = useState({});
+  useEffect(() => {
+    let stopped = false;
+    async function follow() {
+      let run = await startRestore(name, { ...scope, dry_run: true, remove_newer: false });
+      while (run.state === 'running') {
+        setState({ data: run });
+        await new Promise((resolve) => setTimeout(resolve, DRY_RUN_POLL_MILLIS));
+        run = await (stopped ? cancelRestore(run) : request('GET', url`/api/v1/buckets/${run.bucket}/restores/${run.id}`));
+      }
+      if (run.state !== 'done') throw new Error(run.error ?? 'The dry run was cancelled.');
+      setState({ data: run });
+    }
+    follow().catch((error) => setState({ error }));
+    return () => (stopped = true);
+  }, []);
+  return state;
+}
+
+function DryRunResult({ run: { counts, warnings }, removesNewer }) {
+  const objects = (count) => format.plural(count, 'object');
+  return html`
+    <div class="full dry-run">
+      <${Facts} items=${[
+        ['Come back', objects(counts.returned)],
+        ['Change', objects(counts.changed)],
+        ['Disappear', objects(removesNewer ? counts.newer : 0)],
+        ['Stay as they are', objects(counts.unchanged + (removesNewer ? 0 : counts.newer))],
+      ]} />
+    </div>
+    ${warnings.map((warning) => html`<p class="full alert alert-warning">${warning}</p>`)}`;
+}
+
+/** @param {{name: string, scope: Scope}} props */
+function RestoreDialog({ name, scope, title = `Restore ${name}?` }) {
+  const { data: run, error } = useDryRun(name, scope);
+  const [removesNewer, setRemovesNewer] = useState(!!scope.remove_newer);
+  const counted = run?.state === 'done';
+  async function restore(values) {
+    const started = await startRestore(name, { ...scope, remove_newer: !!values.remove_newer });
+    if (scope.as) location.hash = url`#/buckets?bucket=${started.bucket}&history=true`;
+    scrollTo(0, 0);
+  }
+  return html`
+    <${FormDialog} title=${title} submitLabel="Restore" done="Restore started" readOnly=${!counted} onSubmit=${restore}>
+      <div class="full"><strong>${describeSelection(scope)}</strong><${Detail}>${describeSource(scope)}<//></div>
+      ${error
+        ? html`<div class="full alert alert-danger" role="alert">${error.message}</div>`
+        : html`<p class="full" role="status">${counted ? 'Nothing has changed yet. The restore can be undone too.' : 'Counting what would change…'}</p>`}
+      ${run && html`<${DryRunResult} run=${run} removesNewer=${removesNewer} />`}
+      ${counted && run.counts.newer > 0 && html`
+        <${Field} type="checkbox" name="remove_newer" value=${scope.remove_newer} onChange=${({ target }) => setRemovesNewer(target.checked)}
+          label="Remove ${format.plural(run.counts.newer, 'object')} that did not exist then" />`}
+    <//>`;
+}
+
+function NameDialog({ name, scope }) {
+  const proceed = ({ as }) => showDialog(html`<${RestoreDialog} name=${name} scope=${{ ...scope, as }} title="Restore as ${as}?" />`);
+  return html`
+    <${FormDialog} title="Restore the deleted bucket ${name}" submitLabel="Continue" onSubmit=${proceed}>
+      <${Field} name="as" label="Name" value=${name} required ...${NAME_RULE} help="Choose another if this one is in use again." />
+      <p class="full">The bucket returns without the settings that grant access or delete data, since an attacker may have written those.</p>
+    <//>`;
+}
+
+/** Shows a dry run, and offers the restore. A `deleted` bucket gets its name first. */
+export const StartRestoreButton = ({ name, scope, deleted, style, children }) => html`
+  <${DialogButton} style=${style} dialog=${html`<${deleted ? NameDialog : RestoreDialog} name=${name} scope=${scope} />`}>${children}<//>`;
+
+function RestoreActions({ restore }) {
+  const { bucket, state, started, prefixes, keys, counts } = restore;
+  if (state === 'running') {
+    return html`<${ConfirmButton} label="Stop" title="Stop the restore?" action=${() => cancelRestore(restore)}>${CANCEL_RESTORE}<//>`;
+  }
+  const scope = { to: started, prefixes, keys, remove_newer: true };
+  return counts.returned + counts.changed + counts.removed > 0 && html`
+    <${DialogButton} dialog=${html`<${RestoreDialog} name=${bucket} scope=${scope} title="Undo the restore, and all changes since?" />`}>Undo<//>`;
+}
+
+const COLUMNS = [
+  ['Selection', (restore) => html`<span class="name">${describeSelection(restore)}</span><${Detail}>${describeSource(restore)}<//>`, 'subject'],
+  ['State', ({ state }) => html`<${Status} value=${state === 'done' ? 'completed' : state} />`],
+  ['Objects', ({ counts, error }) => html`
+    ${format.count(counts.returned)} came back, ${format.count(counts.changed)} changed, ${format.count(counts.removed)} removed,
+    ${' '}${format.count(counts.unchanged + counts.newer)} kept
+    <${Detail}>${counts.skipped > 0 && `${format.count(counts.skipped)} skipped, because a client changed them meanwhile`}<//>
+    <${Detail}>${error}<//>`],
+  ['Started', ({ started }) => html`<${Time} value=${started} />`],
+  ['', (restore) => html`<${RestoreActions} restore=${restore} />`, 'row-actions'],
+];
+
+/** Lists the latest restores of a bucket, and reloads the page when one ends. */
+export function RestoresCard({ name }) {
+  const resource = useResource(url`/api/v1/buckets/${name}/restores`, [], POLL_MILLIS);
+  const restores = resource.data?.restores.filter((restore) => !restore.dry_run);
+  const ended = restores?.filter(({ state }) => state !== 'running').map(({ id }) => id).join();
+  const known = useRef();
+  useEffect(() => {
+    if (known.current !== undefined) notifyChange();
+    known.current = ended;
+  }, [ended]);
+  return restores?.length > 0 && html`
+    <${Card} title="Restores" id="restores">
+      <${Loaded} resource=${resource}>
+        ${() => html`<${Table} rows=${restores} limit=${LISTED_RESTORES} columns=${COLUMNS} rowKey=${({ id }) => id} />`}
+      <//>
+    <//>`;
+}
