@@ -555,7 +555,7 @@ class ObjectBrowserIT extends DashboardFixture {
     browser.click("old/");
     browser.awaitText("#history", MARKUP);
     browser.click("Restore folder");
-    browser.type("dialog [name=as]", "diary2", Keys.ENTER);
+    browser.type("dialog [name=as]", "diary2");
     confirmRestore("Come back\n1 object\n", "1 came back, 0 changed");
 
     open("buckets?bucket=diary2&settings=protection");

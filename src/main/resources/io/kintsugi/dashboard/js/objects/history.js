@@ -58,7 +58,7 @@ function ActivityCard({ bucket, view }) {
     <${Card} title="${ACTIVITY} in the bucket" id="activity" actions=${actions}>
       <${Loaded} resource=${activity}>
         ${() => html`
-          ${data.truncated && html`<div class="outdated">There were more changes than could be counted. Zoom in for exact numbers.</div>`}
+          ${data.truncated && html`<div class="outdated">These numbers are estimates. Zoom in for better ones.</div>`}
           <${Chart} title=${ACTIVITY} plot=${plot} marks=${marks} onPick=${(millis) => show({ at: clamp(millis), key: '' })}
             onZoom=${(from, to) => show({ from: clamp(from), to: clamp(Math.max(to, from + 1000)) })} />
           <footer class="detail">

@@ -2,7 +2,7 @@
 import { html, useEffect, useRef, useState } from '../lib.js';
 import { request, url, useResource } from '../api.js';
 import { notifyChange } from '../events.js';
-import { Card, ConfirmButton, Detail, DialogButton, Facts, Field, FormDialog, Loaded, Status, Table, Time, showDialog } from '../components.js';
+import { Card, ConfirmButton, Detail, DialogButton, Facts, Field, FormDialog, Loaded, Status, Table, Time } from '../components.js';
 import { NAME_RULE } from '../pages/trees.js';
 import { localTime } from '../time-range.js';
 import * as format from '../format.js';
@@ -13,7 +13,7 @@ const POLL_MILLIS = 2_000;
 const LISTED_RESTORES = 5;
 
 /**
- * @typedef {{to?: string, prefixes?: string[], keys?: string[], version_id?: string, remove_newer?: boolean, as?: string}} Scope
+ * @typedef {{to?: string, prefixes?: string[], keys?: string[], version_id?: string, remove_newer?: boolean}} Scope
  *   The body of a request. Without `to`, it brings back what is deleted now.
  */
 
@@ -64,14 +64,14 @@ function DryRunResult({ run: { counts, warnings }, removesNewer }) {
     ${warnings.map((warning) => html`<p class="full alert alert-warning">${warning}</p>`)}`;
 }
 
-/** @param {{name: string, scope: Scope}} props */
-function RestoreDialog({ name, scope, title = `Restore ${name}?` }) {
+/** @param {{name: string, scope: Scope, deleted?: boolean}} props */
+function RestoreDialog({ name, scope, deleted, title = `Restore ${name}?` }) {
   const { data: run, error } = useDryRun(name, scope);
   const [removesNewer, setRemovesNewer] = useState(!!scope.remove_newer);
   const counted = run?.state === 'done';
   async function restore(values) {
-    const started = await startRestore(name, { ...scope, remove_newer: !!values.remove_newer });
-    if (scope.as) location.hash = url`#/buckets?bucket=${started.bucket}&history=true`;
+    const started = await startRestore(name, { ...scope, remove_newer: !!values.remove_newer, as: values.as });
+    if (deleted) location.hash = url`#/buckets?bucket=${started.bucket}&history=true`;
     scrollTo(0, 0);
   }
   return html`
@@ -84,21 +84,15 @@ function RestoreDialog({ name, scope, title = `Restore ${name}?` }) {
       ${counted && run.counts.newer > 0 && html`
         <${Field} type="checkbox" name="remove_newer" value=${scope.remove_newer} onChange=${({ target }) => setRemovesNewer(target.checked)}
           label="Remove ${format.plural(run.counts.newer, 'object')} that did not exist then" />`}
+      ${deleted && html`
+        <${Field} name="as" label="Name of the bucket" value=${name} required pattern=${NAME_RULE.pattern}
+          help="Choose another if this one is in use again. The bucket returns without the settings that grant access or delete data." />`}
     <//>`;
 }
 
-function NameDialog({ name, scope }) {
-  const proceed = ({ as }) => showDialog(html`<${RestoreDialog} name=${name} scope=${{ ...scope, as }} title="Restore as ${as}?" />`);
-  return html`
-    <${FormDialog} title="Restore the deleted bucket ${name}" submitLabel="Continue" onSubmit=${proceed}>
-      <${Field} name="as" label="Name" value=${name} required ...${NAME_RULE} help="Choose another if this one is in use again." />
-      <p class="full">The bucket returns without the settings that grant access or delete data, since an attacker may have written those.</p>
-    <//>`;
-}
-
-/** Shows a dry run, and offers the restore. A `deleted` bucket gets its name first. */
+/** Shows a dry run, and offers the restore. */
 export const StartRestoreButton = ({ name, scope, deleted, style, children }) => html`
-  <${DialogButton} style=${style} dialog=${html`<${deleted ? NameDialog : RestoreDialog} name=${name} scope=${scope} />`}>${children}<//>`;
+  <${DialogButton} style=${style} dialog=${html`<${RestoreDialog} name=${name} scope=${scope} deleted=${deleted} />`}>${children}<//>`;
 
 function RestoreActions({ restore }) {
   const { bucket, state, started, prefixes, keys, counts } = restore;

@@ -172,6 +172,8 @@ function BucketList() {
 }
 
 export function BucketsPage({ query }) {
-  if (!query.get('bucket') && !query.get('tree')) return html`<${BucketList} />`;
+  const name = query.get('bucket') || query.get('tree');
+  // Reports link to a deleted bucket as NAME~ID, and only the list shows those.
+  if (!name || name.includes('~')) return html`<${BucketList} />`;
   return html`<${query.has('settings') ? BucketSettings : ObjectBrowser} query=${query} />`;
 }

@@ -52,11 +52,13 @@ function Capacity({ capacity }) {
   const room = (layout) => (layout.usable_bytes == null ? 'No known limit' : format.bytes(layout.usable_bytes));
   const limited = main.capacity_bytes != null;
   const used = usedShare(main);
+  const retained = capacity.layouts.reduce((sum, layout) => sum + layout.retained_bytes, 0);
   const wasteful = limited && main.limited_by.length > 0 && main.unusable_bytes > main.usable_bytes / 10;
   return html`
     <${Stat} label="Usable space" value=${room(main)}>
       ${limited && html`<${Progress} fraction=${used} label="Used space" tone=${fillTone(used)} />`}
       <${Detail}>${limited && `${Math.round(100 * used)}% full `}as ${main.layout}${wasteful && `, limited by ${main.limited_by.join(', ')}`}<//>
+      <${Detail}>${retained > 0 && `${format.bytes(retained)} retained by soft delete`}<//>
       <${Detail}>${others.map((layout) => `${room(layout)} as ${layout.layout}`).join(', ')}<//>
     <//>`;
 }
