@@ -104,11 +104,8 @@ public final class DeletePlan {
   /// Returns the effect of a write, which may be an import, or throws why it cannot be committed.
   VersionTransition admit(String key, ObjectInfo info, WritePrecondition condition) {
     var state = stateOf(key);
-    var etag = state.head == null ? null : state.head.etag();
-    var failure =
-        condition.matchesEtag(etag)
-            ? ImportedVersionRules.check(bucket, info, state.head, state.noncurrentNull)
-            : WritePrecondition.notMet(key, etag != null);
+    requireCondition(key, condition);
+    var failure = ImportedVersionRules.check(bucket, info, state.head, state.noncurrentNull);
     if (failure != null) {
       throw failure;
     }

@@ -78,7 +78,7 @@ public final class ShareTransaction {
     CatalogErrors.requireAtMost(ObjectDeleter.MAX_KEYS, keys, "keys");
     Object ids =
         versions.stream().flatMap(v -> Stream.ofNullable(v.sourceId())).map(SqlIds::uuid).toArray(UUID[]::new);
-    var buckets = ObjectRowMapper.lockBucket(tx, request.bucket());
+    var existing = ObjectRowMapper.lockExistingBucket(tx, request.bucket());
     var supported = RollbackGuard.tryEndRollback(tx);
     var heads = ObjectRowMapper.lockHeads(tx, keys.stream());
     var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys.stream());
@@ -87,9 +87,9 @@ public final class ShareTransaction {
     var copies = versions.stream().flatMap(v -> Stream.ofNullable(v.copy()));
     Object copyIds = copies.map(copy -> SqlIds.uuid(copy.versionId())).toArray(UUID[]::new);
     var repeated = Database.run(tx, ObjectRowMapper.FIND_VERSIONS, copyIds);
-    return Future.all(List.of(buckets, supported, heads, noncurrentNulls, locked, found, repeated))
+    return Future.all(List.of(existing, supported, heads, noncurrentNulls, locked, found, repeated))
         .compose(_ -> {
-          var bucket = requireBucket(buckets.result().get(request.bucket()));
+          var bucket = withEffectiveMode(existing.result());
           found.result().forEach(row -> sources.put(SqlIds.hex(row.getUUID(0)), row));
           for (var row : repeated.result()) {
             committedCopies.put(row.getString("key"), ObjectRowMapper.toCommitResult(row));
@@ -106,10 +106,7 @@ public final class ShareTransaction {
   }
 
   /// A restore must not destroy what it replaces, so it ignores that versioning is suspended.
-  private LockedBucket requireBucket(@Nullable LockedBucket bucket) {
-    if (bucket == null) {
-      throw CatalogErrors.bucketNotFound(request.bucket());
-    }
+  private LockedBucket withEffectiveMode(LockedBucket bucket) {
     if (!request.restore() || bucket.softDelete()) {
       return bucket;
     }
