@@ -241,7 +241,7 @@ public final class RestBusStubs {
     return lastRequests.containsKey(call.address());
   }
 
-  private <Q extends Record, A extends Record> void stub(
+  public <Q extends Record, A extends Record> void stub(
       RpcMethod<Q, A> call, Function<Q, A> response) {
     bus.handle(
         call,

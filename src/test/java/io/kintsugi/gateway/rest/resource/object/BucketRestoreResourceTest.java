@@ -40,10 +40,10 @@ class BucketRestoreResourceTest extends RestFixture {
     var scope = new RestoreScope(TIME, List.of("-a/"), List.of("it's $x"), null, false, false);
     var restore =
         new Restore(new RestoreId("photos", "1"), scope, RestoreState.RUNNING, counts, false, true, TIME, null, null);
-    stubs.respondWith(BucketRestoreContract.START_RESTORE, restore);
-    stubs.respondWith(BucketRestoreContract.GET_RESTORE, restore);
-    stubs.respondWith(BucketRestoreContract.CANCEL_RESTORE, restore);
-    stubs.respondWith(BucketRestoreContract.LIST_RESTORES, new Restores(List.of(restore)));
+    stubs.stub(BucketRestoreContract.START_RESTORE, _ -> restore);
+    stubs.stub(BucketRestoreContract.GET_RESTORE, _ -> restore);
+    stubs.stub(BucketRestoreContract.CANCEL_RESTORE, _ -> restore);
+    stubs.stub(BucketRestoreContract.LIST_RESTORES, _ -> new Restores(List.of(restore)));
 
     var started = call("POST", "/restores", "{\"to\":\"2h\"}", 202);
 
@@ -58,10 +58,10 @@ class BucketRestoreResourceTest extends RestFixture {
   @Test
   void historyAndActivityConformToTheDocument() {
     var object = new PastObject("a", "1", 1, "e", TIME, TIME, RestoreEffect.RETURNED);
-    stubs.respondWith(BucketRestoreContract.LIST_HISTORY, new HistoryPage(List.of(object), List.of("b/"), null, true));
-    stubs.respondWith(
+    stubs.stub(BucketRestoreContract.LIST_HISTORY, _ -> new HistoryPage(List.of(object), List.of("b/"), null, true));
+    stubs.stub(
         BucketRestoreContract.GET_ACTIVITY,
-        new Activity(TIME, TIME, TIME, 1, List.of(new ActivityStep(TIME, 1, 2, false))));
+        _ -> new Activity(TIME, TIME, TIME, 1, List.of(new ActivityStep(TIME, 1, 2, false))));
 
     call("GET", "/history", null, 200);
     assertThat(call("GET", "/activity", null, 200).getInstant("earliest")).isEqualTo(TIME);
