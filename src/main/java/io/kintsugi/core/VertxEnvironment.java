@@ -42,9 +42,11 @@ public final class VertxEnvironment implements RuntimeEnvironment {
     context.closeFuture().future().onComplete(_ -> messageBus.failUnanswered());
     bus = messageBus;
     streams = multiplexer;
+    // Even on one core, a request must not queue behind a long task of the background.
+    int threads = Math.max(2, Runtime.getRuntime().availableProcessors());
     computePool =
         vertx.createSharedWorkerExecutor(
-            "compute", Runtime.getRuntime().availableProcessors(), 1, TimeUnit.HOURS);
+            "compute", threads, 1, TimeUnit.HOURS);
   }
 
   /// Creates the environment of the calling verticle.

@@ -109,7 +109,7 @@ public final class JobMonitor {
 
   /// Returns why the work has to wait, or null if the cause is a failure. A fenced catalog has an
   /// alert of its own.
-  static @Nullable String reasonToWait(Throwable cause) {
+  public static @Nullable String reasonToWait(Throwable cause) {
     if (cause instanceof Deferral) {
       return cause.getMessage();
     }

@@ -2,6 +2,7 @@ package io.kintsugi.maintenance.gc;
 
 import static io.kintsugi.core.VirtualThreads.async;
 
+import io.kintsugi.common.job.JobMonitor;
 import io.kintsugi.common.job.PeriodicJob;
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.throttle.ClientLoadMonitor;
@@ -202,7 +203,7 @@ final class GarbageCollector {
   }
 
   private Duration idlePassDelay() {
-    return garbageWaiting || isGarbageDue() || lastError != null || originFailure() != null
+    return garbageWaiting || isGarbageDue() || originFailure() != null
         ? nextPassDelay()
         : period.multipliedBy(IDLE_PERIODS);
   }
@@ -244,7 +245,9 @@ final class GarbageCollector {
         .andThen(result -> {
           compaction.onPassEnded();
           lastPass = env.clock().instant();
-          lastError = result.succeeded() ? null : KintsugiException.from(result.cause()).text();
+          garbageWaiting |= result.failed();
+          boolean failed = result.failed() && (manual != null || JobMonitor.reasonToWait(result.cause()) == null);
+          lastError = failed ? KintsugiException.from(result.cause()).text() : null;
           if (lastError != null) {
             LOG.warn("GC pass failed error={}", lastError);
           }

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 final class GcFakeStore {
   static final long SIZE_BYTES = 100;
 
-  private final InMemoryCatalog fake = new InMemoryCatalog();
+  final InMemoryCatalog fake = new InMemoryCatalog();
   final FakeCatalogGc catalog = fake.gc;
   final Map<String, String> originSafeModes = new ConcurrentSkipListMap<>();
   final Set<String> down = ConcurrentHashMap.newKeySet();

@@ -1,9 +1,11 @@
 package io.kintsugi.maintenance.gc;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
 import io.kintsugi.contract.catalog.CatalogGcContract.OrphanClassification;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
@@ -166,7 +168,15 @@ class GcVerticleTest {
   }
 
   @Test
-  void idleNodeLeavesItsOriginsAloneUntilItIsActiveAgain() {
+  void passThatWaitsForTheCatalogIsNoProblem() {
+    deployWithShortPeriod();
+    awaitPasses(1);
+    store.fake.changeLog.fenceStates.add(FenceCode.CHECKING);
+    await().until(() -> job(TaskKind.GC).state() == TaskState.WAITING);
+    assertThat(status().errorMessage()).isNull();
+  }
+
+  private void deployWithShortPeriod() {
     var config = new JsonObject().put("periodMillis", 2);
     vertx
         .deployVerticle(
@@ -176,6 +186,11 @@ class GcVerticleTest {
                     TestVerticles.override(new GcVerticle.Settings(50), config)),
             TestVerticles.onVirtualThreads())
         .await();
+  }
+
+  @Test
+  void idleNodeLeavesItsOriginsAloneUntilItIsActiveAgain() {
+    deployWithShortPeriod();
     bus.publish(MemberContract.IDLE_CHANGED, new MemberContract.IdleState(true));
     awaitPasses(15);
     int inventories = store.ballastChecks.get();

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.journal.recovery;
 
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
@@ -18,13 +19,17 @@ import io.vertx.core.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /// Reads journal files from one origin and indexes the records with a valid MAC.
+///
+/// @param turns keeps the scanners of a background read to one compute thread, because each write
+///   needs such a thread for its journal record
 record JournalFileScanner(
     RuntimeEnvironment env,
     KeyRing keys,
     String originId,
     boolean remote,
     String clusterId,
-    ReadMode mode) {
+    ReadMode mode,
+    KeyedSerialExecutor turns) {
   /// Reaches past the zeros that an origin writes ahead of the last record.
   private static final int END_BYTES = 320 * 1024;
 
@@ -95,7 +100,9 @@ record JournalFileScanner(
           var bytes = response.toByteArray();
           // A short read means that the file shrank after it was listed.
           boolean endOfFile = bytes.length < length || bytes.length >= remaining;
-          return env.compute(() -> indexer.index(bytes, endOfFile));
+          return turns.submit(
+              mode.ioClass() == IoClass.CLIENT ? originId : "",
+              () -> env.compute(() -> indexer.index(bytes, endOfFile)));
         });
   }
 }

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.journal.recovery;
 
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.contract.metadata.JournalContract.RebuildProgress;
 import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.MarkerState;
@@ -61,6 +62,7 @@ public final class JournalInventoryLoader {
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final Map<String, Map<JournalFile, JournalFileIndexer>> verifiedByDisk = new HashMap<>();
+  private final KeyedSerialExecutor turns = new KeyedSerialExecutor();
   private long listedBytes;
   private long scannedBytes;
 
@@ -114,7 +116,7 @@ public final class JournalInventoryLoader {
     if (clusterId == null) {
       return Future.succeededFuture(OriginJournal.empty(origin, null));
     }
-    var scanner = new JournalFileScanner(env, keys, origin.id(), origin.remote(), clusterId, mode);
+    var scanner = new JournalFileScanner(env, keys, origin.id(), origin.remote(), clusterId, mode, turns);
     var indexes = new ArrayList<JournalFileIndexer>();
     var scanned =
         mode == ReadMode.END ? scanEnd(scanner, files, indexes) : scanAll(scanner, files, indexes);

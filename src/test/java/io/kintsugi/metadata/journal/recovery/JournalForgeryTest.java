@@ -3,6 +3,8 @@ package io.kintsugi.metadata.journal.recovery;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginJournalContract;
@@ -103,10 +105,26 @@ class JournalForgeryTest {
     var file = new JournalFile(CHANGES.fileName(), 1L << 60, null);
     var index =
         client.runOnContext(() ->
-            new JournalFileScanner(client.env(), KEYS, "evil", true, CLUSTER, ReadMode.REBUILD)
+            new JournalFileScanner(client.env(), KEYS, "evil", true, CLUSTER, ReadMode.REBUILD, new KeyedSerialExecutor())
                 .scan(file));
     assertThat(index.rejection()).startsWith("evil");
     assertThat(index.changes()).hasSize(content.equals("repeated record") ? 1 : 0);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"SCRUB, false", "READ_BACK, false", "REBUILD, true"})
+  void onlyUrgentReadsUseSeveralComputeThreads(ReadMode mode, boolean overtakes) {
+    var record = record(JournalRecord.Kind.CHANGES, 1, 1);
+    serve(_ -> record);
+    var file = new JournalFile(CHANGES.fileName(), record.length, null);
+    var turns = new KeyedSerialExecutor();
+    var scanner = new JournalFileScanner(client.env(), KEYS, "evil", false, CLUSTER, mode, turns);
+    boolean overtook =
+        client.runOnContext(() -> {
+          var otherOrigin = turns.submit(() -> vertx.timer(overtakes ? 10_000 : 300));
+          return scanner.scan(file).map(_ -> !otherOrigin.isComplete());
+        });
+    assertThat(overtook).isEqualTo(overtakes);
   }
 
   @Test
