@@ -22,6 +22,7 @@ import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.metadata.catalog.db.RequestBatcher;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.quota.GarbageQuota;
+import io.vertx.core.Future;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
