@@ -411,7 +411,7 @@ class CatalogRebuildIT {
             statement.executeQuery(
                 "SELECT key, replace(version_id::text, '-', '') FROM version v"
                     + " JOIN bucket b USING (bucket_id)"
-                    + " WHERE b.name = 'photos' AND deleted_seq IS NULL AND NOT null_version"
+                    + " WHERE b.name = 'photos' AND v.deleted_seq IS NULL AND NOT null_version"
                     + " ORDER BY v.seq");
         while (rows.next()) {
           versions.add(new String[] {rows.getString(1), rows.getString(2)});

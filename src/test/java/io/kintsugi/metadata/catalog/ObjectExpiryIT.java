@@ -113,7 +113,7 @@ class ObjectExpiryIT {
 
   private static long liveVersions(String bucket) {
     return catalog.sql(
-        "SELECT count(*) FROM version JOIN bucket b USING (bucket_id) WHERE deleted_seq IS NULL"
+        "SELECT count(*) FROM version JOIN bucket b USING (bucket_id) WHERE version.deleted_seq IS NULL"
             + " AND b.name = '"
             + bucket
             + "'");
