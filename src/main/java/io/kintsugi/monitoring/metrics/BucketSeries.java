@@ -18,7 +18,7 @@ record BucketSeries(List<Bucket> buckets, Map<String, BucketTraffic> traffic) {
   static final String LABEL = "bucket";
 
   List<MetricSample> sample() {
-    var bySize = Comparator.comparingLong((Bucket bucket) -> -bucket.usage().bytes());
+    var bySize = Comparator.comparingLong((Bucket bucket) -> -bucket.usage().countedBytes());
     var largest = buckets.stream().sorted(bySize).limit(SeriesStore.MAX_BUCKETS);
     var withQuota = buckets.stream().filter(bucket -> bucket.quota().hasLimit());
     var samples = new ArrayList<MetricSample>();
@@ -30,7 +30,7 @@ record BucketSeries(List<Bucket> buckets, Map<String, BucketTraffic> traffic) {
       add(samples, ConditionGauge.BUCKET_QUOTA_USED_RATIO, name, usedRatio);
       add(samples, ConditionGauge.BUCKET_QUOTA_BYTES, name, quota.maxBytes());
       add(samples, ConditionGauge.BUCKET_QUOTA_OBJECTS, name, quota.maxObjects());
-      add(samples, ConditionGauge.BUCKET_USED_BYTES, name, usage.bytes());
+      add(samples, ConditionGauge.BUCKET_USED_BYTES, name, usage.countedBytes());
       add(samples, ConditionGauge.BUCKET_USED_OBJECTS, name, usage.countedObjects());
     }
     traffic.forEach((name, total) -> {
