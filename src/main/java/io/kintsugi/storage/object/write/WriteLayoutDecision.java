@@ -23,7 +23,7 @@ public sealed interface WriteLayoutDecision {
   record Refuse(String reason) implements WriteLayoutDecision {}
 
   String PURGE_ADVICE =
-      "With soft delete, deleted data takes space until 'kintsugi buckets purge' or the end of its period.";
+      "With soft delete, deleted data takes space until 'kintsugi buckets purge BUCKET' or the end of its period.";
 
   /// Returns the placement, or the one with stalled origins if the write would otherwise be
   /// refused.
