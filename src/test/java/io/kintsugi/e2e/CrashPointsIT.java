@@ -39,7 +39,7 @@ class CrashPointsIT {
   private static final String POINTS = System.getProperty("kintsugi.points", "some");
   private static final boolean ALL = !POINTS.equals("some");
   private static final Pattern PART = Pattern.compile("([1-9]\\d*)/([1-9]\\d*)");
-  private static final long SEED = Long.getLong("kintsugi.seed", 258_373);
+  private static final long SEED = Long.getLong("kintsugi.seed", 343);
   private static final int SAMPLE_SIZE = Integer.getInteger("kintsugi.crashes", 2);
   private static final int MAX_STARTUP_HITS = 8;
   private static final int SIGKILL_EXIT_CODE = 128 + 9;
