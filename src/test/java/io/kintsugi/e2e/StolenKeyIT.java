@@ -109,7 +109,7 @@ class StolenKeyIT {
     DISKS.stream().skip(1).forEach(id -> arguments.add(directory.resolve(id).toString()));
     var result = RunningNode.recover(node.data(), arguments);
     assertThat(result.exitCode()).as("%s", result).isZero();
-    result.lines().forEach(System.out::println);
+    assertThat(String.join("\n", result.lines())).containsPattern("Retained versions +[1-9]");
     node.restart();
   }
 

@@ -164,6 +164,8 @@ public final class CatalogRebuildRepository {
           "buckets", "bucket WHERE name IS NOT NULL",
           "objects", "object WHERE NOT marker",
           "versions", "version WHERE deleted_seq IS NULL AND NOT marker",
+          "retained_versions", "retained_version",
+          "open_uploads", "upload WHERE state = 'open'",
           "segments", "segment",
           "locations", "location",
           "parts", "part",
@@ -352,8 +354,6 @@ public final class CatalogRebuildRepository {
               .onSuccess(rows -> counts.put(table.getKey(), rows.iterator().next().getLong(0)));
     }
     return chain
-        .compose(_ -> db.query("SELECT count(*) FROM upload WHERE state = 'open'"))
-        .onSuccess(rows -> counts.put("open_uploads", rows.iterator().next().getLong(0)))
         .compose(_ -> JournaledTables.count(db))
         .onSuccess(counts::putAll)
         .compose(_ -> changeLog.getState(new GetJournalState()))

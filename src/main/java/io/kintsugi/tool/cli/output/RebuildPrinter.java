@@ -14,6 +14,7 @@ public final class RebuildPrinter {
           Map.entry("buckets", "Buckets"),
           Map.entry("objects", "Objects"),
           Map.entry("versions", "Object versions"),
+          Map.entry("retained_versions", "Retained versions"),
           Map.entry("open_uploads", "Unfinished uploads"),
           Map.entry("users", "Users"),
           Map.entry("credentials", "Keys and tokens"),
