@@ -380,7 +380,7 @@ public record BucketResource(RuntimeEnvironment env) {
   private static JsonObject toJson(Bucket bucket) {
     var json = JsonObject.of("name", bucket.name());
     if (bucket.deletion() instanceof BucketDeletion(long seq, var at)) {
-      json.put("deleted_id", seq).put("deleted_at", ResponseEnvelope.time(at));
+      json.put("deleted_id", seq).put("deleted_at", at.toString());
     }
     var softDelete =
         bucket.softDelete() instanceof SoftDelete(long seconds, var since)
