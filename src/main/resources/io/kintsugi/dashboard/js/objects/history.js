@@ -62,7 +62,8 @@ function ActivityCard({ bucket, view }) {
           <${Chart} title=${ACTIVITY} plot=${plot} marks=${marks} onPick=${(millis) => show({ at: clamp(millis), key: '' })}
             onZoom=${(from, to) => show({ from: clamp(from), to: clamp(Math.max(to, from + 1000)) })} />
           <footer class="detail">
-            Click where the damage begins to see the objects just before it. Drag to zoom in. The history starts at ${localTime(Date.parse(data.earliest))}.
+            Drag to zoom in, then click where the damage begins. That picks the start of a step of ${format.duration(data.step_seconds)}.
+            The history starts at ${localTime(Date.parse(data.earliest))}.
           </footer>`}
       <//>
     <//>`;
@@ -125,7 +126,10 @@ function Entries({ bucket, view, page }) {
   ];
   const empty = view.at
     ? html`<${Empty} icon="folder2-open" title="Nothing was here at that time" />`
-    : html`<${Empty} icon="trash" title="Nothing deleted is kept here">${!view.key && 'To find what was overwritten, choose a time.'}<//>`;
+    : html`
+      <${Empty} icon="trash" title="Nothing deleted is kept here">
+        ${view.key ? 'For the versions that still exist, go back to the present.' : 'To find what was overwritten, choose a time.'}
+      <//>`;
   return html`
     ${view.at && !page.history_complete && html`
       <div class="outdated">Soft delete does not cover this time, so versions that have been deleted since may be missing.</div>`}
@@ -170,7 +174,7 @@ export function History({ bucket: present, query }) {
         <a class="btn btn-default" href=${present.link({ prefix: view.prefix, key: view.key })}><${Icon} name="folder2-open" /> Back to the present</a>`}
       ${!view.key && !needsTime && html`
         <${RestoreRowsButton} style="btn-primary" bucket=${bucket} view=${view} rows=${view.prefix ? [{ key: view.prefix, folder: true }] : []}>
-          <${Icon} name="arrow-counterclockwise" /> Restore ${view.prefix ? 'folder' : 'bucket'}
+          <${Icon} name="arrow-counterclockwise" /> Restore ${!view.at ? 'all deleted objects' : view.prefix ? 'folder' : 'bucket'}
         <//>`}
     <//>
     ${!view.deleted_at && html`<${RestoresCard} name=${bucket.name} />`}
