@@ -52,11 +52,19 @@ DECLARE
   lowest text COLLATE "C" := from_key;
   start text COLLATE "C";
   exact boolean;
+  -- The next key of each table. They are kept, because a search may have to pass many dead entries.
+  next_head text COLLATE "C" := '';
+  next_retained text COLLATE "C" := '';
+  horizon text COLLATE "C" := '';
+  nothing record;
+  live record;
+  kept record;
   head record;
   best record;
   other record;
   slash integer;
 BEGIN
+  SELECT key, version_id, seq, marker, false AS matches INTO nothing FROM version WHERE false;
   FOR start, exact IN SELECT unnest(prefixes) COLLATE "C", false
                       UNION SELECT unnest(keys), true ORDER BY 1, 2 LOOP
     IF lowest < start THEN
@@ -68,21 +76,40 @@ BEGIN
         RETURN QUERY SELECT lowest, NULL::uuid, NULL::uuid, false, below;
         RETURN;
       END IF;
+      IF next_retained < lowest OR next_retained = '' THEN
+        SELECT r.key, r.version_id, r.seq, marker,
+               coalesce(coalesce(committed, created) <= moment AND deleted_at > moment, NOT marker)
+                 AS matches INTO kept
+          FROM (SELECT * FROM retained_version WHERE bucket_id = bucket AND key >= lowest
+                 ORDER BY key, seq DESC LIMIT 1) r LEFT JOIN version USING (version_id);
+        next_retained := kept.key;
+      END IF;
+      IF next_head < lowest OR next_head = '' THEN
+        -- After a mass deletion, the search for a head must not run to the end of the bucket.
+        IF horizon < lowest OR horizon = '' THEN
+          horizon := (SELECT key FROM retained_version WHERE bucket_id = bucket AND key >= next_retained
+                       ORDER BY key OFFSET 100 LIMIT 1);
+        END IF;
+        SELECT o.key, version_id, seq, marker,
+               coalesce(coalesce(committed, created) <= moment, NOT marker) AS matches INTO live
+          FROM (SELECT key, version_id FROM object WHERE bucket_id = bucket AND key >= lowest
+                   AND key <= coalesce(horizon, repeat(chr(1114111), 256))
+                 ORDER BY key LIMIT 1) o LEFT JOIN version USING (version_id);
+        next_head := coalesce(live.key, horizon);
+      END IF;
       -- A key with noncurrent versions always has a head.
-      entry := least(
-        (SELECT key FROM object WHERE bucket_id = bucket AND key >= lowest ORDER BY key LIMIT 1),
-        (SELECT key FROM retained_version
-          WHERE bucket_id = bucket AND key >= lowest ORDER BY key LIMIT 1));
+      entry := least(next_head, next_retained);
       EXIT WHEN entry IS NULL OR NOT starts_with(entry, start) OR (exact AND entry <> start);
       IF entry <> lowest THEN
         below := top;
       END IF;
       budget := budget - 10;
 
-      SELECT version_id, seq, marker,
-             coalesce(coalesce(committed, created) <= moment, NOT marker) AS matches, 0::bigint AS n
-        INTO head FROM version
-       WHERE version_id = (SELECT version_id FROM object WHERE bucket_id = bucket AND key = entry);
+      IF live.key = entry THEN
+        head := live;
+      ELSE
+        head := nothing;
+      END IF;
       best := head;
       -- Each search stops at its first match, or at its 200th row. The newer result decides.
       IF NOT head.matches THEN
@@ -94,7 +121,12 @@ BEGIN
          WHERE matches OR n = 200 LIMIT 1;
         budget := budget - coalesce(best.n, 0);
       END IF;
-      IF moment IS NOT NULL OR head.marker IS NOT false THEN
+      IF (kept.key = entry AND kept.seq > coalesce(best.seq, -1)
+          AND (moment IS NOT NULL OR head.marker IS NOT false)) IS NOT true THEN
+        NULL;
+      ELSIF kept.matches THEN
+        best := kept;
+      ELSE
         SELECT * INTO other FROM (
           SELECT r.version_id, r.seq, v.marker,
                  coalesce(v.since <= moment AND r.deleted_at > moment, NOT v.marker) AS matches,
@@ -140,13 +172,14 @@ END $$;
 CREATE FUNCTION is_equivalent(head version, target version) RETURNS boolean
 LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
-  IF coalesce(head.data_id, head.version_id) <> coalesce(target.data_id, target.version_id) THEN
+  IF coalesce(head.data_id, head.version_id) <> coalesce(target.data_id, target.version_id)
+     OR head.content_type IS DISTINCT FROM target.content_type OR head.metadata <> target.metadata
+     OR head.headers - 'x-kintsugi-data-key' <> target.headers - 'x-kintsugi-data-key' THEN
     RETURN false;
+  ELSIF head.attributes = target.attributes THEN
+    RETURN true;
   END IF;
-  RETURN head.content_type IS NOT DISTINCT FROM target.content_type
-     AND head.metadata = target.metadata
-     AND head.headers - 'x-kintsugi-data-key' = target.headers - 'x-kintsugi-data-key'
-     AND NOT EXISTS (
+  RETURN NOT EXISTS (
        SELECT FROM jsonb_object_keys(head.attributes || (target.attributes - 'acl')) name
         WHERE (starts_with(name, 'tag:') OR name IN ('owner', 'acl'))
           AND head.attributes -> name IS DISTINCT FROM target.attributes -> name);

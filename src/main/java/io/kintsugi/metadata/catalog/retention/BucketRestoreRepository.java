@@ -1,6 +1,7 @@
 package io.kintsugi.metadata.catalog.retention;
 
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.Objects.requireNonNullElse;
 
@@ -47,7 +48,7 @@ import org.jspecify.annotations.Nullable;
 /// A page locks the restore's row, and advances it in the transaction that adds the versions. It is
 /// therefore safe to repeat, and needs no lease. Each key is a compare-and-set on its head.
 public record BucketRestoreRepository(Database db, RuntimeEnvironment env, RetentionCap lockCap) {
-  private static final int PAGE_KEYS = 500;
+  private static final int PAGE_KEYS = 1_000;
   private static final int DRY_RUN_PAGE_KEYS = 2_000;
   private static final int MAX_RUNNING = 20;
 
@@ -107,8 +108,18 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
         BucketRestoreContract.CREATE_RESTORE,
         JOURNAL_SYNC,
         request -> dispatcher.invalidateDocuments(targetName(request), create(request)));
-    dispatcher.handle(BucketRestoreContract.RESTORE_PAGE, JOURNAL_SYNC, this::runPage);
-    dispatcher.handle(BucketRestoreContract.GET_RESTORE, CHECK_FENCE, this::get);
+    // A page that is lost with the database runs again after the rebuild. Only the
+    // report that a restore is done waits for the journal.
+    dispatcher.handle(BucketRestoreContract.RESTORE_PAGE, JOURNAL_ASYNC, this::runPage);
+    dispatcher.handle(
+        BucketRestoreContract.GET_RESTORE,
+        CHECK_FENCE,
+        id ->
+            get(id)
+                .compose(restore ->
+                    restore.state() == RestoreState.DONE
+                        ? dispatcher.changeLog().awaitJournal(restore)
+                        : Future.succeededFuture(restore)));
     dispatcher.handle(BucketRestoreContract.CANCEL_RESTORE, JOURNAL_SYNC, id -> end(id, null));
     dispatcher.handle(
         BucketRestoreContract.LIST_RESTORES,
