@@ -1,7 +1,6 @@
 package io.kintsugi.core;
 
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -77,10 +76,7 @@ public final class RetryPolicy {
           if (delay == null || !isRetryable(KintsugiException.from(cause))) {
             return Future.failedFuture(cause);
           }
-          Promise<Void> elapsed = Promise.promise();
-          env.after(delay, elapsed::complete);
-          return elapsed
-              .future()
+          return env.timer(delay)
               .compose(_ ->
                   callerWaiting.getAsBoolean()
                       ? retry(env, schedule, retries + 1, callerWaiting, operation)

@@ -3,6 +3,7 @@ package io.kintsugi.core;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -42,6 +43,24 @@ public interface RuntimeEnvironment {
 
   /// Runs the task periodically on this verticle's context until it is cancelled.
   Timer every(Duration period, Runnable task);
+
+  /// Completes on this verticle's context after the delay.
+  default Future<Void> timer(Duration delay) {
+    Promise<Void> elapsed = Promise.promise();
+    after(delay, elapsed::complete);
+    return elapsed.future();
+  }
+
+  /// Succeeds when the work has ended, even with a failure, or when the time is up.
+  default Future<Void> waitAtMost(Duration limit, Future<?> work) {
+    Promise<Void> done = Promise.promise();
+    var timer = after(limit, done::tryComplete);
+    work.onComplete(_ -> {
+      timer.cancel();
+      done.tryComplete();
+    });
+    return done.future();
+  }
 
   /// Completes on this verticle's context once the node has started. Work that reads the whole
   /// store waits for that, or it would take the processors and disks from the start.

@@ -241,9 +241,7 @@ public final class LeaseTerm implements RuntimeEnvironment {
 
     /// Fails asynchronously, like a real request, so that a caller's retry loop cannot recurse.
     private <A> Future<A> rejectRequest() {
-      var response = Promise.<A>promise();
-      env.after(Duration.ZERO, () -> response.fail(leaseLost()));
-      return response.future();
+      return env.timer(Duration.ZERO).compose(_ -> Future.failedFuture(leaseLost()));
     }
 
     @Override

@@ -11,7 +11,6 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.diagnostics.TraceContext;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -79,13 +78,12 @@ public record RequestFeed(RuntimeEnvironment env, Map<String, String> filter) {
   public Future<Void> follow(Supplier<Future<?>> check, Function<RequestBatch, Future<?>> send) {
     var watch = new AtomicReference<@Nullable String>(NEW_WATCH);
     return SequentialFutures.repeat(() -> {
-      Promise<Boolean> due = Promise.promise();
-      env.after(POLL_INTERVAL, () -> due.complete(true));
+      var due = env.timer(POLL_INTERVAL).map(true);
       return check
           .get()
           .compose(_ -> read(watch.get()))
           .onSuccess(batch -> watch.set(batch.watch()))
-          .compose(batch -> send.apply(batch).compose(_ -> due.future()));
+          .compose(batch -> send.apply(batch).compose(_ -> due));
     });
   }
 }

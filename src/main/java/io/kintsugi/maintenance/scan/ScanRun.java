@@ -23,7 +23,6 @@ import io.kintsugi.maintenance.scan.task.ScanStateMachine;
 import io.kintsugi.maintenance.scan.task.ScanTask;
 import io.kintsugi.maintenance.scan.task.ScanTaskContext;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -363,8 +362,6 @@ final class ScanRun {
   }
 
   private Future<Void> retrySave() {
-    var promise = Promise.<Void>promise();
-    env.after(SAVE_RETRY_DELAY, () -> save().onComplete(promise));
-    return promise.future();
+    return env.timer(SAVE_RETRY_DELAY).compose(_ -> save());
   }
 }

@@ -7,7 +7,6 @@ import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -69,8 +68,6 @@ final class PasswordCheckQueue {
   }
 
   private <T> Future<T> pause(Throwable cause) {
-    Promise<T> failure = Promise.promise();
-    env.after(FAILURE_PAUSE, () -> failure.fail(cause));
-    return failure.future();
+    return env.timer(FAILURE_PAUSE).compose(_ -> Future.failedFuture(cause));
   }
 }

@@ -221,8 +221,8 @@ final class JournalCoordinator {
       case Action.ReportWriter() -> run(this::reportWriter);
       case Action.FlushJournal() ->
           previous
-              .compose(_ -> sleep(FENCE_SETTLE_TIME))
-              .compose(_ -> waitAtMost(CATCH_UP_TIMEOUT, replicator.sync()))
+              .compose(_ -> env.timer(FENCE_SETTLE_TIME))
+              .compose(_ -> env.waitAtMost(CATCH_UP_TIMEOUT, replicator.sync()))
               .onComplete(_ -> replicator.pause());
       case Action.AwaitComparisons() -> comparisons.submit(Future::succeededFuture);
       case Action.Rebuild rebuild -> run(() -> runRebuild(rebuild, previous));
@@ -316,7 +316,7 @@ final class JournalCoordinator {
           var caughtUp = catchUp(comparison);
           caughtUp.onFailure(cause ->
               LOG.warn("Journal catch-up failed error={}", KintsugiException.from(cause).text()));
-          return waitAtMost(
+          return env.waitAtMost(
               CATCH_UP_TIMEOUT, caughtUp.compose(_ -> maintenance.publishMembership()));
         })
         .onSuccess(_ ->
@@ -333,20 +333,6 @@ final class JournalCoordinator {
     int copies = comparison.inventory().targetCopies(catalog);
     long durableSeq = comparison.inventory().durableSeq(catalog);
     return replicator.start(catalog.clusterId(), durableSeq, catalog.maxParity(), copies);
-  }
-
-  private Future<?> waitAtMost(Duration limit, Future<?> work) {
-    var promise = Promise.<Void>promise();
-    var timer = env.after(limit, promise::tryComplete);
-    work.onComplete(_ -> {
-      timer.cancel();
-      promise.tryComplete();
-    });
-    return promise.future();
-  }
-
-  private Future<?> sleep(Duration delay) {
-    return waitAtMost(delay, Promise.promise().future());
   }
 
   private Future<Verdict> verdict(GetVerdict request) {
@@ -527,7 +513,7 @@ final class JournalCoordinator {
   private Future<StoreFounded> found(FoundStore request) {
     boolean existed = state.isConsistent();
     var founding = comparisons.submit(() -> foundAndInitialize(request));
-    return waitAtMost(FOUNDING_WAIT, founding)
+    return env.waitAtMost(FOUNDING_WAIT, founding)
         .compose(_ ->
             founding.isComplete() || !state.isConsistent() ? founding : describeStore(!existed));
   }
@@ -574,7 +560,7 @@ final class JournalCoordinator {
             !request.force()
                     && inventory.origins().stream().anyMatch(this::isUnreadOnOtherNode)
                     && env.nanos() - deadlineNanos < 0
-                ? sleep(CHECK_RETRY_DELAY)
+                ? env.timer(CHECK_RETRY_DELAY)
                     .compose(_ -> awaitReadableOrigins(request, deadlineNanos))
                 : Future.succeededFuture(inventory));
   }
@@ -604,7 +590,7 @@ final class JournalCoordinator {
   }
 
   private Future<JournalView> rebuild(StartRebuild request) {
-    return waitAtMost(RECHECK_WAIT, recheck)
+    return env.waitAtMost(RECHECK_WAIT, recheck)
         .compose(_ -> {
           if (isRebuildRunning()) {
             throw KintsugiException.conflict(
@@ -678,7 +664,7 @@ final class JournalCoordinator {
     if (!request.witnessed()) {
       return maintenance.announceWriters();
     }
-    var updated = waitAtMost(JournalMaintenance.WITNESS_WAIT, maintenance.updateWitnesses(seq));
+    var updated = env.waitAtMost(JournalMaintenance.WITNESS_WAIT, maintenance.updateWitnesses(seq));
     return maintenance.announceWriters().compose(_ -> updated);
   }
 

@@ -9,7 +9,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.gateway.web.RequestClient;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
@@ -88,13 +87,6 @@ public final class FailedLoginThrottle {
       return Future.succeededFuture();
     }
     delayedCount++;
-    Promise<Void> elapsed = Promise.promise();
-    env.after(
-        DELAY,
-        () -> {
-          delayedCount--;
-          elapsed.complete();
-        });
-    return elapsed.future();
+    return env.timer(DELAY).andThen(_ -> delayedCount--);
   }
 }

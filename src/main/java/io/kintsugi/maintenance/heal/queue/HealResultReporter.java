@@ -9,7 +9,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.maintenance.heal.repair.HealClaim.RepairOutcome;
 import io.kintsugi.maintenance.heal.repair.SegmentRepair;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
@@ -76,10 +75,7 @@ public final class HealResultReporter {
             return Future.succeededFuture(false);
           }
           if (retriable && attemptsLeft > 1) {
-            var retry = Promise.<Boolean>promise();
-            env.after(
-                RETRY_DELAY, () -> report(repair, outcome, attemptsLeft - 1).onComplete(retry));
-            return retry.future();
+            return env.timer(RETRY_DELAY).compose(_ -> report(repair, outcome, attemptsLeft - 1));
           }
           LOG.atWarn()
               .addKeyValue("task", task.taskId())

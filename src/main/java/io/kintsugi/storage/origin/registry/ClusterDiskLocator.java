@@ -36,7 +36,6 @@ import io.kintsugi.storage.origin.registry.DiskAssignmentPolicy.Transfer;
 import io.kintsugi.storage.origin.registry.DiskAssignmentPolicy.Verdict;
 import io.kintsugi.storage.origin.registry.NodeIdentityFiles.DiskContent;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -203,10 +202,8 @@ final class ClusterDiskLocator {
       if (validMillis == 0) {
         return Future.succeededFuture();
       }
-      Promise<Void> expired = Promise.promise();
       long waitMillis = Math.min(validMillis, OriginDirectory.REPORT_TTL.toMillis()) + 1;
-      env.after(Duration.ofMillis(waitMillis), expired::complete);
-      return expired.future().compose(_ -> loadDirectory()).mapEmpty();
+      return env.timer(Duration.ofMillis(waitMillis)).compose(_ -> loadDirectory()).mapEmpty();
     }
 
     /// A stored path stays while it leads to the disk, because the operator may have copied the

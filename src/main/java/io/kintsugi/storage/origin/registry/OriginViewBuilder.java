@@ -19,7 +19,6 @@ import io.kintsugi.contract.origin.SpaceUsage;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -107,14 +106,7 @@ public final class OriginViewBuilder {
   }
 
   private Future<Void> awaitUsage() {
-    Promise<Void> done = Promise.promise();
-    var timeout = env.after(USAGE_TIMEOUT, done::tryComplete);
-    refreshUsage()
-        .onComplete(_ -> {
-          timeout.cancel();
-          done.tryComplete();
-        });
-    return done.future();
+    return env.waitAtMost(USAGE_TIMEOUT, refreshUsage());
   }
 
   private Future<OriginViews> list(ListViews request) {

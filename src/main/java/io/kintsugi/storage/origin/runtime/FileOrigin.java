@@ -27,7 +27,6 @@ import io.kintsugi.storage.origin.io.DriverErrorMapper;
 import io.kintsugi.storage.origin.io.IoTask;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -506,13 +505,7 @@ public final class FileOrigin extends AbstractOrigin {
 
   /// Waits one tick of the backend's clock, so that any later write changes modification times.
   public Future<Void> awaitClockTick() {
-    Promise<Void> elapsed = Promise.promise();
     var tick = driver.timestampGranularity();
-    if (tick.isZero()) {
-      elapsed.complete();
-    } else {
-      env.after(tick, elapsed::complete);
-    }
-    return elapsed.future();
+    return tick.isZero() ? Future.succeededFuture() : env.timer(tick);
   }
 }
