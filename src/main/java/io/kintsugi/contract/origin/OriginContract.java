@@ -706,6 +706,11 @@ public final class OriginContract {
           shardSha256,
           readBytes);
     }
+
+    /// Returns the finding for a shard of which nothing was read.
+    public static ShardFinding unread(String name, ShardStatus status, @Nullable String detail) {
+      return new ShardFinding(name, 0, status, detail, false, false, null, 0);
+    }
   }
 
   /// A transfer of a heal.

@@ -71,6 +71,10 @@ public final class StoragePaths {
     return new ShardName(writeId, index, attemptId).path();
   }
 
+  public static String shardPath(String writeId, int index, String attemptId) {
+    return shardPath(WriteId.parse(writeId), index, WriteId.parse(attemptId));
+  }
+
   /// Parses a path; empty if it is not a shard path or is in the wrong partition.
   public static Optional<ShardName> parse(String path) {
     int slash = path.lastIndexOf('/');

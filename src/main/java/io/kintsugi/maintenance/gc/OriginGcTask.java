@@ -23,7 +23,6 @@ import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.format.StoragePaths;
-import io.kintsugi.core.format.WriteId;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -139,8 +138,7 @@ final class OriginGcTask {
   }
 
   private static String shardName(GarbageShard shard) {
-    return StoragePaths.shardPath(
-        WriteId.parse(shard.writeId()), shard.shardIndex(), WriteId.parse(shard.attemptId()));
+    return StoragePaths.shardPath(shard.writeId(), shard.shardIndex(), shard.attemptId());
   }
 
   private void recordPacks() {

@@ -361,11 +361,7 @@ final class RestripeHandler {
   }
 
   private Future<Void> verifyShard(Segment segment, ShardLocation location) {
-    var name =
-        StoragePaths.shardPath(
-            WriteId.parse(segment.writeId()),
-            location.index(),
-            WriteId.parse(location.attemptId()));
+    var name = StoragePaths.shardPath(segment.writeId(), location.index(), location.attemptId());
     return context
         .env()
         .bus()

@@ -38,4 +38,9 @@ public record ShardLocation(
       int index, String attemptId, String originId, String incarnation, boolean durable) {
     this(index, attemptId, originId, incarnation, durable, null);
   }
+
+  /// Returns this planned location with the outcome of its write.
+  public ShardLocation written(boolean flushed, @Nullable PackLocation position) {
+    return new ShardLocation(index, attemptId, originId, incarnation, flushed, position);
+  }
 }

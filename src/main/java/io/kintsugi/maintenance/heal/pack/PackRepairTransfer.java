@@ -166,13 +166,6 @@ final class PackRepairTransfer {
     pending
         .item()
         .written
-        .add(
-            new ShardLocation(
-                target.index(),
-                target.attemptId(),
-                target.originId(),
-                target.incarnation(),
-                true,
-                record.packLocation()));
+        .add(target.written(true, record.packLocation()));
   }
 }

@@ -15,7 +15,6 @@ import io.kintsugi.contract.origin.OriginContract.VerifyRecords;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.StoragePaths;
-import io.kintsugi.core.format.WriteId;
 import io.kintsugi.maintenance.heal.repair.ShardObservation;
 import io.kintsugi.maintenance.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
@@ -51,8 +50,7 @@ final class PackRepairVerifier {
   private record PackKey(String originId, String incarnation, String name) {}
 
   static String shardName(Segment segment, ShardLocation location) {
-    return StoragePaths.shardPath(
-        WriteId.parse(segment.writeId()), location.index(), WriteId.parse(location.attemptId()));
+    return StoragePaths.shardPath(segment.writeId(), location.index(), location.attemptId());
   }
 
   /// Returns an observation for every record. A record is UNREACHABLE if the request fails or the

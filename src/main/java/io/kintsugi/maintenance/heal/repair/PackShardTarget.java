@@ -75,14 +75,7 @@ final class PackShardTarget extends ShardTarget {
       return;
     }
     var target = location();
-    setLocation(
-        new ShardLocation(
-            target.index(),
-            target.attemptId(),
-            target.originId(),
-            target.incarnation(),
-            target.durable(),
-            record.packLocation()));
+    setLocation(target.written(target.durable(), record.packLocation()));
   }
 
   @Override

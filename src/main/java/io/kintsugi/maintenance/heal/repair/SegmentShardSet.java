@@ -23,7 +23,6 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.format.StoragePaths;
-import io.kintsugi.core.format.WriteId;
 import io.kintsugi.maintenance.heal.backfill.OutageMonitor;
 import io.kintsugi.maintenance.heal.backfill.RebalanceCoordinator;
 import io.kintsugi.maintenance.heal.throttle.HealThrottle;
@@ -185,8 +184,7 @@ final class SegmentShardSet {
   }
 
   String shardName(ShardLocation location) {
-    return StoragePaths.shardPath(
-        WriteId.parse(segment.writeId()), location.index(), WriteId.parse(location.attemptId()));
+    return StoragePaths.shardPath(segment.writeId(), location.index(), location.attemptId());
   }
 
   boolean isFullyVerified() {

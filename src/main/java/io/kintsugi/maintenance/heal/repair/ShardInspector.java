@@ -14,7 +14,6 @@ import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.format.StoragePaths;
-import io.kintsugi.core.format.WriteId;
 import io.vertx.core.Future;
 import java.util.Comparator;
 import java.util.List;
@@ -55,11 +54,7 @@ public final class ShardInspector {
     if (inferred != null) {
       return Future.succeededFuture(inferred);
     }
-    var name =
-        StoragePaths.shardPath(
-            WriteId.parse(segment.writeId()),
-            location.index(),
-            WriteId.parse(location.attemptId()));
+    var name = StoragePaths.shardPath(segment.writeId(), location.index(), location.attemptId());
     return bus.request(
             OriginContract.VERIFY_SHARD.at(location.originId()),
             new VerifyShard(name, location.incarnation(), depth, location.packed()),

@@ -10,7 +10,6 @@ import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.format.StoragePaths;
-import io.kintsugi.core.format.WriteId;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -85,8 +84,7 @@ public final class DamageClassifier {
   }
 
   static String shardName(Segment segment, ShardLocation location) {
-    return StoragePaths.shardPath(
-        WriteId.parse(segment.writeId()), location.index(), WriteId.parse(location.attemptId()));
+    return StoragePaths.shardPath(segment.writeId(), location.index(), location.attemptId());
   }
 
   public static boolean hasValidMarker(@Nullable OriginState origin) {

@@ -9,7 +9,6 @@ import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.core.format.StoragePaths;
-import io.kintsugi.core.format.WriteId;
 import io.kintsugi.maintenance.scan.task.DamageClassifier.SegmentAssessment;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -145,8 +144,7 @@ final class PackPageScanner {
   }
 
   private static String shardName(RecordRow row) {
-    return StoragePaths.shardPath(
-        WriteId.parse(row.writeId()), row.shardIndex(), WriteId.parse(row.attemptId()));
+    return StoragePaths.shardPath(row.writeId(), row.shardIndex(), row.attemptId());
   }
 
   /// Derives a finding without I/O, or returns null if the record must be verified.
@@ -161,7 +159,7 @@ final class PackPageScanner {
   }
 
   private static ShardFinding finding(RecordRow row, ShardStatus status, String detail) {
-    return new ShardFinding(shardName(row), 0, status, detail, false, false, null, 0);
+    return ShardFinding.unread(shardName(row), status, detail);
   }
 
   private Future<Void> reportDamagedSegments(

@@ -146,8 +146,7 @@ final class PackVerifyClient {
   private static List<ShardFinding> markUnreachable(List<RecordRef> refs, String reason) {
     return refs.stream()
         .map(ref ->
-            new ShardFinding(
-                ref.record().name(), 0, ShardStatus.UNREACHABLE, reason, false, false, null, 0))
+            ShardFinding.unread(ref.record().name(), ShardStatus.UNREACHABLE, reason))
         .toList();
   }
 }

@@ -49,6 +49,19 @@ public record ScanCheckpoint(
   }
 
   ScanCheckpoint withPriorityUnits(List<String> units) {
+    return with(units, reason, devices);
+  }
+
+  public ScanCheckpoint withDevices(List<DeviceCheck> checks) {
+    return with(priorityUnits, reason, checks.isEmpty() ? null : checks);
+  }
+
+  ScanCheckpoint withReason(String endReason) {
+    return with(priorityUnits, endReason, devices);
+  }
+
+  private ScanCheckpoint with(
+      List<String> units, @Nullable String endReason, @Nullable List<DeviceCheck> checks) {
     return new ScanCheckpoint(
         started,
         units,
@@ -60,46 +73,10 @@ public record ScanCheckpoint(
         fraction,
         activeMillis,
         incarnations,
-        reason,
-        watermark,
-        nextUnits,
-        devices);
-  }
-
-  public ScanCheckpoint withDevices(List<DeviceCheck> checks) {
-    return new ScanCheckpoint(
-        started,
-        priorityUnits,
-        lastUnit,
-        inPriorityUnits,
-        counters,
-        objectsTotal,
-        bytesTotal,
-        fraction,
-        activeMillis,
-        incarnations,
-        reason,
-        watermark,
-        nextUnits,
-        checks.isEmpty() ? null : checks);
-  }
-
-  ScanCheckpoint withReason(String endReason) {
-    return new ScanCheckpoint(
-        started,
-        priorityUnits,
-        lastUnit,
-        inPriorityUnits,
-        counters,
-        objectsTotal,
-        bytesTotal,
-        fraction,
-        activeMillis,
-        incarnations,
         endReason,
         watermark,
         nextUnits,
-        devices);
+        checks);
   }
 
   /// Returns a checkpoint for a scan that has not finished any unit yet.

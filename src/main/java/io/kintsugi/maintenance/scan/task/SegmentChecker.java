@@ -168,15 +168,8 @@ final class SegmentChecker {
                 true,
                 context.taskId()))
         .otherwise(cause ->
-            new ShardFinding(
-                name,
-                0,
-                ShardStatus.UNREACHABLE,
-                KintsugiException.from(cause).text(),
-                false,
-                false,
-                null,
-                0));
+            ShardFinding.unread(
+                name, ShardStatus.UNREACHABLE, KintsugiException.from(cause).text()));
   }
 
   private SegmentAssessment assess(SegmentRow row, Map<String, ShardFinding> findings) {

@@ -15,7 +15,6 @@ import io.kintsugi.core.format.ShardDigest;
 import io.kintsugi.core.format.ShardFooter;
 import io.kintsugi.core.format.StoragePaths;
 import io.kintsugi.core.format.StripeLayout;
-import io.kintsugi.core.format.WriteId;
 import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -50,11 +49,7 @@ public final class ManifestReader {
   private Future<byte[]> readFooter(Segment segment, ShardLocation location) {
     var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
     long from = new StripeLayout(geometry, segment.sizeBytes()).footerOffset();
-    var name =
-        StoragePaths.shardPath(
-            WriteId.parse(segment.writeId()),
-            location.index(),
-            WriteId.parse(location.attemptId()));
+    var name = StoragePaths.shardPath(segment.writeId(), location.index(), location.attemptId());
     Promise<byte[]> promise = Promise.promise();
     var bytes = Buffer.buffer(segment.footerBytes());
     var source = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);

@@ -99,13 +99,7 @@ final class PackedShardSender implements WriteQuorumTracker.ShardWrite {
 
   @Override
   public ShardLocation location() {
-    return new ShardLocation(
-        target.index(),
-        target.attemptId(),
-        target.originId(),
-        target.incarnation(),
-        durable,
-        packed);
+    return target.written(durable, packed);
   }
 
   /// Returns null unless the origin has reported the position of the shard.

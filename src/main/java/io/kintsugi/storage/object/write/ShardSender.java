@@ -151,7 +151,6 @@ final class ShardSender implements WriteQuorumTracker.ShardWrite {
 
   @Override
   public ShardLocation location() {
-    return new ShardLocation(
-        target.index(), target.attemptId(), target.originId(), target.incarnation(), durable);
+    return target.written(durable, null);
   }
 }

@@ -80,7 +80,7 @@ public final class BadSectorDetector {
             origin.healthTracker().recordBadSector();
           }
           reportDamage(origin, name, status, reason);
-          return new ShardFinding(name.path(), 0, status, reason, false, false, null, 0);
+          return ShardFinding.unread(name.path(), status, reason);
         });
   }
 

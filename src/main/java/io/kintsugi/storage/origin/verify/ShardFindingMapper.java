@@ -140,7 +140,7 @@ public final class ShardFindingMapper {
   }
 
   private static ShardFinding withoutData(String name, ShardStatus status, String reason) {
-    return new ShardFinding(name, 0, status, reason, false, false, null, 0);
+    return ShardFinding.unread(name, status, reason);
   }
 
   /// Reports a self-consistent shard whose footer differs from the one in the catalog.

@@ -67,14 +67,8 @@ final class TreeWritePreconditions {
 
   /// @param entry null if the key does not exist
   static void requireCondition(WritePrecondition condition, String key, @Nullable Entry entry) {
-    var ifMatch = condition.ifMatch();
-    var ifNoneMatch = condition.ifNoneMatch();
-    var etag = entry == null ? null : entry.etag();
     boolean satisfied =
-        (ifMatch == null || (etag != null && (ifMatch.equals("*") || ifMatch.equals(etag))))
-            && (ifNoneMatch == null
-                || etag == null
-                || !(ifNoneMatch.equals("*") || ifNoneMatch.equals(etag)))
+        condition.matchesEtag(entry == null ? null : entry.etag())
             && (entry == null
                 || condition.matchesSizeAndTime(
                     entry.fingerprint().sizeBytes(), entry.fingerprint().modified()));
