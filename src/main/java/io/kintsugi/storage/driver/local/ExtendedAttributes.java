@@ -10,7 +10,6 @@ import io.kintsugi.contract.origin.UserFileAttributes;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
 import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -25,15 +24,16 @@ final class ExtendedAttributes {
   private static final long MAX_BYTES = 64 << 10;
 
   private static final @Nullable MethodHandle LIST =
-      find("listxattr", FunctionDescriptor.of(JAVA_LONG, ADDRESS, ADDRESS, JAVA_LONG));
+      CLibrary.find("listxattr", FunctionDescriptor.of(JAVA_LONG, ADDRESS, ADDRESS, JAVA_LONG));
   private static final @Nullable MethodHandle GET =
-      find("getxattr", FunctionDescriptor.of(JAVA_LONG, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG));
+      CLibrary.find(
+          "getxattr", FunctionDescriptor.of(JAVA_LONG, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG));
   private static final @Nullable MethodHandle SET =
-      find(
+      CLibrary.find(
           "setxattr",
           FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, ADDRESS, JAVA_LONG, JAVA_INT));
   private static final @Nullable MethodHandle REMOVE =
-      find("removexattr", FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS));
+      CLibrary.find("removexattr", FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS));
 
   private ExtendedAttributes() {}
 
@@ -89,19 +89,5 @@ final class ExtendedAttributes {
     } catch (Throwable e) {
       throw new IllegalStateException("Failed to call an xattr function", e);
     }
-  }
-
-  // The native calls are safe only because the descriptors match the 64-bit Linux signatures.
-  @SuppressWarnings("restricted")
-  private static @Nullable MethodHandle find(String name, FunctionDescriptor signature) {
-    if (!System.getProperty("os.name").equals("Linux") || ADDRESS.byteSize() != 8) {
-      return null;
-    }
-    var linker = Linker.nativeLinker();
-    return linker
-        .defaultLookup()
-        .find(name)
-        .map(symbol -> linker.downcallHandle(symbol, signature))
-        .orElse(null);
   }
 }

@@ -6,7 +6,6 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 import java.nio.ByteBuffer;
@@ -21,7 +20,8 @@ final class HugePages {
 
   private static final int MADV_HUGEPAGE = 14;
 
-  private static final @Nullable MethodHandle MADVISE = findMadvise();
+  private static final @Nullable MethodHandle MADVISE =
+      CLibrary.find("madvise", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT));
 
   private HugePages() {}
 
@@ -42,21 +42,5 @@ final class HugePages {
         throw new IllegalStateException("Failed to call madvise", e);
       }
     }
-  }
-
-  // The native call is safe only because the descriptor matches the Linux signature.
-  @SuppressWarnings("restricted")
-  private static @Nullable MethodHandle findMadvise() {
-    boolean supported = System.getProperty("os.name").equals("Linux") && ADDRESS.byteSize() == 8;
-    if (!supported) {
-      return null;
-    }
-    var linker = Linker.nativeLinker();
-    var signature = FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT);
-    return linker
-        .defaultLookup()
-        .find("madvise")
-        .map(symbol -> linker.downcallHandle(symbol, signature))
-        .orElse(null);
   }
 }

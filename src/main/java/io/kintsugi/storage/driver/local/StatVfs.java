@@ -6,7 +6,6 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
@@ -26,7 +25,8 @@ final class StatVfs {
   private static final long FSID_OFFSET = 8 * Long.BYTES;
   private static final long STRUCT_BYTES = 256;
 
-  private static final @Nullable MethodHandle STATVFS = findStatvfs();
+  private static final @Nullable MethodHandle STATVFS =
+      CLibrary.find("statvfs", FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS));
 
   /// Returns [#UNKNOWN] if inodes are unlimited or not reported.
   long freeInodes(Path path) {
@@ -57,21 +57,5 @@ final class StatVfs {
     } catch (Throwable e) {
       throw new IllegalStateException("Failed to call statvfs", e);
     }
-  }
-
-  // The native call is safe only because the descriptor matches the POSIX signature.
-  @SuppressWarnings("restricted")
-  private static @Nullable MethodHandle findStatvfs() {
-    boolean supported = System.getProperty("os.name").equals("Linux") && ADDRESS.byteSize() == 8;
-    if (!supported) {
-      return null;
-    }
-    var linker = Linker.nativeLinker();
-    var signature = FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS);
-    return linker
-        .defaultLookup()
-        .find("statvfs")
-        .map(symbol -> linker.downcallHandle(symbol, signature))
-        .orElse(null);
   }
 }

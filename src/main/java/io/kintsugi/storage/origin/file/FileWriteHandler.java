@@ -20,6 +20,7 @@ import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
+import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.kintsugi.storage.origin.runtime.OriginIoStats;
 import io.kintsugi.storage.origin.runtime.UserFilePaths;
@@ -170,14 +171,7 @@ public final class FileWriteHandler {
   }
 
   private @Nullable Fingerprint currentFingerprint(String path) throws DriverException {
-    try {
-      return FileStat.fingerprint(origin, path);
-    } catch (DriverException e) {
-      if (e.isNotFound()) {
-        return null;
-      }
-      throw e;
-    }
+    return IoTask.nullIfMissing(() -> FileStat.fingerprint(origin, path));
   }
 
   private Future<EmptyResponse> discard(DiscardFile request) {

@@ -1,6 +1,8 @@
 package io.kintsugi.storage.origin.io;
 
 import io.kintsugi.storage.driver.DriverException;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// A blocking driver call with a result.
 public interface IoTask<T> {
@@ -16,5 +18,10 @@ public interface IoTask<T> {
       }
       throw e;
     }
+  }
+
+  /// Returns the result of a call, or null if its file or directory does not exist.
+  static <T> @Nullable T nullIfMissing(IoTask<T> task) throws DriverException {
+    return unlessMissing(() -> Optional.of(task.call()), Optional.<T>empty()).orElse(null);
   }
 }

@@ -13,6 +13,7 @@ import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.origin.file.AttributeInheritance;
 import io.kintsugi.storage.origin.file.FileStat;
+import io.kintsugi.storage.origin.io.IoTask;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.kintsugi.storage.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
@@ -254,14 +255,7 @@ final class FileSyncAttempt {
   }
 
   private @Nullable FileFingerprint currentFingerprint() throws DriverException {
-    try {
-      return FileStat.indexFingerprint(origin, request.path());
-    } catch (DriverException e) {
-      if (e.isNotFound()) {
-        return null;
-      }
-      throw e;
-    }
+    return IoTask.nullIfMissing(() -> FileStat.indexFingerprint(origin, request.path()));
   }
 
   /// Caches the index only if the published fingerprint is certain. Returns the bytes written.
