@@ -1,5 +1,6 @@
 package io.kintsugi.common.authorization;
 
+import static io.kintsugi.core.Arguments.require;
 import static io.kintsugi.core.UntrustedText.truncate;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
@@ -338,12 +339,6 @@ public final class BucketPolicyParser {
       require(
           List.of(fields).contains(field.getKey()),
           what + " has the unsupported field " + field.getKey());
-    }
-  }
-
-  private static void require(boolean condition, String message) {
-    if (!condition) {
-      throw new IllegalArgumentException(message);
     }
   }
 }

@@ -2,9 +2,12 @@ package io.kintsugi.common.checksum;
 
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
 
 /// Helpers for the digest algorithms that every JDK provides.
 @Pure
@@ -30,5 +33,16 @@ public final class Digests {
   public static boolean constantTimeEquals(String expected, String actual) {
     return MessageDigest.isEqual(
         expected.getBytes(StandardCharsets.UTF_8), actual.getBytes(StandardCharsets.UTF_8));
+  }
+
+  /// Returns a MAC, such as `HmacSHA256`, that is initialized with the key.
+  public static Mac newMac(String algorithm, byte[] key) {
+    try {
+      var mac = Mac.getInstance(algorithm);
+      mac.init(new SecretKeySpec(key, algorithm));
+      return mac;
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(algorithm + " is not available in this JDK", e);
+    }
   }
 }

@@ -1,5 +1,7 @@
 package io.kintsugi.common.s3client;
 
+import static io.kintsugi.core.Arguments.require;
+
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.UntrustedText;
 import io.vertx.core.buffer.Buffer;
@@ -102,11 +104,5 @@ public record S3DriverSettings(
   /// Makes text from the server fit for an error message.
   public String sanitize(String text) {
     return UntrustedText.sanitize(text, accessKey, secretKey, sessionToken);
-  }
-
-  private static void require(boolean condition, String message) {
-    if (!condition) {
-      throw new IllegalArgumentException(message);
-    }
   }
 }

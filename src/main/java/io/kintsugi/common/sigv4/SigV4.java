@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.core.Pure;
-import java.security.GeneralSecurityException;
 import java.time.format.DateTimeFormatter;
 import java.util.HexFormat;
 import java.util.List;
@@ -14,8 +13,6 @@ import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
 
 /// The steps of AWS Signature Version 4 for S3, shared by [SigV4Signer] and by the gateway, which
@@ -109,12 +106,7 @@ public final class SigV4 {
   }
 
   private static byte[] hmac(byte[] key, String text) {
-    try {
-      var mac = Mac.getInstance("HmacSHA256");
-      mac.init(new SecretKeySpec(key, "HmacSHA256"));
-      return mac.doFinal(text.getBytes(UTF_8));
-    } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("HmacSHA256 is not available in this JDK", e);
-    }
+    var mac = Digests.newMac("HmacSHA256", key);
+    return mac.doFinal(text.getBytes(UTF_8));
   }
 }

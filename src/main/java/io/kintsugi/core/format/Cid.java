@@ -1,5 +1,7 @@
 package io.kintsugi.core.format;
 
+import static io.kintsugi.core.format.FormatStrings.require;
+
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -24,9 +26,9 @@ public record Cid(String sha256) {
   private static final int MAX_TEXT_CHARS = 128;
 
   public Cid {
-    if (sha256.length() != 2 * HASH_BYTES || !isLowerHex(sha256)) {
-      throw new IllegalArgumentException("SHA-256 digest must be 64 lower-case hexadecimal digits");
-    }
+    require(
+        sha256.length() == 2 * HASH_BYTES && isLowerHex(sha256),
+        "SHA-256 digest must be 64 lower-case hexadecimal digits");
   }
 
   /// Computes the CID of the buffer's remaining bytes without changing its position.
@@ -42,24 +44,19 @@ public record Cid(String sha256) {
   ///   follow the name of the offending field
   public static Cid parse(String text) {
     var bytes = decode(text);
-    if (bytes.length < HASH_OFFSET + 2 || bytes[0] != PREFIX[0]) {
-      throw new IllegalArgumentException("is not a version 1 CID");
-    }
-    if (bytes[CODEC_OFFSET] != PREFIX[CODEC_OFFSET]) {
-      throw new IllegalArgumentException("is not a CID of raw bytes (codec 0x55)");
-    }
+    require(bytes.length >= HASH_OFFSET + 2 && bytes[0] == PREFIX[0], "is not a version 1 CID");
+    require(bytes[CODEC_OFFSET] == PREFIX[CODEC_OFFSET], "is not a CID of raw bytes (codec 0x55)");
     boolean supported = Arrays.equals(bytes, 0, PREFIX.length, PREFIX, 0, PREFIX.length);
-    if (!supported || bytes.length != PREFIX.length + HASH_BYTES) {
-      throw new IllegalArgumentException("is not a SHA-256 CID (multihash 0x12, 32 bytes)");
-    }
+    require(
+        supported && bytes.length == PREFIX.length + HASH_BYTES,
+        "is not a SHA-256 CID (multihash 0x12, 32 bytes)");
     return new Cid(HexFormat.of().formatHex(bytes, PREFIX.length, bytes.length));
   }
 
   private static byte[] decode(String text) {
-    if (text.length() < 2 || text.length() > MAX_TEXT_CHARS) {
-      throw new IllegalArgumentException(
-          "is not a CID: a CID looks like bafkrei... and has 59 characters");
-    }
+    require(
+        text.length() >= 2 && text.length() <= MAX_TEXT_CHARS,
+        "is not a CID: a CID looks like bafkrei... and has 59 characters");
     var digits = text.substring(1);
     return switch (text.charAt(0)) {
       case 'b' -> decodeBase32(digits);
@@ -80,9 +77,7 @@ public record Cid(String sha256) {
 
   /// Rejects mixed case, which would give one CID many spellings, and returns lower case.
   private static String requireSingleCase(String digits, String expected) {
-    if (!digits.equals(expected)) {
-      throw new IllegalArgumentException("mixes upper and lower case");
-    }
+    require(digits.equals(expected), "mixes upper and lower case");
     return digits.toLowerCase(Locale.ROOT);
   }
 
@@ -100,9 +95,7 @@ public record Cid(String sha256) {
         accumulator &= (1 << bits) - 1;
       }
     }
-    if (accumulator != 0 || bits >= BITS_PER_BASE32) {
-      throw new IllegalArgumentException("is truncated or too long");
-    }
+    require(accumulator == 0 && bits < BITS_PER_BASE32, "is truncated or too long");
     return bytes;
   }
 

@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.s3;
 
+import static io.kintsugi.core.Arguments.require;
+
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.kintsugi.common.config.NodeConfig;
 import io.kintsugi.common.config.S3ProtocolConfig;
@@ -31,9 +33,7 @@ public record S3GatewaySettings(
       throw new IllegalArgumentException(
           "A configured S3 key requires accessKey and exactly one of secretFile and secretKey");
     }
-    if (keepAliveMillis < 1) {
-      throw new IllegalArgumentException("keepAliveMillis must be positive");
-    }
+    require(keepAliveMillis >= 1, "keepAliveMillis must be positive");
   }
 
   /// Returns whether the secret is the publicly known development default.

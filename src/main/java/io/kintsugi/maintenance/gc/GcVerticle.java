@@ -1,5 +1,6 @@
 package io.kintsugi.maintenance.gc;
 
+import static io.kintsugi.core.Arguments.require;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.lease.SingletonRunner;
@@ -27,15 +28,13 @@ public final class GcVerticle extends FeatureVerticle<GcVerticle.Settings> {
       long compactPeriodMillis,
       int recordsPerSecond) {
     public Settings {
-      if (compactPercent < 0 || compactPercent > 90) {
-        throw new IllegalArgumentException("compactPercent must be 0 to 90");
-      }
-      if (periodMillis < 1
-          || filesPerSecond < 1
-          || compactPeriodMillis < 1
-          || recordsPerSecond < 1) {
-        throw new IllegalArgumentException("Periods and rates must be positive");
-      }
+      require(compactPercent >= 0 && compactPercent <= 90, "compactPercent must be 0 to 90");
+      require(
+          periodMillis >= 1
+              && filesPerSecond >= 1
+              && compactPeriodMillis >= 1
+              && recordsPerSecond >= 1,
+          "Periods and rates must be positive");
     }
 
     public Settings(int compactPercent) {

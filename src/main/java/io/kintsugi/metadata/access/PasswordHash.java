@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.access;
 
+import static io.kintsugi.core.Arguments.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.checksum.Digests;
@@ -83,9 +84,7 @@ final class PasswordHash {
 
   private static MatchResult parse(String hash) {
     var fields = FORMAT.matcher(hash);
-    if (!fields.matches()) {
-      throw new IllegalArgumentException("The stored password is not an Argon2id hash");
-    }
+    require(fields.matches(), "The stored password is not an Argon2id hash");
     return fields;
   }
 

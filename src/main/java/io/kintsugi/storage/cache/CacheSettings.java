@@ -1,5 +1,7 @@
 package io.kintsugi.storage.cache;
 
+import static io.kintsugi.core.Arguments.require;
+
 import io.kintsugi.contract.model.LabeledEnum;
 import java.nio.file.Path;
 
@@ -16,8 +18,6 @@ public record CacheSettings(Path directory, Mode mode, long limitBytes) {
   }
 
   public CacheSettings {
-    if (limitBytes < 0) {
-      throw new IllegalArgumentException("limitBytes must not be negative");
-    }
+    require(limitBytes >= 0, "limitBytes must not be negative");
   }
 }

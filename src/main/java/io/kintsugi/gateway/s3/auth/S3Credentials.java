@@ -7,13 +7,10 @@ import io.kintsugi.common.sigv4.SigV4;
 import io.kintsugi.contract.access.LoginContract.ParentKey;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
-import java.security.GeneralSecurityException;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 
 /// An access key with its rights, its secret and a cache of derived signing keys. The secret is
 /// never exposed.
@@ -79,13 +76,8 @@ public final class S3Credentials {
 
   /// Returns the Signature Version 2 of the text.
   String signV2(String text) {
-    try {
-      var mac = Mac.getInstance("HmacSHA1");
-      mac.init(new SecretKeySpec(secret.getBytes(UTF_8), "HmacSHA1"));
-      return Base64.getEncoder().encodeToString(mac.doFinal(text.getBytes(UTF_8)));
-    } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("HmacSHA1 is not available in this JDK", e);
-    }
+    var mac = Digests.newMac("HmacSHA1", secret.getBytes(UTF_8));
+    return Base64.getEncoder().encodeToString(mac.doFinal(text.getBytes(UTF_8)));
   }
 
   /// Returns the cipher for the bodies of `mc admin`, whose password is the secret.

@@ -1,5 +1,7 @@
 package io.kintsugi.gateway.web.connection;
 
+import static io.kintsugi.core.Arguments.require;
+
 import java.util.List;
 
 /// The addresses and limits of a gateway's listener.
@@ -15,8 +17,8 @@ public record ListenerSettings(
     long requestMemoryBytes,
     long idleMillis) {
   public ListenerSettings {
-    if (port < 0 || port > 65_535 || idleMillis < 1) {
-      throw new IllegalArgumentException("port must be 0 to 65535, and idleMillis positive");
-    }
+    require(
+        port >= 0 && port <= 65_535 && idleMillis >= 1,
+        "port must be 0 to 65535, and idleMillis positive");
   }
 }

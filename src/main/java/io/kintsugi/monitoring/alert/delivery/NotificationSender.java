@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.alert.AlertContract.SmtpSettings;
 import io.kintsugi.contract.alert.SmtpSecurity;
 import io.kintsugi.core.FailureCode;
@@ -27,7 +28,6 @@ import io.vertx.ext.mail.StartTLSOptions;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
-import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Base64;
@@ -36,8 +36,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
@@ -154,14 +152,9 @@ public final class NotificationSender {
 
   /// Signs the time too, so that a receiver can reject replays.
   private static String sign(Secret secret, long epochSeconds, Buffer body) {
-    try {
-      var mac = Mac.getInstance("HmacSHA256");
-      mac.init(new SecretKeySpec(secret.reveal().getBytes(UTF_8), mac.getAlgorithm()));
-      mac.update((epochSeconds + ".").getBytes(UTF_8));
-      return "t=" + epochSeconds + ",v1=" + HexFormat.of().formatHex(mac.doFinal(body.getBytes()));
-    } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("HmacSHA256 is not available in this JDK", e);
-    }
+    var mac = Digests.newMac("HmacSHA256", secret.reveal().getBytes(UTF_8));
+    mac.update((epochSeconds + ".").getBytes(UTF_8));
+    return "t=" + epochSeconds + ",v1=" + HexFormat.of().formatHex(mac.doFinal(body.getBytes()));
   }
 
   private Future<Void> sendToAlertmanager(Channel channel, Notification notification) {

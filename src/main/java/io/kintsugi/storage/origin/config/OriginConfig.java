@@ -1,5 +1,6 @@
 package io.kintsugi.storage.origin.config;
 
+import static io.kintsugi.core.Arguments.require;
 import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
@@ -180,11 +181,5 @@ public record OriginConfig(
 
   public Duration operationTimeout() {
     return Duration.ofMillis(tuning.operationTimeoutMillis());
-  }
-
-  private static void require(boolean condition, String message) {
-    if (!condition) {
-      throw new IllegalArgumentException(message);
-    }
   }
 }

@@ -1,12 +1,11 @@
 package io.kintsugi.tool.cli.support;
 
+import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import java.io.IOException;
 import java.io.Writer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 
 /// Writes files that contain secrets.
@@ -33,17 +32,11 @@ public final class PrivateFiles {
       try (var writer = Files.newBufferedWriter(temporary)) {
         content.writeTo(writer);
       }
-      sync(temporary);
+      OwnerOnlyFiles.fsync(temporary);
       Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
-      sync(directory);
+      OwnerOnlyFiles.fsync(directory);
     } finally {
       Files.deleteIfExists(temporary);
-    }
-  }
-
-  private static void sync(Path path) throws IOException {
-    try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
-      channel.force(true);
     }
   }
 }
