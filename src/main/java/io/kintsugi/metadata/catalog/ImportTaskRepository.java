@@ -161,11 +161,10 @@ final class ImportTaskRepository {
   }
 
   private static BucketClaim toClaim(Row row) {
-    var created = row.getOffsetDateTime("bucket_created");
     return new BucketClaim(
         row.getString("name"),
         row.getString("import_id"),
-        created == null ? null : created.toInstant(),
+        SqlRows.instantOrNull(row, "bucket_created"),
         ObjectRowMapper.toStringMap(row.getJsonObject("settings")),
         row.getBoolean("cancelled"));
   }

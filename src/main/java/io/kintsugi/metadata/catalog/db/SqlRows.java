@@ -2,12 +2,14 @@ package io.kintsugi.metadata.catalog.db;
 
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
-/// Converts query results to lists.
+/// Converts query results to lists, and optional columns to values.
 public final class SqlRows {
   private SqlRows() {}
 
@@ -31,5 +33,16 @@ public final class SqlRows {
 
   public static List<UUID> uuids(RowSet<Row> rows) {
     return map(rows, row -> row.getUUID(0));
+  }
+
+  public static @Nullable Instant instantOrNull(Row row, String column) {
+    var time = row.getOffsetDateTime(column);
+    return time == null ? null : time.toInstant();
+  }
+
+  /// Returns a `uuid` column as 32 hex digits.
+  public static @Nullable String hexOrNull(Row row, String column) {
+    var id = row.getUUID(column);
+    return id == null ? null : SqlIds.hex(id);
   }
 }

@@ -399,14 +399,13 @@ public final class HealClaimRepository {
   }
 
   private static HealTask toTask(Row row, Segment segment, List<Damage> knownDamage) {
-    var version = row.getUUID("version_id");
     return new HealTask(
         row.getLong("task_id"),
         row.getInteger("attempt"),
         row.getInteger("failures"),
         row.getString("bucket"),
         row.getString("key"),
-        version == null ? null : SqlIds.hex(version),
+        SqlRows.hexOrNull(row, "version_id"),
         segment,
         knownDamage,
         PriorityCodec.decodePriority(row.getInteger("priority")),
@@ -486,18 +485,16 @@ public final class HealClaimRepository {
   }
 
   private static HealTaskSummary toHealTaskSummary(Row row) {
-    var version = row.getUUID("version_id");
-    var claimed = row.getOffsetDateTime("claimed");
     return new HealTaskSummary(
         row.getLong("task_id"),
         LabeledEnum.parse(HealStatus.class, row.getString("status")),
         row.getInteger("attempt"),
         row.getString("bucket"),
         row.getString("key"),
-        version == null ? null : SqlIds.hex(version),
+        SqlRows.hexOrNull(row, "version_id"),
         PriorityCodec.decodePriority(row.getInteger("priority")),
         LabeledEnum.parse(HealMode.class, row.getString("mode")),
         LabeledEnum.parse(HealCause.class, row.getString("cause")),
-        claimed == null ? null : claimed.toInstant());
+        SqlRows.instantOrNull(row, "claimed"));
   }
 }

@@ -16,13 +16,13 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.PriorityCodec;
 import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.healqueue.HealRequestCompleter;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlClient;
 import java.time.Instant;
-import java.time.OffsetDateTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -167,12 +167,11 @@ public final class HealRequestRepository {
     var status = LabeledEnum.parse(HealStatus.class, row.getString("current_status"));
     boolean queued = status == HealStatus.QUEUED;
     var position = row.getLong("queue_position");
-    var version = row.getUUID("version_id");
     return new HealRequest(
         "heal-" + row.getLong("request_id"),
         row.getString("bucket"),
         row.getString("key"),
-        version == null ? null : SqlIds.hex(version),
+        SqlRows.hexOrNull(row, "version_id"),
         PriorityCodec.decodePriority(row.getInteger("priority")),
         LabeledEnum.parse(HealMode.class, row.getString("mode")),
         status,
@@ -181,7 +180,7 @@ public final class HealRequestRepository {
         row.getInteger("max_retries"),
         row.getOffsetDateTime("created").toInstant(),
         queued && position != null ? estimateStart(row, position) : null,
-        toInstant(row.getOffsetDateTime("ended")),
+        SqlRows.instantOrNull(row, "ended"),
         mergeResults(row, status),
         row.getString("reason"));
   }
@@ -192,12 +191,8 @@ public final class HealRequestRepository {
         row.getOffsetDateTime("now")
             .toInstant()
             .plusMillis((long) ((position - 1) * row.getDouble("seconds") * 1000));
-    var due = toInstant(row.getOffsetDateTime("due"));
+    var due = SqlRows.instantOrNull(row, "due");
     return due != null && due.isAfter(reachesHead) ? due : reachesHead;
-  }
-
-  private static @Nullable Instant toInstant(@Nullable OffsetDateTime time) {
-    return time == null ? null : time.toInstant();
   }
 
   private static @Nullable HealResult mergeResults(Row row, HealStatus status) {

@@ -86,11 +86,10 @@ public final class RepairHistoryQuery {
   }
 
   private static Repair toRepair(Row row) {
-    var completed = row.getOffsetDateTime("completed");
     return new Repair(
         causeOf(row),
         row.getOffsetDateTime("created").toInstant(),
-        completed == null ? null : completed.toInstant(),
+        SqlRows.instantOrNull(row, "completed"),
         row.getString("outcome"),
         row.getString("reason"));
   }

@@ -20,13 +20,11 @@ import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.db.SynchronousReplication;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import org.jspecify.annotations.Nullable;
 
 /// Stores notification targets, and hands out their backlogs.
 final class NotificationTargetRepository {
@@ -141,16 +139,11 @@ final class NotificationTargetRepository {
         row.getLong("pending"),
         row.getLong("delivered"),
         row.getLong("dropped"),
-        toInstant(row, "pending_since"),
-        toInstant(row, "delivered_at"),
-        toInstant(row, "dropped_at"),
+        SqlRows.instantOrNull(row, "pending_since"),
+        SqlRows.instantOrNull(row, "delivered_at"),
+        SqlRows.instantOrNull(row, "dropped_at"),
         row.getString("drop_reason"),
         row.getString("error"));
-  }
-
-  private static @Nullable Instant toInstant(Row row, String column) {
-    var time = row.getOffsetDateTime(column);
-    return time == null ? null : time.toInstant();
   }
 
   Future<EmptyResponse> save(SaveTarget request) {

@@ -156,13 +156,12 @@ public final class PartitionScanRepository {
         return new ShardRows(page, page.getLast().segment().writeId());
       }
       var row = owner.getValue();
-      var version = row.getUUID("version_id");
       page.add(
           new SegmentRow(
               row.getString("bucket"),
               row.getString("class"),
               row.getString("key"),
-              version == null ? null : SqlIds.hex(version),
+              SqlRows.hexOrNull(row, "version_id"),
               row.getInteger("segments"),
               withoutDeferredShards(requireNonNull(segments.get(owner.getKey()))),
               row.getOffsetDateTime("created").toInstant()));

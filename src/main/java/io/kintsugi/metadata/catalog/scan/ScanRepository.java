@@ -215,7 +215,6 @@ public final class ScanRepository {
   }
 
   private static ScanRow toScan(Row row) {
-    var ended = row.getOffsetDateTime("ended");
     return new ScanRow(
         "scan-" + row.getLong("scan_id"),
         row.getString("definition"),
@@ -223,7 +222,7 @@ public final class ScanRepository {
         LabeledEnum.parse(ScanState.class, row.getString("status")),
         row.getString("state"),
         row.getOffsetDateTime("created").toInstant(),
-        ended == null ? null : ended.toInstant(),
+        SqlRows.instantOrNull(row, "ended"),
         row.getLong("version"));
   }
 
