@@ -58,7 +58,7 @@ class ClusterJoinIT {
   }
 
   private static void writeForeignMarker(Path disk) throws Exception {
-    var marker = new OriginMarker("0ther", "a", "0".repeat(16), Instant.EPOCH);
+    var marker = new OriginMarker("0ther", "a", "0".repeat(16), Instant.EPOCH, false, null);
     Files.write(
         Files.createDirectories(disk).resolve(OriginMarker.FILE_NAME),
         marker.encode(ClusterKey.parse("5a".repeat(32))));

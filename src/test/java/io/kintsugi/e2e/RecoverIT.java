@@ -355,7 +355,7 @@ class RecoverIT {
 
   @Test
   void disksOfTwoStoresAreRefused() throws Exception {
-    var marker = new OriginMarker("other", "x", "0".repeat(16), Instant.EPOCH);
+    var marker = new OriginMarker("other", "x", "0".repeat(16), Instant.EPOCH, false, null);
     Files.write(
         Files.createDirectory(root.resolve("mount-x")).resolve(OriginMarker.FILE_NAME),
         marker.encode(ClusterKey.parse(OTHER_KEY)));

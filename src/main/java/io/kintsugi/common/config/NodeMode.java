@@ -1,17 +1,10 @@
 package io.kintsugi.common.config;
 
-import java.util.Locale;
-
 /// The command that started the node, which determines its security defaults.
 public enum NodeMode {
   /// Listens on loopback without TLS, accepts the well-known S3 keys and trusts local callers.
   DEV,
 
   /// Listens on all addresses with TLS and requires credentials.
-  SERVE;
-
-  /// Returns the name used on the command line and in verticle configurations.
-  public String label() {
-    return name().toLowerCase(Locale.ROOT);
-  }
+  SERVE
 }

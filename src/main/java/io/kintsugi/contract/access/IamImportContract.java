@@ -31,9 +31,6 @@ public final class IamImportContract {
       @Nullable Map<String, String> bucketPolicies,
       @Nullable Creator creator,
       @Nullable SourceLimits limits) {
-    public ImportIam(String archive, @Nullable String rootUser, boolean dryRun) {
-      this(archive, rootUser, dryRun, null, null, null);
-    }
 
     @Override
     public String toString() {

@@ -87,12 +87,7 @@ public final class CatalogOutageContract {
       String domain,
       boolean writable,
       @Nullable Long availableBytes,
-      @Nullable String group) {
-
-    public CandidateOrigin(String originId, String domain, boolean writable) {
-      this(originId, domain, writable, null, null);
-    }
-  }
+      @Nullable String group) {}
 
   /// Scans a page of live segments in write id order and enqueues a heal task for each one that
   /// lacks a shard because an origin is out, provided a failure domain is free.

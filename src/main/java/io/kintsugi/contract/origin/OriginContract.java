@@ -446,11 +446,7 @@ public final class OriginContract {
       long sizeBytes,
       StreamOffer body,
       @Nullable IoClass ioClass,
-      @Nullable String flushGroup) {
-    public WriteShard(String name, String incarnation, long sizeBytes, StreamOffer body) {
-      this(name, incarnation, sizeBytes, body, null, null);
-    }
-  }
+      @Nullable String flushGroup) {}
 
   public record ShardWritten(long sizeBytes) {}
 
@@ -494,9 +490,6 @@ public final class OriginContract {
   /// @param ioClass null for that of clients
   public record ReadRecords(
       String incarnation, List<PackLocation> locations, @Nullable IoClass ioClass) {
-    public ReadRecords(String incarnation, List<PackLocation> locations) {
-      this(incarnation, locations, null);
-    }
 
     public ReadRecords {
       locations = List.copyOf(locations);
@@ -531,20 +524,7 @@ public final class OriginContract {
       @Nullable PackLocation packLocation,
       boolean uncached,
       boolean lastResort,
-      @Nullable IoClass ioClass) {
-    public ReadShard(
-        String name,
-        String incarnation,
-        long offset,
-        long lengthBytes,
-        StreamTicket ticket,
-        @Nullable PackLocation packLocation,
-        boolean uncached,
-        boolean lastResort) {
-      this(
-          name, incarnation, offset, lengthBytes, ticket, packLocation, uncached, lastResort, null);
-    }
-  }
+      @Nullable IoClass ioClass) {}
 
   public record ShardOpened(long sizeBytes) {}
 
@@ -618,17 +598,8 @@ public final class OriginContract {
     }
 
     public VerifyShard(
-        String name,
-        String incarnation,
-        VerifyDepth depth,
-        @Nullable PackLocation packLocation,
-        boolean throttled) {
-      this(name, incarnation, depth, packLocation, throttled, null);
-    }
-
-    public VerifyShard(
         String name, String incarnation, VerifyDepth depth, @Nullable PackLocation packLocation) {
-      this(name, incarnation, depth, packLocation, false);
+      this(name, incarnation, depth, packLocation, false, null);
     }
   }
 

@@ -85,11 +85,7 @@ public final class OriginRegistryContract {
   ///
   /// @param node the node that has the disk, or null for the node that receives the request
   public record CreateOrigin(
-      OriginDefinition definition, OriginCredentials credentials, @Nullable String node) {
-    public CreateOrigin(OriginDefinition definition, OriginCredentials credentials) {
-      this(definition, credentials, null);
-    }
-  }
+      OriginDefinition definition, OriginCredentials credentials, @Nullable String node) {}
 
   /// A partial update of an origin. Null fields are unchanged.
   ///

@@ -61,10 +61,6 @@ public record OriginMarker(
     created = created.truncatedTo(ChronoUnit.MILLIS);
   }
 
-  public OriginMarker(String clusterId, String originId, String incarnation, Instant created) {
-    this(clusterId, originId, incarnation, created, false, null);
-  }
-
   public byte[] encode(ClusterKey key) {
     var mac = key.mac(Purpose.MARKER, toJsonWriter(key.keyId()).finish());
     return toJsonWriter(key.keyId()).putString("mac", HexFormat.of().formatHex(mac)).finish();

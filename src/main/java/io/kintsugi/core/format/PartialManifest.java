@@ -60,7 +60,7 @@ public record PartialManifest(
     }
 
     /// Returns the object size if this is the last segment, otherwise null.
-    @Nullable Long objectSizeBytes() {
+    public @Nullable Long objectSizeBytes() {
       return last ? (Long) (offset + sizeBytes) : null;
     }
   }

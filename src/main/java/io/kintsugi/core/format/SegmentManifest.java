@@ -56,11 +56,6 @@ public record SegmentManifest(
         "SHA-256 must be 64 hexadecimal digits");
   }
 
-  /// Returns the object size if this is the last segment, otherwise null.
-  public @Nullable Long objectSizeBytes() {
-    return draft.segment().objectSizeBytes();
-  }
-
   /// Returns whether the header has the same write id, geometry and segment size.
   public boolean matches(ShardHeader header) {
     return draft.writeId().equals(header.writeId())

@@ -45,7 +45,9 @@ final class GoldenShardTest {
 
   @Test
   void markerMatchesGoldenFile() {
-    var marker = new OriginMarker("cluster-1", "disk-1", "0123456789abcdef", ShardSamples.CREATED);
+    var marker =
+        new OriginMarker(
+            "cluster-1", "disk-1", "0123456789abcdef", ShardSamples.CREATED, false, null);
     var golden = readGolden("marker");
     assertThat(OriginMarker.decode(golden, "cluster-1", ShardSamples.KEYS))
         .isEqualTo(new OriginMarker.Decoded.Authentic(marker));

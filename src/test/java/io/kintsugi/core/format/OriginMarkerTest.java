@@ -10,7 +10,8 @@ import org.junit.jupiter.api.Test;
 
 final class OriginMarkerTest {
   private static final OriginMarker MARKER =
-      new OriginMarker("cluster-1", "disk \"Süd\"", "0123456789abcdef", ShardSamples.CREATED);
+      new OriginMarker(
+          "cluster-1", "disk \"Süd\"", "0123456789abcdef", ShardSamples.CREATED, false, null);
 
   private static OriginMarker.Decoded decode(byte[] bytes) {
     return OriginMarker.decode(bytes, "cluster-1", ShardSamples.KEYS);
@@ -29,7 +30,8 @@ final class OriginMarkerTest {
 
   @Test
   void markerOfOtherClusterIsForeign() {
-    var foreign = new OriginMarker("cluster-2", "disk-1", "0".repeat(16), ShardSamples.CREATED);
+    var foreign =
+        new OriginMarker("cluster-2", "disk-1", "0".repeat(16), ShardSamples.CREATED, false, null);
     assertThat(decode(foreign.encode(ShardSamples.OTHER_KEY)))
         .isEqualTo(new OriginMarker.Decoded.Foreign(foreign));
   }
@@ -80,9 +82,11 @@ final class OriginMarkerTest {
 
   @Test
   void rejectsInvalidFields() {
-    assertThatThrownBy(() -> new OriginMarker("", "o", "0".repeat(16), ShardSamples.CREATED))
+    assertThatThrownBy(() ->
+        new OriginMarker("", "o", "0".repeat(16), ShardSamples.CREATED, false, null))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> new OriginMarker("c", "o", "0".repeat(15), ShardSamples.CREATED))
+    assertThatThrownBy(() ->
+        new OriginMarker("c", "o", "0".repeat(15), ShardSamples.CREATED, false, null))
         .isInstanceOf(IllegalArgumentException.class);
   }
 }

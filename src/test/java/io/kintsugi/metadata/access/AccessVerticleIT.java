@@ -526,7 +526,8 @@ class AccessVerticleIT {
     lasting.replaceAll((_, text) -> text.replace("2027-06-01T00:00:00Z", FAR_EXPIRY.toString()));
     var archive = Base64.getEncoder().encodeToString(MinioIamFixture.zip(lasting));
     return client
-        .request(IamImportContract.IMPORT_IAM, new ImportIam(archive, root, dryRun))
+        .request(
+            IamImportContract.IMPORT_IAM, new ImportIam(archive, root, dryRun, null, null, null))
         .items();
   }
 

@@ -134,7 +134,7 @@ class CatalogOutageIT {
   /// Returns writable origins, each in its own failure domain.
   private static List<CandidateOrigin> candidates(int from, int to) {
     return IntStream.range(from, to)
-        .mapToObj(i -> new CandidateOrigin("o" + i, "d" + i, true))
+        .mapToObj(i -> new CandidateOrigin("o" + i, "d" + i, true, null, null))
         .toList();
   }
 
@@ -221,10 +221,10 @@ class CatalogOutageIT {
     markOut("o1");
     var noFreeDomain =
         List.of(
-            new CandidateOrigin("o0", "d0", true),
-            new CandidateOrigin("o2", "d2", true),
-            new CandidateOrigin("o6", "d2", true),
-            new CandidateOrigin("o7", "d7", false));
+            new CandidateOrigin("o0", "d0", true, null, null),
+            new CandidateOrigin("o2", "d2", true, null, null),
+            new CandidateOrigin("o6", "d2", true, null, null),
+            new CandidateOrigin("o7", "d7", false, null, null));
     assertThat(enqueueBackfills(List.of("o1"), 1, noFreeDomain))
         .isEqualTo(new BackfillsEnqueued(0, 1, 0, null));
     assertThat(enqueueBackfills(List.of("o1", "o4"), 2, candidates(0, 8)))
@@ -246,9 +246,9 @@ class CatalogOutageIT {
     markOut("o2");
     var reachable =
         List.of(
-            new CandidateOrigin("o0", "d0", true),
-            new CandidateOrigin("o1", "d1", true),
-            new CandidateOrigin("o5", "d5", true));
+            new CandidateOrigin("o0", "d0", true, null, null),
+            new CandidateOrigin("o1", "d1", true, null, null),
+            new CandidateOrigin("o5", "d5", true, null, null));
     assertThat(enqueueBackfills(List.of("o2"), 1, reachable))
         .isEqualTo(new BackfillsEnqueued(1, 0, 0, null));
   }
@@ -396,7 +396,7 @@ class CatalogOutageIT {
         null,
         1_000,
         IntStream.range(0, origins)
-            .mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, true))
+            .mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, true, null, null))
             .toList(),
         false);
   }

@@ -121,7 +121,7 @@ class CatalogRegistryIT {
 
   private static List<CandidateOrigin> candidates(int count) {
     return IntStream.range(0, count)
-        .mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, i > 0))
+        .mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, i > 0, null, null))
         .toList();
   }
 
@@ -381,16 +381,18 @@ class CatalogRegistryIT {
     put("k");
     putReplicated();
     var four =
-        IntStream.range(0, 4).mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, true)).toList();
+        IntStream.range(0, 4)
+            .mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, true, null, null))
+            .toList();
     assertThat(enqueueRestripes(four.subList(0, 3))).as("every origin has a replica").isZero();
     assertThat(enqueueRestripes(List.of(four.get(0), four.get(1), four.get(3))))
         .as("a rewrite would lose a replica")
         .isZero();
-    var sameDomain = new CandidateOrigin("o3", "o1", true);
+    var sameDomain = new CandidateOrigin("o3", "o1", true, null, null);
     assertThat(enqueueRestripes(List.of(four.get(0), four.get(1), four.get(2), sameDomain)))
         .as("no further failure domain")
         .isZero();
-    var full = new CandidateOrigin("o3", "o3", false);
+    var full = new CandidateOrigin("o3", "o3", false, null, null);
     assertThat(enqueueRestripes(List.of(four.get(0), four.get(1), four.get(2), full))).isZero();
     var small = new CandidateOrigin("o3", "o3", true, 9_000L, null);
     assertThat(enqueueRestripes(List.of(four.get(0), four.get(1), four.get(2), small)))

@@ -85,7 +85,7 @@ class ObjectVerticleTest extends ObjectTestBase {
     assertThat(stored.info().etag()).isEqualTo(md5(body));
     assertThat(manifest(segments.get(0)).etag()).isNull();
     assertThat(manifest(segments.get(2)).etag()).isEqualTo(md5(body));
-    assertThat(manifest(segments.get(2)).objectSizeBytes()).isEqualTo(3_000_000);
+    assertThat(manifest(segments.get(2)).draft().segment().objectSizeBytes()).isEqualTo(3_000_000);
     assertContent("long", body);
     var download = fixture.get("long", 999_990L, 2_000_010L, null);
     assertThat(download.bytes()).isEqualTo(body.getBuffer(999_990, 2_000_011));

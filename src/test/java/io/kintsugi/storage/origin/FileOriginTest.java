@@ -100,7 +100,7 @@ class FileOriginTest {
   private OriginView create(String id, Path path) throws Exception {
     return fixture.request(
         OriginRegistryContract.CREATE_ORIGIN,
-        new CreateOrigin(definition(id, path), OriginCredentials.NONE));
+        new CreateOrigin(definition(id, path), OriginCredentials.NONE, null));
   }
 
   private void write(String path, byte[] bytes) throws IOException {

@@ -81,7 +81,8 @@ final class FileSyncFixture implements AutoCloseable {
                 .toBuilder()
                 .role(OriginRole.FILES)
                 .build(),
-            new OriginCredentials(credentials)));
+            new OriginCredentials(credentials),
+            null));
   }
 
   private void startSftp() throws Exception {

@@ -70,7 +70,7 @@ class OlderOriginTest {
     var before = OlderStore.fingerprint(old);
 
     var definition = OriginDefinition.of("old", OriginKind.LOCAL, Map.of("path", old.toString()));
-    var create = new CreateOrigin(definition, OriginCredentials.NONE);
+    var create = new CreateOrigin(definition, OriginCredentials.NONE, null);
     assertThatThrownBy(() -> fixture.request(OriginRegistryContract.CREATE_ORIGIN, create))
         .hasMessageContaining(reason);
 

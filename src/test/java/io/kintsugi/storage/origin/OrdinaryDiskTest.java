@@ -117,7 +117,7 @@ class OrdinaryDiskTest {
     assertThatThrownBy(() ->
             fixture.request(
                 OriginRegistryContract.CREATE_ORIGIN,
-                new CreateOrigin(added, OriginCredentials.NONE)))
+                new CreateOrigin(added, OriginCredentials.NONE, null)))
         .hasMessageContaining("no disk is mounted");
     assertThat(root).isEmptyDirectory();
     assertThat(fixture.root("new")).doesNotExist();

@@ -161,7 +161,8 @@ final class OriginClusterFixture implements AutoCloseable {
     String add(String id, String directory) {
       var path = Map.of("path", path(name + "/" + directory).toString());
       var request =
-          new CreateOrigin(OriginDefinition.of(id, OriginKind.LOCAL, path), OriginCredentials.NONE);
+          new CreateOrigin(
+              OriginDefinition.of(id, OriginKind.LOCAL, path), OriginCredentials.NONE, null);
       return call(OriginRegistryContract.CREATE_ORIGIN, request).definition().id();
     }
 

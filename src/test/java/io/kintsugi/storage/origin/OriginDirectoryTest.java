@@ -168,7 +168,7 @@ class OriginDirectoryTest {
     var first = fixture.with("clustered", false).origin("disk").start();
     fixture.request(
         OriginRegistryContract.CREATE_ORIGIN,
-        new CreateOrigin(definition("added", OriginKind.LOCAL), OriginCredentials.NONE));
+        new CreateOrigin(definition("added", OriginKind.LOCAL), OriginCredentials.NONE, null));
     fixture.stop(first);
     fixture.catalogEmpty = false;
     fixture.with("clustered", true).withNode("renamed");
@@ -191,7 +191,7 @@ class OriginDirectoryTest {
     var first = fixture.origin("disk").start();
     fixture.request(
         OriginRegistryContract.CREATE_ORIGIN,
-        new CreateOrigin(definition("added", OriginKind.LOCAL), OriginCredentials.NONE));
+        new CreateOrigin(definition("added", OriginKind.LOCAL), OriginCredentials.NONE, null));
     fixture.stop(first);
     fixture.originDirectory.owners.clear();
     fixture.registry.definitions.put(
@@ -211,7 +211,7 @@ class OriginDirectoryTest {
     var mine = definition("mine", OriginKind.LOCAL).toBuilder().role(OriginRole.FILES).build();
     var theirs = definition("theirs", OriginKind.LOCAL).toBuilder().role(OriginRole.FILES).build();
     fixture.request(
-        OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(mine, OriginCredentials.NONE));
+        OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(mine, OriginCredentials.NONE, null));
     await().until(() -> Files.exists(directory.resolve("data/file-origins")));
     fixture.stop(first);
     fixture.originDirectory.owners.clear();

@@ -286,7 +286,8 @@ public final class OriginFixture {
                 .toBuilder()
                 .role(OriginRole.FILES)
                 .build(),
-            OriginCredentials.NONE));
+            OriginCredentials.NONE,
+            null));
   }
 
   public String start() throws Exception {
@@ -383,7 +384,7 @@ public final class OriginFixture {
   /// Declares a shard and sends none of it. Must run on the fixture's context.
   void announceWrite(String id, String name, long declaredBytes) {
     var sink = env.streams().offer();
-    var request = new WriteShard(name, incarnation(id), declaredBytes, sink.offer());
+    var request = new WriteShard(name, incarnation(id), declaredBytes, sink.offer(), null, null);
     var _ = env.bus().requestWithBody(sink, OriginContract.WRITE_SHARD.at(id), request);
   }
 
@@ -433,7 +434,7 @@ public final class OriginFixture {
         id,
         ticket ->
             new ReadShard(
-                name, incarnation(id), offset, length, ticket, packLocation, false, false));
+                name, incarnation(id), offset, length, ticket, packLocation, false, false, null));
   }
 
   byte[] read(String id, Function<StreamTicket, ReadShard> request) throws Exception {
@@ -465,7 +466,8 @@ public final class OriginFixture {
               source.ticket(),
               null,
               false,
-              false);
+              false,
+              null);
       return env.bus().request(OriginContract.READ_SHARD.at(id), request).map(source);
     });
   }

@@ -354,7 +354,7 @@ class OriginHealthTest {
             "disk-1",
             ticket ->
                 new ReadShard(
-                    name, fixture.incarnation("disk-1"), 0, 10, ticket, null, false, true));
+                    name, fixture.incarnation("disk-1"), 0, 10, ticket, null, false, true, null));
     assertThat(bytes).hasSize(10);
   }
 

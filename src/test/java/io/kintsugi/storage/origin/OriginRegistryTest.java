@@ -86,7 +86,8 @@ class OriginRegistryTest {
 
   private OriginView create(OriginDefinition definition) throws Exception {
     return fixture.request(
-        OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(definition, OriginCredentials.NONE));
+        OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(
+            definition, OriginCredentials.NONE, null));
   }
 
   private OriginView change(String id, OriginChange change) throws Exception {
@@ -526,7 +527,7 @@ class OriginRegistryTest {
     var cipher = new CredentialCipher(io.kintsugi.core.format.KeyRing.of(ShardFiles.KEY));
     var credentials = new OriginCredentials(Map.of("password", "correct horse"));
     assertThat(credentials.toString()).isEqualTo("Secrets[password]");
-    assertThat(new CreateOrigin(local("d"), credentials).toString())
+    assertThat(new CreateOrigin(local("d"), credentials, null).toString())
         .doesNotContain("correct horse");
     var nas = OriginDefinition.of("nas", OriginKind.SMB, Map.of("host", "nas.example"));
     var ciphertext = cipher.encrypt(nas, credentials);

@@ -500,7 +500,8 @@ class OriginVerifyTest {
     long startNanos = System.nanoTime();
     fixture.request(
         VERIFY_SHARD.at("disk-1"),
-        new VerifyShard(SHARDS.name(0).path(), fixture.incarnation("disk-1"), DEEP, null, true));
+        new VerifyShard(
+            SHARDS.name(0).path(), fixture.incarnation("disk-1"), DEEP, null, true, null));
     assertThat(System.nanoTime() - startNanos).isGreaterThan(150_000_000L);
     fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), DEEP, null);
     assertThat(System.nanoTime() - startNanos).isGreaterThan(400_000_000L);

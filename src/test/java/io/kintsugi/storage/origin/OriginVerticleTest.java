@@ -146,11 +146,22 @@ class OriginVerticleTest {
   void markerOfAnotherClusterOriginOrIncarnationIsForeign() throws Exception {
     for (var marker :
         List.of(
-            new OriginMarker("d".repeat(32), "disk-1", "1".repeat(16), OriginFixture.CREATED),
             new OriginMarker(
-                OriginFixture.CLUSTER, "disk-2", "1".repeat(16), OriginFixture.CREATED),
+                "d".repeat(32), "disk-1", "1".repeat(16), OriginFixture.CREATED, false, null),
             new OriginMarker(
-                OriginFixture.CLUSTER, "disk-1", "2".repeat(16), OriginFixture.CREATED))) {
+                OriginFixture.CLUSTER,
+                "disk-2",
+                "1".repeat(16),
+                OriginFixture.CREATED,
+                false,
+                null),
+            new OriginMarker(
+                OriginFixture.CLUSTER,
+                "disk-1",
+                "2".repeat(16),
+                OriginFixture.CREATED,
+                false,
+                null))) {
       fixture.rows.put("disk-1", row(OriginLifecycle.READY, "1".repeat(16)));
       writeMarker(marker.encode(ShardFiles.KEY));
       var deployment = fixture.origin("disk-1").start();
@@ -165,7 +176,8 @@ class OriginVerticleTest {
   void wrongClusterKeyFailsStartup() throws Exception {
     fixture.rows.put("disk-1", row(OriginLifecycle.READY, "1".repeat(16)));
     var marker =
-        new OriginMarker(OriginFixture.CLUSTER, "disk-1", "1".repeat(16), OriginFixture.CREATED);
+        new OriginMarker(
+            OriginFixture.CLUSTER, "disk-1", "1".repeat(16), OriginFixture.CREATED, false, null);
     writeMarker(marker.encode(ShardFiles.OTHER_KEY));
     fixture.origin("disk-1");
     assertThatThrownBy(() -> fixture.start())
@@ -176,7 +188,8 @@ class OriginVerticleTest {
   void corruptMarkerExcludesOnlyItsOrigin() throws Exception {
     fixture.rows.put("disk-1", row(OriginLifecycle.READY, "1".repeat(16)));
     var marker =
-        new OriginMarker(OriginFixture.CLUSTER, "disk-1", "1".repeat(16), OriginFixture.CREATED)
+        new OriginMarker(
+            OriginFixture.CLUSTER, "disk-1", "1".repeat(16), OriginFixture.CREATED, false, null)
             .encode(ShardFiles.KEY);
     int last = marker.length - 3;
     marker[last] = (byte) (marker[last] == '0' ? '1' : '0');

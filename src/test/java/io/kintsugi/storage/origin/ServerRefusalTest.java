@@ -42,7 +42,9 @@ class ServerRefusalTest {
     fixture.request(
         OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
-            OriginDefinition.of("cloud", OriginKind.S3, settings), new OriginCredentials(key)));
+            OriginDefinition.of("cloud", OriginKind.S3, settings),
+            new OriginCredentials(key),
+            null));
     fixture.write("cloud", SHARDS, 0);
     return fixture;
   }

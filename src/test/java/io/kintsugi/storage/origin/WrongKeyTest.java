@@ -57,7 +57,8 @@ class WrongKeyTest {
         new CreateOrigin(
             OriginDefinition.of(
                 "late", OriginKind.LOCAL, Map.of("path", fixture.root("late").toString())),
-            OriginCredentials.NONE));
+            OriginCredentials.NONE,
+            null));
     fixture.stop(running);
     Files.writeString(directory.resolve("cluster.key"), ShardFiles.OTHER_KEY.revealHex() + "\n");
 

@@ -59,7 +59,8 @@ final class SyntheticStore {
       Files.createDirectories(disk.resolve("journal"));
       Files.write(
           disk.resolve(OriginMarker.FILE_NAME),
-          new OriginMarker(clusterId, "disk" + i, "0".repeat(15) + i, now).encode(KEY));
+          new OriginMarker(clusterId, "disk" + i, "0".repeat(15) + i, now, false, null)
+              .encode(KEY));
       disks.add(disk);
     }
   }

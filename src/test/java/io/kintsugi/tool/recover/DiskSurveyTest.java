@@ -20,7 +20,7 @@ class DiskSurveyTest {
   }
 
   private static Disk disk(String path, String id, String incarnation, PoolMembership pool) {
-    var marker = new OriginMarker("store", id, incarnation, Instant.EPOCH);
+    var marker = new OriginMarker("store", id, incarnation, Instant.EPOCH, false, null);
     return new Disk(path, true, new Content.Verified(marker, pool));
   }
 

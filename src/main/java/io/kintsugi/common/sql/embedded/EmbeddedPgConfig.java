@@ -10,8 +10,4 @@ public record EmbeddedPgConfig(Path dataDir, PgBinaries binaries, boolean useNam
   public static EmbeddedPgConfig of(Path dataDir) {
     return new EmbeddedPgConfig(dataDir, PgBinaries.locate(), true);
   }
-
-  EmbeddedPgConfig withoutNamespaces() {
-    return new EmbeddedPgConfig(dataDir, binaries, false);
-  }
 }

@@ -529,7 +529,8 @@ public final class OutageMonitor {
         origins.stream()
             .filter(OutageMonitor::isUp)
             .map(origin ->
-                new CandidateOrigin(origin.id(), origin.domain(), OriginRank.acceptsShards(origin)))
+                new CandidateOrigin(
+                    origin.id(), origin.domain(), OriginRank.acceptsShards(origin), null, null))
             .toList();
     var outOrigins = List.copyOf(inputs.outOrigins());
     return backfillScheduler

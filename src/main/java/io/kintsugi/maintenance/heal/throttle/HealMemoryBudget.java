@@ -58,11 +58,8 @@ public final class HealMemoryBudget {
   }
 
   /// The caller must [#release] the reservation when the transfer ends.
-  public Reservation reserve(int shards) {
-    return reserve(shards, false);
-  }
-
-  /// Like [#reserve(int)], with a larger window if the transfer has its disks to itself.
+  ///
+  /// @param exclusive whether the transfer has its disks to itself, which allows a larger window
   public Reservation reserve(int shards, boolean exclusive) {
     int maxBlocks = exclusive ? MAX_EXCLUSIVE_BLOCKS : MAX_BLOCKS;
     long blocks = freeBytes / new Reservation(shards, 1).totalBytes();

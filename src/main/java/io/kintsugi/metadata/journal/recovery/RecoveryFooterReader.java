@@ -74,7 +74,8 @@ final class RecoveryFooterReader {
                 source.ticket(),
                 stored.packed(),
                 false,
-                false))
+                false,
+                null))
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));
           promise.tryFail(cause);

@@ -374,7 +374,7 @@ class EmbeddedPgServerIT {
   void runsAsDatabaseOwner() throws Exception {
     // Without namespaces, root creates the database under another account; other users own it
     // themselves.
-    var first = start(config.withoutNamespaces());
+    var first = start(new EmbeddedPgConfig(config.dataDir(), config.binaries(), false));
     write(first, "kept");
     var owner = owner();
     assertThat(owner).isNotZero();

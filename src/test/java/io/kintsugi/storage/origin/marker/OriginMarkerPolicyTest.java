@@ -210,6 +210,6 @@ class OriginMarkerPolicyTest {
   }
 
   private static OriginMarker marker(String originId, String incarnation) {
-    return new OriginMarker("c".repeat(32), originId, incarnation, Instant.EPOCH);
+    return new OriginMarker("c".repeat(32), originId, incarnation, Instant.EPOCH, false, null);
   }
 }
