@@ -1,6 +1,7 @@
 package io.kintsugi.common.placement;
 
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.format.PartialManifest;
 import java.nio.charset.StandardCharsets;
 
 /// A stable hash of bucket, key and segment number, for placement strategies that depend on the
@@ -18,6 +19,14 @@ public final class PlacementHash {
     // Bucket names cannot contain a slash, so the concatenation is unambiguous.
     hash = (hash ^ '/') * FNV_PRIME;
     return fnv1a(hash, key) + segmentNumber * GOLDEN_RATIO;
+  }
+
+  /// Returns the hash of the original write. It comes from the manifest, because completing an
+  /// upload renumbers its segments.
+  public static long of(PartialManifest draft) {
+    var upload = draft.upload();
+    int segmentNumber = draft.segment().ordinal() + (upload == null ? 0 : upload.part());
+    return of(draft.bucket(), draft.key(), segmentNumber);
   }
 
   private static long fnv1a(long hash, String text) {

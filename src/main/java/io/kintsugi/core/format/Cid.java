@@ -27,7 +27,7 @@ public record Cid(String sha256) {
 
   public Cid {
     require(
-        sha256.length() == 2 * HASH_BYTES && isLowerHex(sha256),
+        FormatStrings.isLowerHex(sha256, 2 * HASH_BYTES),
         "SHA-256 digest must be 64 lower-case hexadecimal digits");
   }
 
@@ -116,10 +116,6 @@ public record Cid(String sha256) {
       throw new IllegalArgumentException("contains an invalid character: " + character);
     }
     return digit;
-  }
-
-  private static boolean isLowerHex(String text) {
-    return text.chars().allMatch(c -> (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'));
   }
 
   /// Returns the canonical 59-character form.

@@ -152,7 +152,7 @@ final class RestripeHandler {
     var segment = request.segment();
     long spread =
         redundancy.isPlacedByKey()
-            ? placementHash(manifest)
+            ? PlacementHash.of(manifest.draft())
             : WriteId.parse(segment.writeId()).counter();
     var placeRequest =
         new PlacementRequest(
@@ -202,15 +202,6 @@ final class RestripeHandler {
     var layout = write.layout();
     int quorum = Math.min(layout.shards(), layout.k() + spare);
     return new WriteLayoutDecision.Write(layout, Math.max(write.quorum(), quorum));
-  }
-
-  /// Returns the hash of the original write. It comes from the manifest, because completing an
-  /// upload renumbers its segments.
-  private static long placementHash(SegmentManifest manifest) {
-    var draft = manifest.draft();
-    var upload = draft.upload();
-    int number = draft.segment().ordinal() + (upload == null ? 0 : upload.part());
-    return PlacementHash.of(draft.bucket(), draft.key(), number);
   }
 
   private record RestripePlan(
@@ -294,7 +285,7 @@ final class RestripeHandler {
     int quorum = plan.write().quorum();
     if (draft.geometry().k() == 1
         && draft.segment().sizeBytes() <= context.config().maxPackedBytes()) {
-      long hash = placementHash(plan.manifest());
+      long hash = PlacementHash.of(plan.manifest().draft());
       return Future.succeededFuture(
           new SmallSegmentWriter(
               context, draft, plan.bucket(), hash, reservation, etagHasher, quorum));

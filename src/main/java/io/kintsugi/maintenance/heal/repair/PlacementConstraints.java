@@ -40,9 +40,6 @@ public record PlacementConstraints(
     if (!(ShardFooter.decode(footer, keys) instanceof ShardFooter.Decoded.Ok(var manifest))) {
       return fallback;
     }
-    var draft = manifest.draft();
-    var upload = draft.upload();
-    int segmentNumber = draft.segment().ordinal() + (upload == null ? 0 : upload.part());
-    return PlacementHash.of(draft.bucket(), draft.key(), segmentNumber);
+    return PlacementHash.of(manifest.draft());
   }
 }

@@ -7,6 +7,7 @@ import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveDirectory;
 import io.kintsugi.storage.driver.DirectoryWalker;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
+import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.kintsugi.storage.origin.runtime.UserFilePaths;
@@ -85,7 +86,7 @@ final class DirectoryWriteHandler {
   /// lack if a later write created it again.
   private boolean hasOwnAttributes(String path) throws DriverException {
     var own = origin.driver().readAttributes(path);
-    var parent = origin.driver().readAttributes(UserFilePaths.parent(path));
+    var parent = origin.driver().readAttributes(PathValidator.parent(path));
     if (own == null || parent == null) {
       return false;
     }

@@ -18,6 +18,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.io.DriverErrorMapper;
 import io.kintsugi.storage.origin.io.IoTask;
@@ -233,7 +234,7 @@ public final class FileWriteHandler {
       origin.driver().remove(request.path());
     }
     if (origin.hasDirectories()) {
-      origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
+      origin.driver().flushDirectory(PathValidator.parent(request.path()));
     }
     return new EmptyResponse();
   }

@@ -9,9 +9,9 @@ import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.health.IoOperationType;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
-import io.kintsugi.storage.origin.runtime.UserFilePaths;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -298,7 +298,7 @@ final class StagedFile {
     }
     file.publish();
     try {
-      origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
+      origin.driver().flushDirectory(PathValidator.parent(request.path()));
       return FileStat.fingerprint(origin, request.path());
     } catch (DriverException e) {
       // The file is already visible, so the failure code must not imply that nothing was written.

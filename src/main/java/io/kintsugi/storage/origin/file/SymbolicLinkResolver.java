@@ -3,6 +3,7 @@ package io.kintsugi.storage.origin.file;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.runtime.FileOrigin;
 import io.kintsugi.storage.origin.runtime.UserFilePaths;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,7 @@ final class SymbolicLinkResolver {
           || !(boundary.isEmpty() || current.startsWith(boundary + "/"))) {
         break;
       }
-      origin.requireDirectory(UserFilePaths.parent(current));
+      origin.requireDirectory(PathValidator.parent(current));
       var entry = origin.driver().stat(current);
       if (entry.kind() == StorageDriver.Kind.FILE) {
         return new Target(current, entry);
@@ -45,14 +46,14 @@ final class SymbolicLinkResolver {
   /// Returns the target's path from the root, or null if it may lie outside. `..` is accepted only
   /// at the start, because after a name it would depend on whether that name is a link.
   private static @Nullable String targetPath(String link, String target) {
-    var path = UserFilePaths.parent(link);
+    var path = PathValidator.parent(link);
     boolean descended = false;
     for (var segment : target.split("/", -1)) {
       if (segment.isEmpty() || (segment.equals("..") && (descended || path.isEmpty()))) {
         return null;
       }
       if (segment.equals("..")) {
-        path = UserFilePaths.parent(path);
+        path = PathValidator.parent(path);
       } else if (!segment.equals(".")) {
         path = path.isEmpty() ? segment : path + "/" + segment;
         descended = true;

@@ -20,6 +20,7 @@ import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
 import io.kintsugi.storage.driver.support.FoldedNames;
+import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.config.OriginConfig;
 import io.kintsugi.storage.origin.health.FileOriginProbeResult;
 import io.kintsugi.storage.origin.health.IoOperationType;
@@ -108,7 +109,7 @@ public final class FileOrigin extends AbstractOrigin {
       directoryLock.writeLock().unlock();
     }
     if (hasDirectories()) {
-      driver.flushDirectory(UserFilePaths.parent(directory));
+      driver.flushDirectory(PathValidator.parent(directory));
     }
   }
 

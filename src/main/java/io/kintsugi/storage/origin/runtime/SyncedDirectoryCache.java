@@ -4,6 +4,7 @@ import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.storage.driver.DriverError;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.support.PathValidator;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +43,7 @@ public final class SyncedDirectoryCache {
     for (int slash = path.indexOf('/'); slash >= 0; slash = path.indexOf('/', slash + 1)) {
       var directory = path.substring(0, slash);
       if (!synced.contains(directory)) {
-        flush(UserFilePaths.parent(directory));
+        flush(PathValidator.parent(directory));
         if (synced.size() >= MAX_ENTRIES) {
           // Eviction only costs another flush.
           synced.clear();

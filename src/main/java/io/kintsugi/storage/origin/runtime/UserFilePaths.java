@@ -54,10 +54,6 @@ public final class UserFilePaths {
     }
   }
 
-  public static String parent(String path) {
-    return path.substring(0, Math.max(0, path.lastIndexOf('/')));
-  }
-
   public static FileFingerprint toFileFingerprint(StorageDriver.Entry source) {
     return new FileFingerprint(source.sizeBytes(), source.modified(), source.tag());
   }

@@ -11,6 +11,7 @@ import io.kintsugi.core.delta.DeltaPlan.Piece;
 import io.kintsugi.core.delta.FileFingerprint;
 import io.kintsugi.storage.driver.DriverException;
 import io.kintsugi.storage.driver.StorageDriver;
+import io.kintsugi.storage.driver.support.PathValidator;
 import io.kintsugi.storage.origin.file.AttributeInheritance;
 import io.kintsugi.storage.origin.file.FileStat;
 import io.kintsugi.storage.origin.io.IoTask;
@@ -222,7 +223,7 @@ final class FileSyncAttempt {
               inheritance.apply(origin, file);
               setModifiedTime(file);
               file.publish();
-              origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
+              origin.driver().flushDirectory(PathValidator.parent(request.path()));
               return true;
             })
         .mapEmpty();
