@@ -138,12 +138,8 @@ public enum OriginKind implements LabeledEnum {
       }
       if (!settings().contains(name)) {
         return Optional.of(
-            "unknown setting '"
-                + name
-                + "' for kind "
-                + label()
-                + "; valid settings: "
-                + String.join(", ", settings()));
+            "unknown setting '%s' for kind %s; valid settings: %s"
+                .formatted(name, label(), String.join(", ", settings())));
       }
     }
     return Optional.empty();

@@ -70,11 +70,8 @@ final class PolicyRepository {
         .map(rows -> {
           if (rows.size() == 0) {
             throw KintsugiException.conflict(
-                "Cannot save policy "
-                    + request.name()
-                    + ": expected version "
-                    + request.expectedVersion()
-                    + ", but it was modified concurrently",
+                "Cannot save policy %s: expected version %s, but it was modified concurrently"
+                    .formatted(request.name(), request.expectedVersion()),
                 FailureReason.POLICY);
           }
           return toPolicy(rows.iterator().next());

@@ -372,10 +372,8 @@ final class RestripeHandler {
                 ? Future.succeededFuture()
                 : Future.failedFuture(
                     KintsugiException.unavailable(
-                        "Read-back verification failed on origin "
-                            + location.originId()
-                            + ": "
-                            + finding.status(),
+                        "Read-back verification failed on origin %s: %s"
+                            .formatted(location.originId(), finding.status()),
                         FailureReason.ORIGIN)));
   }
 

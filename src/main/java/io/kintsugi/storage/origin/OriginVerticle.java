@@ -225,12 +225,8 @@ public final class OriginVerticle extends FeatureVerticle<OriginConfig> {
         .ifPresent(origin -> {
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "Cannot start origin "
-                  + origin.id()
-                  + " at "
-                  + origin.path()
-                  + ": "
-                  + origin.reason(),
+              "Cannot start origin %s at %s: %s"
+                  .formatted(origin.id(), origin.path(), origin.reason()),
               origin.marker() == MarkerState.KEY_MISMATCH
                   ? FailureReason.KEY_FILE
                   : FailureReason.ORIGIN);

@@ -104,11 +104,8 @@ public final class EmbeddedPgServer {
     if (freeBytes < MIN_FREE_BYTES) {
       throw new DatabaseSetupException(
           Code.FILE_ERROR,
-          "Cannot start PostgreSQL: the disk of data directory "
-              + dataDir
-              + " is full, "
-              + freeBytes
-              + " bytes are free",
+          "Cannot start PostgreSQL: the disk of data directory %s is full, %s bytes are free"
+              .formatted(dataDir, freeBytes),
           "Free at least "
               + (MIN_FREE_BYTES >> 20)
               + " MiB and start again. Do not delete anything in postgres/data.",

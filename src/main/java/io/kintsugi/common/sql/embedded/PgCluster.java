@@ -264,10 +264,8 @@ final class PgCluster {
     if (order != 0) {
       throw new DatabaseSetupException(
           order < 0 ? Code.OLD_VERSION : Code.WRONG_VERSION,
-          "The database was created by PostgreSQL "
-              + major
-              + ", but the embedded version is "
-              + tools.binaries().version(),
+          "The database was created by PostgreSQL %s, but the embedded version is %s"
+              .formatted(major, tools.binaries().version()),
           order < 0
               ? ""
               : "Use a build with that PostgreSQL, or run `kintsugi recover` with a new data directory.");
@@ -322,10 +320,8 @@ final class PgCluster {
   private DatabaseSetupException ownerUnknown(String reason) {
     return new DatabaseSetupException(
         Code.OWNER_UNKNOWN,
-        "Cannot determine whether the server for "
-            + home.databaseDir()
-            + " is still running: "
-            + reason,
+        "Cannot determine whether the server for %s is still running: %s"
+            .formatted(home.databaseDir(), reason),
         "Run the node as the user who started that process, or stop the process.");
   }
 }

@@ -38,11 +38,8 @@ sealed interface PgOsAccount {
         throw new DatabaseSetupException(
             DatabaseSetupException.Code.WRONG_OWNER,
             "The database is owned by uid " + owner + ", but the node runs as uid " + host.uid(),
-            "Run the node as uid "
-                + owner
-                + ", or stop PostgreSQL and run chown -R "
-                + host.uid()
-                + " on the data directory.");
+            "Run the node as uid %s, or stop PostgreSQL and run chown -R %s on the data directory."
+                .formatted(owner, host.uid()));
       }
       return new CurrentUser();
     }

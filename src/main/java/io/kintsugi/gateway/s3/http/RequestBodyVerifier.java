@@ -86,11 +86,8 @@ public final class RequestBodyVerifier {
       declared = new DeclaredChecksum(algorithm, null, false);
     } else if (declared.algorithm() != algorithm) {
       throw S3GatewayException.invalidRequest(
-          "Checksum type mismatch: expected "
-              + algorithm
-              + ", but the request has "
-              + declared.algorithm()
-              + ".");
+          "Checksum type mismatch: expected %s, but the request has %s."
+              .formatted(algorithm, declared.algorithm()));
     }
   }
 

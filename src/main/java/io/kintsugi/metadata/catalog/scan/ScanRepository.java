@@ -111,11 +111,8 @@ public final class ScanRepository {
                   && request.stateJson().equals(current.stateJson());
           if (!isRetry) {
             throw KintsugiException.conflict(
-                "Cannot save "
-                    + request.scanId()
-                    + ": expected version "
-                    + request.version()
-                    + ", but it was modified concurrently",
+                "Cannot save %s: expected version %s, but it was modified concurrently"
+                    .formatted(request.scanId(), request.version()),
                 FailureReason.SCAN);
           }
           return current;

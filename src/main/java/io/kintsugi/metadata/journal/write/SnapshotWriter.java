@@ -132,10 +132,8 @@ final class SnapshotWriter {
   private static <T> Future<T> writeFailure(OriginState origin, Throwable cause) {
     return Future.failedFuture(
         KintsugiException.unavailable(
-                "Cannot write journal snapshot to origin "
-                    + origin.id()
-                    + ": "
-                    + KintsugiException.from(cause).text())
+                "Cannot write journal snapshot to origin %s: %s"
+                    .formatted(origin.id(), KintsugiException.from(cause).text()))
             .withCause(cause));
   }
 }

@@ -367,12 +367,8 @@ public final class OriginPreflightCheck {
       OriginDefinition definition, FailureCode code, String reason, String hint) {
     return KintsugiException.of(
             code,
-            "Cannot use origin "
-                + definition.id()
-                + " at "
-                + DriverFactory.location(definition)
-                + ": "
-                + reason,
+            "Cannot use origin %s at %s: %s"
+                .formatted(definition.id(), DriverFactory.location(definition), reason),
             FailureReason.ORIGIN)
         .withDetails(Map.of("hint", hint));
   }

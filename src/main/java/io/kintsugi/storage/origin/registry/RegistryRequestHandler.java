@@ -262,12 +262,8 @@ public final class RegistryRequestHandler {
       if (!validNames.contains(name)) {
         throw KintsugiException.of(
             FailureCode.INVALID_REQUEST,
-            "Unknown credential '"
-                + name
-                + "' for kind "
-                + definition.kind()
-                + "; valid credentials: "
-                + validNames,
+            "Unknown credential '%s' for kind %s; valid credentials: %s"
+                .formatted(name, definition.kind(), validNames),
             "field",
             "credentials." + name);
       }

@@ -394,11 +394,8 @@ public final class FileOrigin extends AbstractOrigin {
         throw e;
       }
       throw KintsugiException.unavailable(
-              "Origin "
-                  + id()
-                  + " has no directory "
-                  + directory
-                  + ". Check that its disk is mounted.",
+              "Origin %s has no directory %s. Check that its disk is mounted."
+                  .formatted(id(), directory),
               FailureReason.DIRECTORY_MISSING)
           .withCause(e);
     }

@@ -127,12 +127,8 @@ public final class JournalFileStore {
         origin.closeAsync(existing.file());
       }
       throw KintsugiException.conflict(
-          "Cannot append to journal file "
-              + request.name()
-              + " at offset "
-              + request.offset()
-              + ": expected offset "
-              + size);
+          "Cannot append to journal file %s at offset %s: expected offset %s"
+              .formatted(request.name(), request.offset(), size));
     }
     if (existing == null) {
       closeSuperseded(name);

@@ -262,11 +262,8 @@ public final class ShardWriter {
 
   private KintsugiException sizeMismatch() {
     return KintsugiException.invalid(
-        "Shard stream has "
-            + receivedBytes
-            + " bytes, but "
-            + request.sizeBytes()
-            + " were declared");
+        "Shard stream has %s bytes, but %s were declared"
+            .formatted(receivedBytes, request.sizeBytes()));
   }
 
   private void onIoFailure(Throwable cause) {

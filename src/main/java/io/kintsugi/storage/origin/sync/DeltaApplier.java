@@ -239,11 +239,8 @@ final class DeltaApplier {
   private KintsugiException sourceCorrupt() {
     return KintsugiException.of(
         FailureCode.CORRUPT,
-        "File "
-            + source.record().path()
-            + " on origin "
-            + source.originId()
-            + " does not match its chunk index",
+        "File %s on origin %s does not match its chunk index"
+            .formatted(source.record().path(), source.originId()),
         FailureReason.SOURCE);
   }
 }

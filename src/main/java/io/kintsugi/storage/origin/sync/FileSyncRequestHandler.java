@@ -48,11 +48,8 @@ public final class FileSyncRequestHandler {
     if (activePaths.size() >= MAX_CONCURRENT_SYNCS) {
       throw KintsugiException.of(
           FailureCode.QUEUE_FULL,
-          "Origin "
-              + origin.id()
-              + " is already running "
-              + MAX_CONCURRENT_SYNCS
-              + " syncs; retry later");
+          "Origin %s is already running %s syncs; retry later"
+              .formatted(origin.id(), MAX_CONCURRENT_SYNCS));
     }
     activePaths.add(path);
     var sink = origin.env().streams().connect(request.ticket());

@@ -193,11 +193,8 @@ final class FileSyncTask {
               && !UserFilePaths.toFileFingerprint(expected)
                   .equals(fetched.record().fingerprint())) {
             throw KintsugiException.conflict(
-                "File "
-                    + path
-                    + " on source origin "
-                    + request.sourceOriginId()
-                    + " was changed concurrently",
+                "File %s on source origin %s was changed concurrently"
+                    .formatted(path, request.sourceOriginId()),
                 FailureReason.FILE_CHANGED);
           }
           requireSourceContent(path, fetched.stats().sha256());

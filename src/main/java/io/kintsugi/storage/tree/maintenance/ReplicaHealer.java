@@ -226,11 +226,8 @@ public final class ReplicaHealer {
       return setState(
           corrupt,
           ReplicaHealState.FOUND,
-          "Healing is disabled for "
-              + location.tree().name()
-              + " (mirror is off); the replica on "
-              + heal.donors().getFirst().originId()
-              + " may be intact");
+          "Healing is disabled for %s (mirror is off); the replica on %s may be intact"
+              .formatted(location.tree().name(), heal.donors().getFirst().originId()));
     }
     corruptReplicas.setState(corrupt, ReplicaHealState.HEALING, "Confirming the corruption");
     FileRateLimit rateLimit = location.tree().rateLimit();

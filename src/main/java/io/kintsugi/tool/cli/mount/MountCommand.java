@@ -319,12 +319,8 @@ public final class MountCommand extends Subcommand implements Callable<Integer> 
       }
       err()
           .println(
-              "kintsugi: not stored: "
-                  + String.join(", ", dirty)
-                  + "; to store them, mount "
-                  + bucket
-                  + " with --writes --cache-dir "
-                  + cache.directory());
+              "kintsugi: not stored: %s; to store them, mount %s with --writes --cache-dir %s"
+                  .formatted(String.join(", ", dirty), bucket, cache.directory()));
     } catch (IOException | UncheckedIOException e) {
       err().println("kintsugi: cannot clean up " + cache.directory() + ": " + e.getMessage());
     }
