@@ -384,7 +384,7 @@ public record BucketResource(RuntimeEnvironment env) {
     }
     var softDelete =
         bucket.softDelete() instanceof SoftDelete(long seconds, var since)
-            ? JsonObject.of("seconds", seconds, "retained_since", ResponseEnvelope.time(since))
+            ? JsonObject.of("seconds", seconds, "retained_since", since.toString())
             : null;
     return json
         .put("layout", toJson(bucket.layout()))
