@@ -105,12 +105,12 @@ final class BucketHistoryQuery {
   }
 
   private static Row requireHistory(Row bucket, String name, @Nullable Instant at) {
-    var earliest = timeOrNull(bucket, "earliest");
+    var earliest = SqlRows.instantOrNull(bucket, "earliest");
     if (earliest == null) {
       throw KintsugiException.invalid(
           "Bucket " + name + " has no history, because it has neither soft delete nor versioning.");
     }
-    var end = requireNonNullElse(timeOrNull(bucket, "deleted_at"), time(bucket, "now"));
+    var end = requireNonNullElse(SqlRows.instantOrNull(bucket, "deleted_at"), time(bucket, "now"));
     if (at == null || (!at.isBefore(earliest) && at.isBefore(end))) {
       return bucket;
     }
@@ -122,7 +122,7 @@ final class BucketHistoryQuery {
 
   /// Returns whether the `retained_since` of a row shows that nothing deleted since is missing.
   static boolean isComplete(Row row, @Nullable Instant at) {
-    var since = timeOrNull(row, "retained_since");
+    var since = SqlRows.instantOrNull(row, "retained_since");
     return since != null && (at == null || !at.isBefore(since));
   }
 
@@ -192,7 +192,7 @@ final class BucketHistoryQuery {
                 row.getLong("size_bytes"),
                 row.getString("etag"),
                 time(row, "created"),
-                timeOrNull(row, "deleted"),
+                SqlRows.instantOrNull(row, "deleted"),
                 effect));
       }
     }
@@ -203,7 +203,7 @@ final class BucketHistoryQuery {
     return findBucket(tx, request.bucket(), request.at())
         .compose(bucket -> {
           var earliest = time(bucket, "earliest");
-          var end = requireNonNullElse(timeOrNull(bucket, "deleted_at"), time(bucket, "now"));
+          var end = requireNonNullElse(SqlRows.instantOrNull(bucket, "deleted_at"), time(bucket, "now"));
           var to = requireNonNullElse(request.to(), end);
           var wanted = requireNonNullElse(request.from(), to.minus(Duration.ofDays(7)));
           var from = wanted.isBefore(earliest) ? earliest : wanted;
@@ -221,10 +221,6 @@ final class BucketHistoryQuery {
 
   static Instant time(Row row, String column) {
     return row.getOffsetDateTime(column).toInstant();
-  }
-
-  static @Nullable Instant timeOrNull(Row row, String column) {
-    return row.getValue(column) == null ? null : time(row, column);
   }
 
   static @Nullable OffsetDateTime toSql(@Nullable Instant time) {

@@ -272,7 +272,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
       }
       if (effect.writes() && !restore.scope().dryRun()) {
         var key = row.getString("entry");
-        writes.add(new SharedVersion(key, id(row, "target_id"), id(row, "head_id"), null));
+        writes.add(new SharedVersion(key, SqlRows.hexOrNull(row, "target_id"), SqlRows.hexOrNull(row, "head_id"), null));
         effects.add(effect);
       } else {
         counts.merge(effect.label(), 1L, Long::sum);
@@ -292,10 +292,6 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     });
   }
 
-  private static @Nullable String id(Row row, String column) {
-    return row.getUUID(column) == null ? null : SqlIds.hex(row.getUUID(column));
-  }
-
   private static Row requireRow(RowSet<Row> rows) {
     if (rows.size() == 0) {
       throw KintsugiException.notFound("The bucket has no such restore.");
@@ -304,7 +300,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
   }
 
   private static Restore toRestore(Row row) {
-    var to = BucketHistoryQuery.timeOrNull(row, "to_time");
+    var to = SqlRows.instantOrNull(row, "to_time");
     var counts = new HashMap<String, Long>();
     for (var effect : LabeledEnum.labels(RestoreEffect.class)) {
       counts.put(effect, row.getJsonObject("counts").getLong(effect, 0L));
@@ -315,7 +311,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
             to,
             List.of(row.getArrayOfStrings("prefixes")),
             List.of(row.getArrayOfStrings("keys")),
-            id(row, "version_id"),
+            SqlRows.hexOrNull(row, "version_id"),
             row.getBoolean("remove_newer"),
             row.getBoolean("dry_run")),
         LabeledEnum.parse(RestoreState.class, row.getString("state")),
@@ -323,7 +319,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
         BucketHistoryQuery.isComplete(row, to),
         row.getBoolean("has_expiry"),
         BucketHistoryQuery.time(row, "started"),
-        BucketHistoryQuery.timeOrNull(row, "finished"),
+        SqlRows.instantOrNull(row, "finished"),
         row.getString("error"));
   }
 }
