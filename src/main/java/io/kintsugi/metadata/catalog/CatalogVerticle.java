@@ -43,7 +43,7 @@ import io.kintsugi.metadata.catalog.origin.OriginRepository;
 import io.kintsugi.metadata.catalog.quota.ExtraEntryRecount;
 import io.kintsugi.metadata.catalog.quota.MetadataRateLimiter;
 import io.kintsugi.metadata.catalog.recovery.CatalogRecoveryHandlers;
-import io.kintsugi.metadata.catalog.retention.BucketRestoreRepository;
+import io.kintsugi.metadata.catalog.restore.BucketRestoreRepository;
 import io.kintsugi.metadata.catalog.retention.CatalogRetentionHandlers;
 import io.kintsugi.metadata.catalog.scan.CatalogScanHandlers;
 import io.kintsugi.metadata.catalog.tree.CatalogTreeHandlers;

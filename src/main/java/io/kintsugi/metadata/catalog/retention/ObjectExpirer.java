@@ -81,7 +81,7 @@ public final class ObjectExpirer {
                 : RetentionPolicyRepository.loadEffectiveRules(env, tx, bucket));
   }
 
-  static boolean appliesTo(RetentionRule rule, SweepPhase phase) {
+  public static boolean appliesTo(RetentionRule rule, SweepPhase phase) {
     return rule.enabled() && switch (phase) {
       case NONCURRENT -> rule.noncurrentAfterMillis() != null;
       case CURRENT ->

@@ -153,7 +153,7 @@ public final class RetentionPolicyRepository {
         : StoredPolicyCodec.decodeRetentionPolicy(rows.iterator().next().getString(0));
   }
 
-  static Future<List<RetentionRule>> loadEffectiveRules(
+  public static Future<List<RetentionRule>> loadEffectiveRules(
       RuntimeEnvironment env, SqlConnection tx, String bucket) {
     return loadOwn(env, tx, bucket)
         .compose(own -> own.rules().isEmpty() ? loadGlobal(tx) : Future.succeededFuture(own))

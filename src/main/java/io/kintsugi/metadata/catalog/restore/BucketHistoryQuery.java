@@ -1,4 +1,4 @@
-package io.kintsugi.metadata.catalog.retention;
+package io.kintsugi.metadata.catalog.restore;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;

@@ -1,10 +1,12 @@
-package io.kintsugi.metadata.catalog.retention;
+package io.kintsugi.metadata.catalog.restore;
 
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.Objects.requireNonNullElse;
 
+import io.kintsugi.metadata.catalog.retention.ObjectExpirer;
+import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
