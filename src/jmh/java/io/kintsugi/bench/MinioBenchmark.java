@@ -194,7 +194,9 @@ public final class MinioBenchmark implements Callable<Integer> {
     // Under root, PostgreSQL runs as another user.
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx--x--x"));
     if (only != Side.PEER) {
-      stores.add(new KintsugiStore("kintsugi", "bin/kintsugi", directory.resolve("ours"), nodes).withSoftDelete(softDelete));
+      stores.add(
+          new KintsugiStore("kintsugi", "bin/kintsugi", directory.resolve("ours"), nodes)
+              .withSoftDelete(softDelete));
     }
     if (only != Side.KINTSUGI) {
       var data = directory.resolve("peer");

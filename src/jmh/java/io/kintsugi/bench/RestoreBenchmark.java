@@ -54,7 +54,8 @@ public final class RestoreBenchmark {
     int retained = arguments.length > 1 ? Integer.parseInt(arguments[1]) : 1_000_000;
     var data = Files.createTempDirectory("kintsugi-bench");
     try (var node = BenchNode.start(data)) {
-      var address = PgConnectionConfig.parse(Files.readString(data.resolve("postgres.uri")).strip());
+      var address =
+          PgConnectionConfig.parse(Files.readString(data.resolve("postgres.uri")).strip());
       try (var connection =
               DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
           var statement = connection.createStatement()) {
@@ -94,7 +95,10 @@ public final class RestoreBenchmark {
     LoadGenerator.RequestSource puts =
         (endpoint, number) ->
             new LoadGenerator.Request(
-                endpoint.head("PUT", "/" + bucket + "/" + number, "", body.capacity()), body, 200, 0);
+                endpoint.head("PUT", "/" + bucket + "/" + number, "", body.capacity()),
+                body,
+                200,
+                0);
     LoadGenerator.run(List.of(node.s3()), CLIENTS, puts, objects, Duration.ofDays(1));
   }
 

@@ -44,9 +44,7 @@ public final class VertxEnvironment implements RuntimeEnvironment {
     streams = multiplexer;
     // Even on one core, a request must not queue behind a long task of the background.
     int threads = Math.max(2, Runtime.getRuntime().availableProcessors());
-    computePool =
-        vertx.createSharedWorkerExecutor(
-            "compute", threads, 1, TimeUnit.HOURS);
+    computePool = vertx.createSharedWorkerExecutor("compute", threads, 1, TimeUnit.HOURS);
   }
 
   /// Creates the environment of the calling verticle.

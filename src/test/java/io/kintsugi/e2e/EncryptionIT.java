@@ -179,7 +179,9 @@ class EncryptionIT {
                 .destinationKey(key)
                 .metadataDirective(MetadataDirective.REPLACE)
                 .overrideConfiguration(withSource(mode, mode.write)));
-    assertThat(copy.copyObjectResult().eTag()).as("a copy keeps the parts").isEqualTo(completed.eTag());
+    assertThat(copy.copyObjectResult().eTag())
+        .as("a copy keeps the parts")
+        .isEqualTo(completed.eTag());
 
     assertContent(BUCKET, key, mode, body);
     assertRange(key, mode, body, PART_BYTES - 1, PART_BYTES);

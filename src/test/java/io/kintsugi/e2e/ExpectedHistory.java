@@ -25,9 +25,9 @@ import software.amazon.awssdk.services.s3.model.MetadataDirective;
 
 /// Model of a bucket with soft delete, and of its past.
 ///
-/// The node derives the past from the times of its versions. This model instead keeps a copy of what
-/// a client saw after each change, and expects a restore to reproduce that copy. All data differs in
-/// size, which identifies it in the catalog.
+/// The node derives the past from the times of its versions. This model instead keeps a copy of
+/// what a client saw after each change, and expects a restore to reproduce that copy. All data
+/// differs in size, which identifies it in the catalog.
 final class ExpectedHistory {
   private static final List<String> KEYS = List.of("config", "data/1", "data/2", "data0");
   private static final int PACKED_BYTES = 1_000;
@@ -141,7 +141,8 @@ final class ExpectedHistory {
     node.rest()
         .put(
             admin().path(),
-            "{\"layout\":{\"k\":%d,\"m\":1},\"confirm_lower_protection\":true}".formatted(dataShards));
+            "{\"layout\":{\"k\":%d,\"m\":1},\"confirm_lower_protection\":true}"
+                .formatted(dataShards));
   }
 
   void changeObjects(S3Client s3) {
@@ -338,7 +339,8 @@ final class ExpectedHistory {
   }
 
   void assertMatches(S3Client s3) throws Exception {
-    var stored = sizesOf(Stream.concat(versions.stream(), retained.stream().map(Deletion::version)));
+    var stored =
+        sizesOf(Stream.concat(versions.stream(), retained.stream().map(Deletion::version)));
     var live =
         "SELECT size_bytes FROM version WHERE version_id IN (SELECT owner_id FROM segment WHERE"
             + " live) AND bucket_id IN (SELECT bucket_id FROM bucket WHERE '"
@@ -357,7 +359,8 @@ final class ExpectedHistory {
       var visible = sizesOf(versions.stream());
       assertThat(node.rest().get(admin().path()).at("/usage/retained_bytes").asInt(-1))
           .as("retained bytes of %s", bucket)
-          .isEqualTo(stored.stream().filter(size -> !visible.contains(size)).reduce(0, Integer::sum));
+          .isEqualTo(
+              stored.stream().filter(size -> !visible.contains(size)).reduce(0, Integer::sum));
     }
   }
 
@@ -388,14 +391,15 @@ final class ExpectedHistory {
         .as("versions in %s", bucket)
         .containsExactlyInAnyOrderElementsOf(
             versions.stream().map(one -> one.key() + " " + one.id()).toList());
-    objects().forEach((key, value) -> {
-      var read = s3.getObjectAsBytes(request -> request.bucket(bucket).key(key));
-      assertThat(value.content().matches(read.asByteArray()))
-          .as("%s/%s has %s", bucket, key, value)
-          .isTrue();
-      assertThat(read.response().eTag()).isEqualTo(value.etag());
-      assertThat(read.response().metadata()).containsEntry("label", value.label());
-    });
+    objects()
+        .forEach((key, value) -> {
+          var read = s3.getObjectAsBytes(request -> request.bucket(bucket).key(key));
+          assertThat(value.content().matches(read.asByteArray()))
+              .as("%s/%s has %s", bucket, key, value)
+              .isTrue();
+          assertThat(read.response().eTag()).isEqualTo(value.etag());
+          assertThat(read.response().metadata()).containsEntry("label", value.label());
+        });
   }
 
   /// Returns the content of each version, by its path, its id and whether it is the newest.
@@ -405,7 +409,8 @@ final class ExpectedHistory {
     return versions.stream()
         .collect(
             Collectors.toMap(
-                one -> "%s/%s %s %s".formatted(bucket, one.key(), one.id(), latest.containsValue(one)),
+                one ->
+                    "%s/%s %s %s".formatted(bucket, one.key(), one.id(), latest.containsValue(one)),
                 one -> one.value().content()));
   }
 

@@ -17,7 +17,8 @@ import software.amazon.awssdk.services.s3.model.MetadataDirective;
 ///
 /// The bucket has two states: *original*, and *attacked*, in which each object is overwritten or
 /// deleted. After the crash and a garbage collection, every state that the history covers must come
-/// back. A purge must then spare the restored data, and in the end nothing of the bucket may remain.
+/// back. A purge must then spare the restored data, and in the end nothing of the bucket may
+/// remain.
 final class SoftDeleteCrashWorkload implements CrashRound {
   private static final int OBJECTS = 8;
 

@@ -92,11 +92,15 @@ class StolenKeyIT {
 
   /// Leaves nothing that only the grace period has kept.
   private static void collectGarbage(RunningNode node) {
-    await("GC complete").atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
-      node.rest().post("/api/v1/gc/run", "{}");
-      assertThat(new NodeDatabase(node.data()).query("SELECT write_id FROM segment WHERE NOT live"))
-          .isEmpty();
-    });
+    await("GC complete")
+        .atMost(Duration.ofMinutes(1))
+        .untilAsserted(() -> {
+          node.rest().post("/api/v1/gc/run", "{}");
+          assertThat(
+                  new NodeDatabase(node.data())
+                      .query("SELECT write_id FROM segment WHERE NOT live"))
+              .isEmpty();
+        });
   }
 
   private void loseDiskAndDataDirectory(RunningNode node) throws Exception {

@@ -290,7 +290,9 @@ public final class FakeCatalogObjects {
         BucketUsage.ZERO,
         remoteWrites,
         LayoutMode.FIXED,
-        null, null, null);
+        null,
+        null,
+        null);
   }
 
   private synchronized BucketList buckets() {
@@ -576,7 +578,8 @@ public final class FakeCatalogObjects {
     var version = request.versions().getFirst();
     var copy = Objects.requireNonNull(version.copy());
     var result =
-        committed.computeIfAbsent(copy.versionId(), _ -> applyShare(request.bucket(), version, copy));
+        committed.computeIfAbsent(
+            copy.versionId(), _ -> applyShare(request.bucket(), version, copy));
     if (commitFaults.poll() == CommitFault.RESPONSE_LOST) {
       throw KintsugiException.of(FailureCode.UNAVAILABLE, "connection lost");
     }
@@ -597,7 +600,9 @@ public final class FakeCatalogObjects {
             source.info().created(),
             copy.info().attributes());
     var stored =
-        replace(key, new ObjectEntry(bucket, key, copy.versionId(), info, source.segments(), null, null));
+        replace(
+            key,
+            new ObjectEntry(bucket, key, copy.versionId(), info, source.segments(), null, null));
     return new CommitResult(stored.versionId(), ++versions, info, publicId(bucket, stored));
   }
 
@@ -614,7 +619,8 @@ public final class FakeCatalogObjects {
                 request.versionId(),
                 request.info(),
                 request.segments(),
-                null, null));
+                null,
+                null));
     return new CommitResult(
         stored.versionId(), ++versions, stored.info(), publicId(bucket, stored));
   }
@@ -647,7 +653,8 @@ public final class FakeCatalogObjects {
         stored.versionId(),
         stored.info(),
         stored.segments(),
-        publicId(bucket, stored), null);
+        publicId(bucket, stored),
+        null);
   }
 
   public synchronized void resetFindCount() {
@@ -676,7 +683,13 @@ public final class FakeCatalogObjects {
             .filter(s -> s.offset() + s.sizeBytes() > first && s.offset() <= last)
             .toList();
     return new ObjectEntry(
-        entry.bucket(), entry.key(), entry.versionId(), entry.info(), segments, entry.publicId(), null);
+        entry.bucket(),
+        entry.key(),
+        entry.versionId(),
+        entry.info(),
+        segments,
+        entry.publicId(),
+        null);
   }
 
   private synchronized SegmentSwapped swap(SwapSegment request) {

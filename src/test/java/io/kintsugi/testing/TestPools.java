@@ -95,6 +95,8 @@ public final class TestPools {
         new BucketUsage(size, size * GB, 0, 0, 0, 0),
         null,
         mode,
-        null, null, null);
+        null,
+        null,
+        null);
   }
 }

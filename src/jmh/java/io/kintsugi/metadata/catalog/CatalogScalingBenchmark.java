@@ -411,8 +411,8 @@ public final class CatalogScalingBenchmark {
     measureReports();
     var candidates =
         IntStream.range(0, GeneratedWrites.ORIGINS)
-            .mapToObj(origin ->
-                new CandidateOrigin("o" + origin, "o" + origin, origin > 0, null, null))
+            .mapToObj(
+                origin -> new CandidateOrigin("o" + origin, "o" + origin, origin > 0, null, null))
             .toList();
     measurePlanning(candidates);
     var stopped = new AtomicBoolean();

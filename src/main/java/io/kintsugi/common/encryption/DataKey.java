@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 /// AES key from a random salt for every ciphertext, so neither a repeated part nor any number of
 /// objects can reuse a nonce.
 ///
-/// A wrapped key that ends in `@name` dates from when its bucket had that name. The node cannot wrap
-/// it again for a bucket that is restored under another, because it lacks the customer keys.
+/// A wrapped key that ends in `@name` dates from when its bucket had that name. The node cannot
+/// wrap it again for a bucket that is restored under another, because it lacks the customer keys.
 public final class DataKey {
   private static final int KEY_BYTES = 32;
 

@@ -234,7 +234,6 @@ public final class CatalogContract {
           name, null, null, null, null, null, null, null, null, null, null, change);
     }
 
-
     /// Returns this update with a layout that is not the operator's choice.
     ///
     /// @param newLayout null to keep the present one

@@ -63,7 +63,10 @@ public final class CatalogRetainedContract {
   /// @param deletedSeq selects a deleted bucket
   /// @param throughSeq from the previous page, so that what is deleted meanwhile stays retained
   public record PurgeRetained(
-      String bucket, @Nullable Long deletedSeq, @Nullable Instant before, @Nullable Long throughSeq) {}
+      String bucket,
+      @Nullable Long deletedSeq,
+      @Nullable Instant before,
+      @Nullable Long throughSeq) {}
 
   /// What a page has purged. `bytes` omits the data that other versions still use.
   public record Purged(long versions, long bytes, long throughSeq) {}

@@ -53,7 +53,8 @@ public final class BucketRestoreContract {
     CANCELLED
   }
 
-  /// Lists the retained versions of `key`, or else the objects `at` a time, or else deleted objects.
+  /// Lists the retained versions of `key`, or else the objects `at` a time, or else deleted
+  /// objects.
   public record ListHistory(
       String bucket,
       @Nullable Instant at,

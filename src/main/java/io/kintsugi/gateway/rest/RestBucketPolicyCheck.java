@@ -137,9 +137,7 @@ final class RestBucketPolicyCheck {
             .access()
             .action(action, null, null)
             .withListing(
-                query.textOrEmpty("prefix"),
-                query.text("delimiter"),
-                query.requiredInt("limit")));
+                query.textOrEmpty("prefix"), query.text("delimiter"), query.requiredInt("limit")));
   }
 
   private static RequestedAction write(RestRequest request) {

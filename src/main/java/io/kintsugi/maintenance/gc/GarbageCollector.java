@@ -246,7 +246,9 @@ final class GarbageCollector {
           compaction.onPassEnded();
           lastPass = env.clock().instant();
           garbageWaiting |= result.failed();
-          boolean failed = result.failed() && (manual != null || JobMonitor.reasonToWait(result.cause()) == null);
+          boolean failed =
+              result.failed()
+                  && (manual != null || JobMonitor.reasonToWait(result.cause()) == null);
           lastError = failed ? KintsugiException.from(result.cause()).text() : null;
           if (lastError != null) {
             LOG.warn("GC pass failed error={}", lastError);

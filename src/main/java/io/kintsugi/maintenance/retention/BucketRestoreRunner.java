@@ -32,7 +32,8 @@ final class BucketRestoreRunner {
     bus.handle(
         BucketRestoreContract.START_RESTORE,
         request ->
-            bus.request(BucketRestoreContract.CREATE_RESTORE, request).andThen(_ -> job.runAgain()));
+            bus.request(BucketRestoreContract.CREATE_RESTORE, request)
+                .andThen(_ -> job.runAgain()));
     job.firstAfter(pause)
         .pausing(() -> pause)
         .withParts(() -> running.stream().map(BucketRestoreRunner::summarize).toList())

@@ -353,7 +353,8 @@ final class BucketPreparation {
     imported.put(SourceSettingsReader.QUOTA, digest(quota));
     return pass.request(
             CatalogContract.UPDATE_BUCKET,
-            new UpdateBucket(name, null, null, null, null, null, null, change, null, null, null, null))
+            new UpdateBucket(
+                name, null, null, null, null, null, null, change, null, null, null, null))
         .compose(_ -> saveClaim());
   }
 

@@ -52,8 +52,9 @@ import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// Copies objects and parts by reading verified data from the source and writing new segments. A copy
-/// onto the same key shares the segments instead, unless its encryption or checksum must change.
+/// Copies objects and parts by reading verified data from the source and writing new segments. A
+/// copy onto the same key shares the segments instead, unless its encryption or checksum must
+/// change.
 final class CopyObjectHandler {
   private static final int MAX_SELF_COPY_ATTEMPTS = 5;
 

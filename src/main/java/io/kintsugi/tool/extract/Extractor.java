@@ -117,7 +117,10 @@ public final class Extractor implements AutoCloseable {
 
   private List<StoreIndex.BucketState> selectedBuckets() {
     if (selection.at() == null && !selection.allVersions()) {
-      return index.buckets.keySet().stream().filter(selection::includesBucket).map(index::bucket).toList();
+      return index.buckets.keySet().stream()
+          .filter(selection::includesBucket)
+          .map(index::bucket)
+          .toList();
     }
     return Stream.concat(index.buckets.values().stream(), index.deletedBuckets.values().stream())
         .filter(bucket -> bucket.names.values().stream().anyMatch(selection::includesBucket))
@@ -132,7 +135,8 @@ public final class Extractor implements AutoCloseable {
 
   private void forEachSelected(
       StoreIndex.BucketState bucket, String key, Consumer<SelectedVersion> action) {
-    var versions = bucket.history(key).versions().filter(v -> bucket.exists(v, selection)).iterator();
+    var versions =
+        bucket.history(key).versions().filter(v -> bucket.exists(v, selection)).iterator();
     boolean foundCurrent = false;
     while ((selection.allVersions() || !foundCurrent) && versions.hasNext()) {
       var version = versions.next();

@@ -27,7 +27,8 @@ record IndexedVersion(
     boolean uncertain) {
 
   IndexedVersion {
-    info = info.withHeaders(StoredHeaders.withChecksum(info.headers(), null)).withAttributes(Map.of());
+    info =
+        info.withHeaders(StoredHeaders.withChecksum(info.headers(), null)).withAttributes(Map.of());
   }
 
   /// Returns this version as one that the journal does not confirm.

@@ -75,9 +75,11 @@ final class JournalApplier {
     bucket.createdMillis = time(row, "created").toEpochMilli();
     bucket.versioning = VersioningMode.fromStatus(row.path("versioning").textValue());
     bucket.retainedSince = row.hasNonNull("retained_since") ? time(row, "retained_since") : null;
-    toMap(row.path("former_names")).forEach((seq, name) -> bucket.names.put(Long.valueOf(seq), name));
+    toMap(row.path("former_names"))
+        .forEach((seq, name) -> bucket.names.put(Long.valueOf(seq), name));
     if (row.hasNonNull("deleted_seq")) {
-      index.addDeletedBucket(row.path("deleted_seq").asLong(), row.path("deleted_name").asText(), bucket);
+      index.addDeletedBucket(
+          row.path("deleted_seq").asLong(), row.path("deleted_name").asText(), bucket);
     } else {
       index.addBucket(row.path("name").asText(), bucket);
     }
@@ -168,7 +170,8 @@ final class JournalApplier {
       }
       case OBJECT_DELETED -> {
         var body = decode(change, ObjectChanges.VersionDeleted.class);
-        touch(change, body.bucket(), body.key()).delete(WriteId.parse(body.versionId()), change.at());
+        touch(change, body.bucket(), body.key())
+            .delete(WriteId.parse(body.versionId()), change.at());
       }
       case UPLOAD_CREATED ->
           index.setUpload(decode(change, ObjectChanges.UploadCreated.class).uploadId(), true);

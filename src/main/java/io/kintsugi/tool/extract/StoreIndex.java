@@ -142,11 +142,13 @@ final class StoreIndex {
     return retention == null ? null : retention.deleted();
   }
 
-  /// Replaces the data key of a version. A retained one need not be in the live bucket of that name.
+  /// Replaces the data key of a version. A retained one need not be in the live bucket of that
+  /// name.
   void rewrap(ObjectChanges.RewrappedKey change) {
     var id = WriteId.parse(change.id());
     var retention = map.get("i" + id + "t", Retention.class);
-    var bucket = retention == null ? buckets.get(change.bucket()) : retaining.get(retention.bucket());
+    var bucket =
+        retention == null ? buckets.get(change.bucket()) : retaining.get(retention.bucket());
     if (bucket != null) {
       var history = bucket.history(change.key());
       var version = history.find(id);

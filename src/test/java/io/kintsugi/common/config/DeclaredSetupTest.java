@@ -48,7 +48,8 @@ class DeclaredSetupTest {
                 "KINTSUGI_USER_UNSET_SECRET_KEY", ""));
 
     assertThat(setup.buckets())
-        .containsExactly(new DeclaredBucket("logs", false, 5), new DeclaredBucket("photos", true, 120));
+        .containsExactly(
+            new DeclaredBucket("logs", false, 5), new DeclaredBucket("photos", true, 120));
     var keys =
         List.of(
             new DeclaredKey("WEB", "hunter2-file", Map.of("photos", GrantLevel.WRITE)),

@@ -71,7 +71,8 @@ class TomlConfigTest {
     assertThat(file.server())
         .isEqualTo(new TomlConfig.Server(List.of("127.0.0.1"), 1, 2, null, null));
     assertThat(file.s3())
-        .isEqualTo(new TomlConfig.S3("a", "/run/secret", null, null, null, null, null, null, null, null));
+        .isEqualTo(
+            new TomlConfig.S3("a", "/run/secret", null, null, null, null, null, null, null, null));
     assertThat(file.postgres()).isEqualTo(new TomlConfig.Postgres("/run/uri"));
     assertThat(file.log()).isEqualTo(new TomlConfig.Log("json", Map.of("scan", "debug")));
     assertThat(file.gc()).isEqualTo(new TomlConfig.Gc("36h"));

@@ -65,7 +65,9 @@ class QuorumCheckTest {
             BucketUsage.ZERO,
             null,
             LayoutMode.FIXED,
-            null, null, null);
+            null,
+            null,
+            null);
     var placement =
         new Placement(
             Collections.nCopies(writable, new OriginRef("a", "0")), 8, 0, null, null, null);

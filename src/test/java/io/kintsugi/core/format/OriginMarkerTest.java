@@ -82,11 +82,11 @@ final class OriginMarkerTest {
 
   @Test
   void rejectsInvalidFields() {
-    assertThatThrownBy(() ->
-        new OriginMarker("", "o", "0".repeat(16), ShardSamples.CREATED, false, null))
+    assertThatThrownBy(
+            () -> new OriginMarker("", "o", "0".repeat(16), ShardSamples.CREATED, false, null))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() ->
-        new OriginMarker("c", "o", "0".repeat(15), ShardSamples.CREATED, false, null))
+    assertThatThrownBy(
+            () -> new OriginMarker("c", "o", "0".repeat(15), ShardSamples.CREATED, false, null))
         .isInstanceOf(IllegalArgumentException.class);
   }
 }

@@ -689,7 +689,9 @@ public final class RestBusStubs {
         usage,
         null,
         LayoutMode.AUTO,
-        null, null, null);
+        null,
+        null,
+        null);
   }
 
   private void stubTrees() {

@@ -1,16 +1,15 @@
 package io.kintsugi.maintenance.gc;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
 import io.kintsugi.contract.catalog.CatalogGcContract.OrphanClassification;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordRow;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.contract.maintenance.GcContract.CompactionStats;
 import io.kintsugi.contract.maintenance.GcContract.GcReport;

@@ -117,7 +117,8 @@ class BucketQuotaIT {
     return catalog
         .call(
             UPDATE_BUCKET,
-            new UpdateBucket(bucket, null, null, null, null, null, null, change, null, null, null, null))
+            new UpdateBucket(
+                bucket, null, null, null, null, null, null, change, null, null, null, null))
         .quota();
   }
 
@@ -663,7 +664,8 @@ class BucketQuotaIT {
             new QuotaChange(10L, null),
             null,
             null,
-            null, null);
+            null,
+            null);
     assertThat(
             race(
                 () -> catalog.bus.request(UPDATE_BUCKET, change),

@@ -61,7 +61,8 @@ class BucketRestoreIT {
     put("changed", "new");
     delete("deleted");
     var after = data();
-    var chart = catalog.call(BucketRestoreContract.GET_ACTIVITY, new GetActivity(bucket, null, null, null));
+    var chart =
+        catalog.call(BucketRestoreContract.GET_ACTIVITY, new GetActivity(bucket, null, null, null));
     assertThat(chart.steps().stream().mapToLong(ActivityStep::deletes).sum()).isEqualTo(1);
     assertThat(chart.steps().stream().mapToLong(ActivityStep::overwrites).sum()).isEqualTo(1);
     if (kind.endsWith("suspended")) {
@@ -111,7 +112,8 @@ class BucketRestoreIT {
     assertThat(browse(null, null)).containsExactly("a", "a.bak", "dir/");
     assertThat(browse(null, "a")).containsExactly("a", "a");
 
-    var selection = new RestoreScope(null, List.of("dir/"), List.of("dir/1", "b", "a"), null, false, false);
+    var selection =
+        new RestoreScope(null, List.of("dir/"), List.of("dir/1", "b", "a"), null, false, false);
     assertThat(counts(run(selection))).isEqualTo("{returned=3}");
     assertThat(browse(null, null)).containsExactly("a.bak");
     assertThat(counts(run(new RestoreScope(null, List.of(), List.of("a"), first, false, false))))
@@ -137,7 +139,9 @@ class BucketRestoreIT {
     catalog.createBucket(bucket);
     assertThat(refusal(to(good))).contains("--as");
 
-    finish(catalog.call(BucketRestoreContract.CREATE_RESTORE, new NewRestore(bucket, "back", to(good))));
+    finish(
+        catalog.call(
+            BucketRestoreContract.CREATE_RESTORE, new NewRestore(bucket, "back", to(good))));
     bucket = "back";
     assertThat(data()).isEqualTo(before);
     create("plain");
@@ -154,8 +158,11 @@ class BucketRestoreIT {
     var after = data();
     var restore = begin(to(good));
     switch (cause) {
-      case "purged" -> catalog.call(CatalogRetainedContract.PURGE_RETAINED, new PurgeRetained(bucket, null, null, null));
-      case "off" -> catalog.call(CatalogContract.UPDATE_BUCKET, UpdateBucket.ofSoftDelete(bucket, 0, true));
+      case "purged" ->
+          catalog.call(
+              CatalogRetainedContract.PURGE_RETAINED, new PurgeRetained(bucket, null, null, null));
+      case "off" ->
+          catalog.call(CatalogContract.UPDATE_BUCKET, UpdateBucket.ofSoftDelete(bucket, 0, true));
       default -> catalog.call(BucketRestoreContract.CANCEL_RESTORE, restore.id());
     }
 
@@ -170,8 +177,11 @@ class BucketRestoreIT {
     put("key");
     var good = now();
     put("key");
-    var rule = new RetentionRule("all", true, "", 1_000L, 1_000L, 0, false, null, null, null, false);
-    catalog.call(RetentionContract.CHANGE_RETENTION_POLICY, ChangeRetentionPolicy.ofBucket(bucket, List.of(rule)));
+    var rule =
+        new RetentionRule("all", true, "", 1_000L, 1_000L, 0, false, null, null, null, false);
+    catalog.call(
+        RetentionContract.CHANGE_RETENTION_POLICY,
+        ChangeRetentionPolicy.ofBucket(bucket, List.of(rule)));
     var restore = begin(to(good));
 
     var sweep = new ExpirePage(bucket, SweepPhase.NONCURRENT, null, 0, null);
@@ -195,7 +205,9 @@ class BucketRestoreIT {
         """);
 
     var request = new ListHistory(bucket, good, null, "", false, null, 10);
-    assertThat(catalog.rowsRead("version", () -> catalog.call(BucketRestoreContract.LIST_HISTORY, request)))
+    assertThat(
+            catalog.rowsRead(
+                "version", () -> catalog.call(BucketRestoreContract.LIST_HISTORY, request)))
         .isLessThan(26_000);
     assertThat(browse(good, null)).containsExactly("key");
   }
@@ -213,7 +225,9 @@ class BucketRestoreIT {
   }
 
   private void setVersioning(String status) {
-    catalog.call(CatalogContract.UPDATE_BUCKET, new UpdateBucket(bucket, null, null, null, null, null, status));
+    catalog.call(
+        CatalogContract.UPDATE_BUCKET,
+        new UpdateBucket(bucket, null, null, null, null, null, status));
   }
 
   private void put(String... keys) {
@@ -244,7 +258,10 @@ class BucketRestoreIT {
     var names = new ArrayList<String>();
     String after = null;
     do {
-      var page = catalog.call(BucketRestoreContract.LIST_HISTORY, new ListHistory(bucket, at, key, "", true, after, 1));
+      var page =
+          catalog.call(
+              BucketRestoreContract.LIST_HISTORY,
+              new ListHistory(bucket, at, key, "", true, after, 1));
       page.objects().forEach(object -> names.add(object.key()));
       names.addAll(page.folders());
       after = page.next();
@@ -257,7 +274,9 @@ class BucketRestoreIT {
   }
 
   private String refusal(RestoreScope scope) {
-    return catalog.expectFailure(BucketRestoreContract.CREATE_RESTORE, new NewRestore(bucket, null, scope)).text();
+    return catalog
+        .expectFailure(BucketRestoreContract.CREATE_RESTORE, new NewRestore(bucket, null, scope))
+        .text();
   }
 
   private Restore begin(RestoreScope scope) {

@@ -267,12 +267,14 @@ class CatalogRebuildIT {
         int step = historySteps++;
         if (step % 20 == 0) {
           softDelete = step % 60 != 40;
-          catalog.call(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos", softDelete ? 600 : 0, true));
+          catalog.call(
+              UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos", softDelete ? 600 : 0, true));
         } else if (step == 70 || step == 95) {
           RetainedVersionIT.setVersioning(catalog, "photos", step == 70 ? "Enabled" : "Suspended");
         } else if (step % 15 == 0) {
           long seq = catalog.sql("SELECT avg(deleted_seq)::bigint FROM retained_version");
-          catalog.call(CatalogRetainedContract.PURGE_RETAINED, new PurgeRetained("photos", null, null, seq));
+          catalog.call(
+              CatalogRetainedContract.PURGE_RETAINED, new PurgeRetained("photos", null, null, seq));
         } else if (step % 2 == 0) {
           share();
         }
@@ -298,7 +300,9 @@ class CatalogRebuildIT {
       } catch (SQLException e) {
         throw new AssertionError(e);
       }
-      catalog.call(CatalogRetainedContract.SHARE_VERSIONS, new ShareVersions("photos", versions, softDelete));
+      catalog.call(
+          CatalogRetainedContract.SHARE_VERSIONS,
+          new ShareVersions("photos", versions, softDelete));
     }
 
     private void runOperation(int operation) {
@@ -399,7 +403,18 @@ class CatalogRebuildIT {
       catalog.call(
           UPDATE_BUCKET,
           new UpdateBucket(
-              "photos", layout, "critical", null, "refuse", null, null, quota, null, null, true, null));
+              "photos",
+              layout,
+              "critical",
+              null,
+              "refuse",
+              null,
+              null,
+              quota,
+              null,
+              null,
+              true,
+              null));
     }
 
     /// Deletes a random version or delete marker.
@@ -665,7 +680,9 @@ class CatalogRebuildIT {
       var pages = new AtomicInteger();
       var taken =
           CatalogSnapshots.take(
-              original, 10, () -> workload.runWithHistory(pages.incrementAndGet() <= CHANGES / 6 ? 3 : 0));
+              original,
+              10,
+              () -> workload.runWithHistory(pages.incrementAndGet() <= CHANGES / 6 ? 3 : 0));
       assertThat(pages).as("pages, with writes and deletes between them").hasValueGreaterThan(15);
       long seq = taken.seq();
       var snapshot = taken.rows();
@@ -713,7 +730,8 @@ class CatalogRebuildIT {
       var session = original.openSession();
       List.of("purged", "purged", "deleted").forEach(key -> original.put(session, "bbb", key));
       var startedAt = Instant.now();
-      original.call(CatalogRetainedContract.PURGE_RETAINED, new PurgeRetained("bbb", null, null, null));
+      original.call(
+          CatalogRetainedContract.PURGE_RETAINED, new PurgeRetained("bbb", null, null, null));
       var keys = List.of(new DeleteKey("deleted", null, WritePrecondition.NONE));
       original.call(DELETE_OBJECTS, new DeleteObjects("bbb", keys));
       var purged = original.commitRequest(session, "bbb", "purged", WritePrecondition.NONE);
@@ -769,7 +787,8 @@ class CatalogRebuildIT {
       var tooSmall = new QuotaChange(1L, null);
       original.call(
           UPDATE_BUCKET,
-          new UpdateBucket("bbb", null, null, null, null, null, null, tooSmall, null, null, null, null));
+          new UpdateBucket(
+              "bbb", null, null, null, null, null, null, tooSmall, null, null, null, null));
       var below = original.openSession();
       var early = original.nextId(below);
       original.call(RENEW_SESSION, new RenewSession(below, 1_000_000));
@@ -992,7 +1011,8 @@ class CatalogRebuildIT {
           .isEmpty();
       var found =
           original.call(
-              CatalogContract.FIND_OBJECT, new CatalogContract.FindObject("bbb", "k", null, null, null));
+              CatalogContract.FIND_OBJECT,
+              new CatalogContract.FindObject("bbb", "k", null, null, null));
       assertThat(found.segments()).isEqualTo(accepted.segments());
     }
   }

@@ -413,7 +413,18 @@ class CatalogRegistryIT {
     catalog.call(
         UPDATE_BUCKET,
         new UpdateBucket(
-            "b-1", new ErasureLayout(k, m), null, null, null, null, null, null, null, null, true, null));
+            "b-1",
+            new ErasureLayout(k, m),
+            null,
+            null,
+            null,
+            null,
+            null,
+            null,
+            null,
+            null,
+            true,
+            null));
   }
 
   private Segment putSegment(long sizeBytes, int k, int m) {

@@ -177,7 +177,10 @@ class CatalogUploadIT {
   private static List<Integer> segmentsInRange(
       @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
     var range = new ByteRange(first, last, suffixBytes);
-    return catalog.call(FIND_OBJECT, new FindObject("pieces", "k", null, range, null)).segments().stream()
+    return catalog
+        .call(FIND_OBJECT, new FindObject("pieces", "k", null, range, null))
+        .segments()
+        .stream()
         .map(Segment::ordinal)
         .toList();
   }
@@ -328,7 +331,10 @@ class CatalogUploadIT {
         .forEach(i -> {
           long first = i % 3 * partBytes / 2;
           var range = new ByteRange(first, first + partBytes - 1, null);
-          assertThat(catalog.call(FIND_OBJECT, new FindObject("wide", "k", null, range, null)).segments())
+          assertThat(
+                  catalog
+                      .call(FIND_OBJECT, new FindObject("wide", "k", null, range, null))
+                      .segments())
               .extracting(Segment::ordinal)
               .containsExactly(i % 3, i % 3 + 1);
         });

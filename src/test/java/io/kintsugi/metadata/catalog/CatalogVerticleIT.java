@@ -79,7 +79,8 @@ class CatalogVerticleIT {
     assertThat(catalog.expectFailure(UPDATE_BUCKET, lower).detail("what"))
         .isEqualTo("lowers-protection");
     var confirmed =
-        new UpdateBucket("guarded", weaker, null, null, null, null, null, null, null, null, true, null);
+        new UpdateBucket(
+            "guarded", weaker, null, null, null, null, null, null, null, null, true, null);
     assertThat(catalog.call(UPDATE_BUCKET, confirmed).layoutMode()).isEqualTo(LayoutMode.FIXED);
 
     var replicate =

@@ -134,12 +134,14 @@ class DeletedBucketIT {
 
     assertThat(catalog.call(GET_BUCKET, new GetBucket("saved")).layout()).isEqualTo(layout);
     var stored =
-        catalog.call(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments("saved"));
+        catalog.call(
+            CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments("saved"));
     assertThat(stored.documents())
         .containsOnlyKeys(BucketDocumentKind.ACL, BucketDocumentKind.ENCRYPTION)
         .containsValue("ann;ann=FULL_CONTROL");
     try (var rebuilt = new CatalogFixture(JsonObject.of("journal", true))) {
-      var log = catalog.call(CatalogJournalContract.READ_CHANGES, new ReadChanges(0, 1000, 1 << 20));
+      var log =
+          catalog.call(CatalogJournalContract.READ_CHANGES, new ReadChanges(0, 1000, 1 << 20));
       rebuilt.call(CatalogJournalContract.REPLAY_CHANGES, new ReplayChanges(log.changes(), false));
       assertThat(CatalogRebuildIT.dumpTables(rebuilt))
           .isEqualTo(CatalogRebuildIT.dumpTables(catalog));

@@ -132,7 +132,8 @@ class RetainedVersionIT {
   }
 
   private static boolean isLive(String owner) {
-    return catalog.sql("SELECT count(*) FROM segment WHERE live AND owner_id = '" + owner + "'") > 0;
+    return catalog.sql("SELECT count(*) FROM segment WHERE live AND owner_id = '" + owner + "'")
+        > 0;
   }
 
   private static void collect() {
@@ -151,11 +152,14 @@ class RetainedVersionIT {
     var first = put("k");
     delete("k", null);
     assertThat(usage()).isEqualTo(BucketUsage.ofRetained(1, 100));
-    assertThat(share(sharing("k", first, null, false)).outcome()).isEqualTo(ShareOutcome.SOURCE_GONE);
-    assertThat(share(sharing("other", first, null, true)).outcome()).isEqualTo(ShareOutcome.SOURCE_GONE);
+    assertThat(share(sharing("k", first, null, false)).outcome())
+        .isEqualTo(ShareOutcome.SOURCE_GONE);
+    assertThat(share(sharing("other", first, null, true)).outcome())
+        .isEqualTo(ShareOutcome.SOURCE_GONE);
 
     var second = idOf(share(sharing("k", first, null, true)));
-    assertThat(share(sharing("k", first, null, true)).outcome()).isEqualTo(ShareOutcome.KEY_CHANGED);
+    assertThat(share(sharing("k", first, null, true)).outcome())
+        .isEqualTo(ShareOutcome.KEY_CHANGED);
     assertThat(usage().retainedBytes()).isZero();
     assertThat(purge().bytes()).isZero();
     share(sharing("k", second, second, false));
@@ -168,12 +172,15 @@ class RetainedVersionIT {
     assertThat(usage()).isEqualTo(BucketUsage.ZERO);
     catalog.sql("UPDATE version_tombstone SET since = since - interval '2 hours'");
     collect();
-    assertThat(catalog.sql("SELECT count(*) FROM version WHERE data_id = '" + first + "'")).isZero();
+    assertThat(catalog.sql("SELECT count(*) FROM version WHERE data_id = '" + first + "'"))
+        .isZero();
   }
 
   private ShareVersions copying(ObjectEntry source, WritePrecondition condition) {
-    var copy = new ClientCopy(UUID.randomUUID().toString().replace("-", ""), source.info(), condition);
-    return new ShareVersions(bucket, List.of(new SharedVersion("k", source.versionId(), null, copy)), false);
+    var copy =
+        new ClientCopy(UUID.randomUUID().toString().replace("-", ""), source.info(), condition);
+    return new ShareVersions(
+        bucket, List.of(new SharedVersion("k", source.versionId(), null, copy)), false);
   }
 
   private ObjectEntry current() {
@@ -193,13 +200,16 @@ class RetainedVersionIT {
     assertThat(current().versionId()).isEqualTo(concurrent);
     assertThat(current().segments()).isEqualTo(source.segments());
     var runningRead = source.lookupOf(ByteRange.ALL);
-    assertThat(catalog.call(CatalogContract.FIND_OBJECT, runningRead).segments()).isEqualTo(source.segments());
+    assertThat(catalog.call(CatalogContract.FIND_OBJECT, runningRead).segments())
+        .isEqualTo(source.segments());
 
     delete("k", null);
     assertThat(catalog.expectFailure(SHARE_VERSIONS, copying(source, unchanged)).code())
         .isEqualTo(FailureCode.PRECONDITION_FAILED);
-    assertThat(share(copying(source, WritePrecondition.NONE)).outcome()).isEqualTo(ShareOutcome.SOURCE_GONE);
-    assertThat(catalog.expectFailure(CatalogContract.FIND_OBJECT, runningRead).code()).isEqualTo(FailureCode.NOT_FOUND);
+    assertThat(share(copying(source, WritePrecondition.NONE)).outcome())
+        .isEqualTo(ShareOutcome.SOURCE_GONE);
+    assertThat(catalog.expectFailure(CatalogContract.FIND_OBJECT, runningRead).code())
+        .isEqualTo(FailureCode.NOT_FOUND);
   }
 
   @Test
@@ -211,14 +221,20 @@ class RetainedVersionIT {
     delete("gone", null);
 
     var source = new SegmentSource(null, new ScanTarget(bucket, null, "", null));
-    var range = catalog.call(CatalogScanSelectionContract.SPLIT_SEGMENTS, new SplitSegments(source, "")).ranges().getFirst();
+    var range =
+        catalog
+            .call(CatalogScanSelectionContract.SPLIT_SEGMENTS, new SplitSegments(source, ""))
+            .ranges()
+            .getFirst();
     var list = new ListRange(source, "", range.until(), null);
-    assertThat(catalog.call(CatalogScanSelectionContract.LIST_SEGMENT_RANGE, list).writeIds()).containsExactly(owner, retained);
+    assertThat(catalog.call(CatalogScanSelectionContract.LIST_SEGMENT_RANGE, list).writeIds())
+        .containsExactly(owner, retained);
 
     catalog.call(
         CatalogHealContract.CREATE_HEAL_REQUEST,
         new CreateHealRequest(bucket, "k", null, Priority.HIGH, HealMode.ON_DEMAND, 0, 10));
-    assertThat(catalog.sql("SELECT count(*) FROM heal_task WHERE write_id = '" + owner + "'")).isOne();
+    assertThat(catalog.sql("SELECT count(*) FROM heal_task WHERE write_id = '" + owner + "'"))
+        .isOne();
   }
 
   @Test
@@ -239,8 +255,10 @@ class RetainedVersionIT {
   void restoreAndPurgeOfADeletedKeyTakeTurns(boolean restoreFirst) throws SQLException {
     var id = put("k");
     delete("k", null);
-    Supplier<Future<?>> restore = () -> catalog.bus.request(SHARE_VERSIONS, sharing("k", id, null, true));
-    Supplier<Future<?>> purge = () -> catalog.bus.request(PURGE_RETAINED, new PurgeRetained(bucket, null, null, null));
+    Supplier<Future<?>> restore =
+        () -> catalog.bus.request(SHARE_VERSIONS, sharing("k", id, null, true));
+    Supplier<Future<?>> purge =
+        () -> catalog.bus.request(PURGE_RETAINED, new PurgeRetained(bucket, null, null, null));
     try (var connection = catalog.connect();
         var statement = connection.createStatement()) {
       statement.execute("BEGIN; SELECT FROM change_sequence FOR UPDATE");
@@ -290,7 +308,8 @@ class RetainedVersionIT {
 
   @Test
   void runClockStaysSmallAndAddsEachIntervalOnce() {
-    catalog.sql("DELETE FROM run_clock; INSERT INTO run_clock SELECT generate_series(0, 10000) * 60000, 0");
+    catalog.sql(
+        "DELETE FROM run_clock; INSERT INTO run_clock SELECT generate_series(0, 10000) * 60000, 0");
     catalog.sql(
         "SELECT count(advance_run_clock(tick_id, 7)) FROM run_clock, generate_series(1, 2)"
             + " WHERE run_millis = 600000000");
@@ -306,7 +325,8 @@ class RetainedVersionIT {
     put("k");
 
     var third = catalog.commitRequest(session, bucket, "k", WritePrecondition.NONE);
-    assertThat(catalog.expectFailure(COMMIT_OBJECT, third).code()).isEqualTo(FailureCode.QUOTA_EXCEEDED);
+    assertThat(catalog.expectFailure(COMMIT_OBJECT, third).code())
+        .isEqualTo(FailureCode.QUOTA_EXCEEDED);
     delete("k", null);
     assertThat(usage()).isEqualTo(BucketUsage.ofRetained(2, 200));
     assertThat(share(sharing("k", first, null, true)).outcome()).isEqualTo(ShareOutcome.COMMITTED);
@@ -335,7 +355,8 @@ class RetainedVersionIT {
 
     var page = purge();
     delete("k", null);
-    var rest = catalog.call(PURGE_RETAINED, new PurgeRetained(bucket, null, null, page.throughSeq()));
+    var rest =
+        catalog.call(PURGE_RETAINED, new PurgeRetained(bucket, null, null, page.throughSeq()));
 
     assertThat(page.versions()).isEqualTo(2);
     assertThat(rest.versions()).isEqualTo(1);

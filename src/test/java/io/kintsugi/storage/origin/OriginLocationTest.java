@@ -57,8 +57,8 @@ class OriginLocationTest {
 
   private void create(OriginDefinition definition) throws Exception {
     fixture.request(
-        OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(
-            definition, OriginCredentials.NONE, null));
+        OriginRegistryContract.CREATE_ORIGIN,
+        new CreateOrigin(definition, OriginCredentials.NONE, null));
   }
 
   private void create(String id, OriginRole role, Path path) throws Exception {

@@ -86,8 +86,8 @@ class OriginRegistryTest {
 
   private OriginView create(OriginDefinition definition) throws Exception {
     return fixture.request(
-        OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(
-            definition, OriginCredentials.NONE, null));
+        OriginRegistryContract.CREATE_ORIGIN,
+        new CreateOrigin(definition, OriginCredentials.NONE, null));
   }
 
   private OriginView change(String id, OriginChange change) throws Exception {

@@ -189,7 +189,7 @@ class OriginVerticleTest {
     fixture.rows.put("disk-1", row(OriginLifecycle.READY, "1".repeat(16)));
     var marker =
         new OriginMarker(
-            OriginFixture.CLUSTER, "disk-1", "1".repeat(16), OriginFixture.CREATED, false, null)
+                OriginFixture.CLUSTER, "disk-1", "1".repeat(16), OriginFixture.CREATED, false, null)
             .encode(ShardFiles.KEY);
     int last = marker.length - 3;
     marker[last] = (byte) (marker[last] == '0' ? '1' : '0');

@@ -195,7 +195,9 @@ final class JournalGenerator {
         quota,
         Map.of(),
         Map.of(),
-        write.bucket, null, null);
+        write.bucket,
+        null,
+        null);
   }
 
   private static StoredObjectInfo info(Write write) {

@@ -144,7 +144,8 @@ class ExtractorTest {
     assertThat(files()).isEqualTo(Map.of("repo/note", "ransom"));
     assertThat(files("--at", before)).isEqualTo(Map.of("repo/config", "good"));
     assertThat(files("--versions").values()).containsExactlyInAnyOrder("good", "junk", "ransom");
-    assertThat(extract("--bucket", "repo", "--at", before).result().toString()).doesNotContain("does not cover");
+    assertThat(extract("--bucket", "repo", "--at", before).result().toString())
+        .doesNotContain("does not cover");
 
     store.journal(ChangeKind.BUCKET_REVIVED, new BucketChanges.BucketRevived(deletedSeq, "back"));
     store.share("back", good);
@@ -155,7 +156,8 @@ class ExtractorTest {
         new ObjectChanges.VersionsPurged(List.of(good.versionId(), junk.versionId()), null));
     assertThat(files("--versions")).isEqualTo(Map.of("repo/note", "ransom", "back/config", "good"));
     assertThat(files("--at", before)).isEmpty();
-    assertThat(extract("--bucket", "repo", "--at", before).result().toString()).contains("does not cover");
+    assertThat(extract("--bucket", "repo", "--at", before).result().toString())
+        .contains("does not cover");
   }
 
   @Test
@@ -163,17 +165,32 @@ class ExtractorTest {
     var data = store.writeShards("repo", "config", "good");
     var copyId = "c".repeat(32);
     var start = store.tick().toString();
-    var common = JsonObject.of("bucket_id", 7, "key", "config", "size_bytes", 4, "created", start, "deleted_seq", 5);
+    var common =
+        JsonObject.of(
+            "bucket_id", 7, "key", "config", "size_bytes", 4, "created", start, "deleted_seq", 5);
     var rows = new ArrayList<StoredSnapshotRow>();
     BiConsumer<String, JsonObject> add =
         (table, row) -> rows.add(new StoredSnapshotRow(table, row.mergeIn(common).encode()));
-    add.accept("version", JsonObject.of("version_id", copyId, "seq", 3, "data_id", data.versionId()));
+    add.accept(
+        "version", JsonObject.of("version_id", copyId, "seq", 3, "data_id", data.versionId()));
     add.accept("version", JsonObject.of("version_id", data.versionId(), "seq", 2));
-    add.accept("retained_version", JsonObject.of("version_id", copyId, "deleted_at", store.tick().toString()));
+    add.accept(
+        "retained_version",
+        JsonObject.of("version_id", copyId, "deleted_at", store.tick().toString()));
     add.accept("bucket", JsonObject.of("deleted_name", "repo", "retained_since", start));
     add.accept(
         "segment",
-        JsonObject.of("write_id", data.versionId(), "owner_id", data.versionId(), "live", true, "k", 2, "m", 1)
+        JsonObject.of(
+                "write_id",
+                data.versionId(),
+                "owner_id",
+                data.versionId(),
+                "live",
+                true,
+                "k",
+                2,
+                "m",
+                1)
             .put("footer_bytes", data.segments().getFirst().footerBytes()));
     store.snapshot(rows);
 

@@ -88,7 +88,9 @@ final class SyntheticStore {
             null,
             Map.of(),
             Map.of(),
-            null, null, null));
+            null,
+            null,
+            null));
   }
 
   void createBucketWithSoftDelete(String name) throws IOException {
@@ -96,7 +98,19 @@ final class SyntheticStore {
     journal(
         ChangeKind.BUCKET_CREATED,
         new BucketChanges.BucketSaved(
-            name, new StoredLayout(2, 1), "standard", "RoundRobin", created, 1, null, null, Map.of(), Map.of(), null, 3600L, created));
+            name,
+            new StoredLayout(2, 1),
+            "standard",
+            "RoundRobin",
+            created,
+            1,
+            null,
+            null,
+            Map.of(),
+            Map.of(),
+            null,
+            3600L,
+            created));
   }
 
   /// Commits a version that shares the data of another.
@@ -104,13 +118,15 @@ final class SyntheticStore {
     var id = new WriteId(SESSION, ++counter).toString();
     journal(
         ChangeKind.VERSION_SHARED,
-        new ObjectChanges.VersionShared(bucket, source.key(), id, source.versionId(), source.info(), true, List.of()));
+        new ObjectChanges.VersionShared(
+            bucket, source.key(), id, source.versionId(), source.info(), true, List.of()));
   }
 
   /// Writes a snapshot of the current sequence number.
   void snapshot(List<StoredSnapshotRow> rows) throws IOException {
     var body = JournalBodyFormat.encode(clusterId, rows);
-    var part = new JournalRecord(JournalRecord.Kind.SNAPSHOT_PIECE, instance, seq, 0, rows.size(), body);
+    var part =
+        new JournalRecord(JournalRecord.Kind.SNAPSHOT_PIECE, instance, seq, 0, rows.size(), body);
     var file = disks.getFirst().resolve(new JournalFileName(instance, 2, true).path());
     append(file, part.encode(KEY));
     append(file, SnapshotTrailer.of(clusterId, instance, seq, 1).encode(KEY));

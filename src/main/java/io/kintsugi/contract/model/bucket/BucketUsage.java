@@ -68,7 +68,15 @@ public record BucketUsage(
 
   public BucketUsage withExtraEntries(long entries) {
     return new BucketUsage(
-        objects, bytes, partBytes, markers, uploads, parts, entries, retainedVersions, retainedBytes);
+        objects,
+        bytes,
+        partBytes,
+        markers,
+        uploads,
+        parts,
+        entries,
+        retainedVersions,
+        retainedBytes);
   }
 
   public BucketUsage plus(BucketUsage other) {

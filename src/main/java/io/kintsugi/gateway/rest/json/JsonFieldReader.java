@@ -203,7 +203,8 @@ public final class JsonFieldReader {
   /// Reads a time, or a duration before `now`.
   public @Nullable Instant pastTime(String name, Instant now) {
     var age = DurationFormat.parseMillis(Objects.requireNonNullElse(text(name), ""));
-    var time = age.isPresent() ? now.minusMillis(age.getAsLong()) : time(name, " or an age such as 2h");
+    var time =
+        age.isPresent() ? now.minusMillis(age.getAsLong()) : time(name, " or an age such as 2h");
     if (time != null && Math.abs(time.getEpochSecond()) > MAX_EPOCH_SECOND) {
       reject(name, "is out of range");
     }

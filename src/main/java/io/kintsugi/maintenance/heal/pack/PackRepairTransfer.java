@@ -163,9 +163,6 @@ final class PackRepairTransfer {
     if (record == null || record.failureCode() != null || record.packLocation() == null) {
       return;
     }
-    pending
-        .item()
-        .written
-        .add(target.written(true, record.packLocation()));
+    pending.item().written.add(target.written(true, record.packLocation()));
   }
 }

@@ -145,8 +145,7 @@ final class PackVerifyClient {
 
   private static List<ShardFinding> markUnreachable(List<RecordRef> refs, String reason) {
     return refs.stream()
-        .map(ref ->
-            ShardFinding.unread(ref.record().name(), ShardStatus.UNREACHABLE, reason))
+        .map(ref -> ShardFinding.unread(ref.record().name(), ShardStatus.UNREACHABLE, reason))
         .toList();
   }
 }

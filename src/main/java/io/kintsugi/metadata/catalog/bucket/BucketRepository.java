@@ -220,7 +220,8 @@ public final class BucketRepository {
     var order = deleted ? "deleted_name, deleted_seq" : "name";
     var sql =
         "SELECT %s, %s WHERE ('*' = ANY ($1::text[]) OR %s) AND %s ORDER BY %s LIMIT $2::int"
-            .formatted(deleted ? "deleted_name" : LABEL, SETTINGS + source, named, condition, order);
+            .formatted(
+                deleted ? "deleted_name" : LABEL, SETTINGS + source, named, condition, order);
     return db.query(sql, request.names().toArray(String[]::new), request.limit())
         .compose(rows ->
             rows.size() > MAX_INLINE_ROWS

@@ -116,7 +116,7 @@ public final class BucketValidator {
 
   static void requireRetainedKept(Bucket bucket, @Nullable SoftDeleteChange change) {
     long retained = bucket.usage().retainedVersions();
-    boolean shortens = 
+    boolean shortens =
         change != null && !change.confirmed() && change.seconds() < bucket.softDeleteSeconds();
     if (shortens && retained > 0) {
       throw KintsugiException.conflict(

@@ -36,7 +36,8 @@ public final class DeletedBuckets {
     BucketValidator.requireNotReserved(name);
     var change = new BucketRevived(deletedSeq, name);
     var taken = "SELECT FROM bucket WHERE name = $1 UNION ALL SELECT FROM tree WHERE name = $1";
-    var problem = "Cannot restore the bucket: the name " + name + " is in use. Choose one with --as.";
+    var problem =
+        "Cannot restore the bucket: the name " + name + " is in use. Choose one with --as.";
     var conflict = KintsugiException.conflict(problem, FailureReason.BUCKET);
     return BucketRepository.lockName(tx, name)
         .compose(_ -> BucketRepository.failIf(tx, taken, name, conflict))

@@ -34,7 +34,8 @@ public final class CatalogGcHandlers {
         CatalogGcContract.RETIRE_SEGMENTS,
         CHECK_FENCE,
         // A failed purge is logged, and must not hold up other garbage.
-        request -> purger.purgeDue().otherwise(false).compose(more -> garbage.retire(request, more)));
+        request ->
+            purger.purgeDue().otherwise(false).compose(more -> garbage.retire(request, more)));
     // Data may be removed from an origin only after its deletion has been journaled.
     dispatcher.handle(CatalogGcContract.LIST_GARBAGE_SHARDS, JOURNAL_SYNC, garbage::list);
     dispatcher.handle(CatalogGcContract.CONFIRM_DELETED, CHECK_FENCE, garbage::confirmDeleted);

@@ -191,7 +191,9 @@ public final class SafeModeRepository {
                           row.getLong(9),
                           row.getString(10)));
           return new GarbageStats(
-              origins, deadSegments.result().iterator().next().getLong(0), graceMillis.getAsLong(),
+              origins,
+              deadSegments.result().iterator().next().getLong(0),
+              graceMillis.getAsLong(),
               purgeSoon.result().size() > 0);
         });
   }

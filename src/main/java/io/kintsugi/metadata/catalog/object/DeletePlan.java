@@ -109,7 +109,8 @@ public final class DeletePlan {
     if (failure != null) {
       throw failure;
     }
-    return ImportedVersionRules.transition(bucket, info.attributes(), state.head, state.noncurrentNull);
+    return ImportedVersionRules.transition(
+        bucket, info.attributes(), state.head, state.noncurrentNull);
   }
 
   /// A version without segments has no write id, so it gets a random id.
@@ -147,7 +148,9 @@ public final class DeletePlan {
 
   VersionTransition transition(String key) {
     var state = stateOf(key);
-    return bucket.versioning().transition(unlessDeleted(state.head), unlessDeleted(state.noncurrentNull));
+    return bucket
+        .versioning()
+        .transition(unlessDeleted(state.head), unlessDeleted(state.noncurrentNull));
   }
 
   /// Makes a version current, as part of the change that the sequencer got last.
@@ -311,8 +314,7 @@ public final class DeletePlan {
 
   private NewVersion newDeleteMarker(String key, boolean nullVersion) {
     var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), now);
-    return new NewVersion(
-        newVersionId(), bucket.id(), key, info, 0, List.of(), true, nullVersion);
+    return new NewVersion(newVersionId(), bucket.id(), key, info, 0, List.of(), true, nullVersion);
   }
 
   List<DeletedKey> results() {
@@ -361,7 +363,8 @@ public final class DeletePlan {
         .filter(entry -> entry.getValue().newHead != null)
         .filter(entry -> (entry.getValue().head != null) == hadHead)
         .sorted(Map.Entry.comparingByKey(Utf8Order.COMPARATOR))
-        .forEach(entry -> ObjectRowMapper.addHead(params, requireNonNull(entry.getValue().newHead)));
+        .forEach(
+            entry -> ObjectRowMapper.addHead(params, requireNonNull(entry.getValue().newHead)));
     return params;
   }
 }

@@ -129,8 +129,8 @@ final class ImportedVersionRepository {
     return db.inTransaction(tx ->
         ObjectRowMapper.lockExistingBucket(tx, request.bucket())
             .compose(bucket ->
-              DeletePlan.lock(tx, bucket, key, env)
-                  .compose(plan -> addMarker(tx, request, bucket, plan))));
+                DeletePlan.lock(tx, bucket, key, env)
+                    .compose(plan -> addMarker(tx, request, bucket, plan))));
   }
 
   private static Future<ImportedMarker> addMarker(
@@ -144,7 +144,8 @@ final class ImportedVersionRepository {
     var info = ImportedVersionRules.toStored(bucket, given);
     var id = plan.newVersionId();
     plan.addMarker(
-        new NewVersion(id, bucket.id(), request.key(), info, 0, List.of(), true, transition.nullVersion()),
+        new NewVersion(
+            id, bucket.id(), request.key(), info, 0, List.of(), true, transition.nullVersion()),
         transition);
     return ObjectDeleter.write(tx, bucket, plan, CrashPoint.DELETE_COMMITTING)
         .map(new ImportedMarker(SqlIds.hex(id)));

@@ -161,12 +161,12 @@ public final class ObjectDeleter {
     return db.inTransactionAtMostOnce(tx ->
             ObjectRowMapper.lockExistingBucket(tx, request.bucket())
                 .compose(bucket ->
-                  plan(tx, bucket, request, /* expiry= */ false)
-                      .compose(plan ->
-                          request.keys().size() > 1 && plan.deletedBytes() > MAX_TRANSACTION_BYTES
-                              ? Future.succeededFuture(Optional.<DeleteResult>empty())
-                              : execute(tx, bucket, plan)
-                                  .map(done -> Optional.of(requireInTime(done, receivedNanos))))))
+                    plan(tx, bucket, request, /* expiry= */ false)
+                        .compose(plan ->
+                            request.keys().size() > 1 && plan.deletedBytes() > MAX_TRANSACTION_BYTES
+                                ? Future.succeededFuture(Optional.<DeleteResult>empty())
+                                : execute(tx, bucket, plan)
+                                    .map(done -> Optional.of(requireInTime(done, receivedNanos))))))
         .onSuccess(_ -> CrashPoint.DELETE_COMMITTED.hit())
         // Another transaction took the room. The next plan refuses only the markers that need it.
         .recover(cause ->

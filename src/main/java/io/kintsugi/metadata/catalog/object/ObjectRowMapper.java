@@ -110,7 +110,8 @@ public final class ObjectRowMapper {
 
   private ObjectRowMapper() {}
 
-  /// A bucket that cannot be deleted or change versioning or soft delete until the transaction ends.
+  /// A bucket that cannot be deleted or change versioning or soft delete until the transaction
+  /// ends.
   ///
   /// @param objectLock null unless Object Lock is enabled
   /// @param databaseTime when the transaction began
@@ -202,7 +203,9 @@ public final class ObjectRowMapper {
   }
 
   static Future<?> replaceHeads(SqlClient tx, UnnestParameters heads) {
-    return heads.isEmpty() ? Future.succeededFuture() : Database.run(tx, REPLACE_HEADS, heads.values());
+    return heads.isEmpty()
+        ? Future.succeededFuture()
+        : Database.run(tx, REPLACE_HEADS, heads.values());
   }
 
   static Future<Void> supersede(SqlClient tx, List<UUID> versions) {

@@ -56,8 +56,8 @@ public final class QuotaCheckQuery {
     this.metadataRate = metadataRate;
   }
 
-  /// Selects the null version of a key in the row of `bucket` that is in scope, unless an
-  /// overwrite frees nothing because the data stays retained.
+  /// Selects the null version of a key in the row of `bucket` that is in scope, unless an overwrite
+  /// frees nothing because the data stays retained.
   static String findNullVersion(String keyExpression) {
     return """
     SELECT version_id, size_bytes, marker, %1$s AS extra_entries FROM version v

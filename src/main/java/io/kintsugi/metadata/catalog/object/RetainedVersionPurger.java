@@ -50,7 +50,8 @@ public final class RetainedVersionPurger {
       """;
 
   /// Excludes other purges and changes of the period, but no writes.
-  private static final String LOCK_BY_ID = "SELECT FROM bucket WHERE bucket_id = $1 FOR NO KEY UPDATE";
+  private static final String LOCK_BY_ID =
+      "SELECT FROM bucket WHERE bucket_id = $1 FOR NO KEY UPDATE";
 
   private static final String LOCK_BY_NAME =
       """
@@ -95,7 +96,13 @@ public final class RetainedVersionPurger {
     SqlIds.requireText("bucket", request.bucket());
     var before = request.before() == null ? null : request.before().atOffset(ZoneOffset.UTC);
     return purgePage(tx ->
-        Database.run(tx, LOCK_BY_NAME, request.bucket(), request.deletedSeq(), request.throughSeq(), before)
+        Database.run(
+                tx,
+                LOCK_BY_NAME,
+                request.bucket(),
+                request.deletedSeq(),
+                request.throughSeq(),
+                before)
             .map(rows -> {
               if (rows.size() == 0 && request.throughSeq() == null) {
                 throw CatalogErrors.bucketNotFound(request.bucket());
@@ -123,7 +130,8 @@ public final class RetainedVersionPurger {
       return Future.succeededFuture(purgedAny);
     }
     int id = buckets.next().getInteger(0);
-    return purgePage(tx -> Database.run(tx, LOCK_BY_ID, id).compose(_ -> Database.run(tx, FIND_DUE, id)))
+    return purgePage(
+            tx -> Database.run(tx, LOCK_BY_ID, id).compose(_ -> Database.run(tx, FIND_DUE, id)))
         .map(page -> purgedAny || page.versions() > 0)
         .compose(any ->
             env.nanos() - tickNanos > TIME_PER_CALL.toNanos()
@@ -159,16 +167,19 @@ public final class RetainedVersionPurger {
           var sequencer = new ChangeSequencer();
           sequencer.addChange(ChangeKind.VERSIONS_PURGED, change);
           for (var row : page.result()) {
-            sequencer.subtractUsage(bucketId, BucketUsage.ofRetained(1, 0).withExtraEntries(row.getLong(1)));
+            sequencer.subtractUsage(
+                bucketId, BucketUsage.ofRetained(1, 0).withExtraEntries(row.getLong(1)));
           }
           return apply(tx, change, sequencer)
-              .compose(growth -> sequencer.append(tx).map(new Purged(ids.size(), -growth, throughSeq)))
+              .compose(
+                  growth -> sequencer.append(tx).map(new Purged(ids.size(), -growth, throughSeq)))
               .onSuccess(_ -> CrashPoint.PURGE_COMMITTING.hit());
         });
   }
 
   /// Also replays the change. Returns the growth of the retained bytes, which `sequencer` counts.
-  public static Future<Long> apply(SqlConnection tx, VersionsPurged change, ChangeSequencer sequencer) {
+  public static Future<Long> apply(
+      SqlConnection tx, VersionsPurged change, ChangeSequencer sequencer) {
     var ids = change.versionIds().stream().map(SqlIds::uuid).toList();
     return ids.isEmpty()
         ? Database.run(tx, DROP_BUCKET, change.droppedBucketSeq()).map(0L)

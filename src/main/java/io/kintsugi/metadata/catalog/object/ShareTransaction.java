@@ -45,7 +45,8 @@ import org.jspecify.annotations.Nullable;
 /// sources. A concurrent delete or purge has thus either ended, or will find the new reference.
 public final class ShareTransaction {
   /// Takes the data key from the owner. Copied from one short-lived version to the next, an old one
-  /// could escape every pass of a key retirement. A source that a concurrent copy has replaced will do.
+  /// could escape every pass of a key retirement. A source that a concurrent copy has replaced will
+  /// do.
   private static final String FIND_SOURCES =
       """
       SELECT %s, o.version_id AS owner_id,
@@ -65,7 +66,8 @@ public final class ShareTransaction {
   private final Map<String, CommitResult> committedCopies = new HashMap<>();
   private final List<UUID> owners = new ArrayList<>();
 
-  public ShareTransaction(ShareVersions request, RuntimeEnvironment env, RetentionCap retentionCap) {
+  public ShareTransaction(
+      ShareVersions request, RuntimeEnvironment env, RetentionCap retentionCap) {
     this.request = request;
     this.env = env;
     this.retentionCap = retentionCap;
@@ -77,13 +79,17 @@ public final class ShareTransaction {
     var keys = versions.stream().map(v -> new BucketKey(request.bucket(), v.key())).toList();
     CatalogErrors.requireAtMost(ObjectDeleter.MAX_KEYS, keys, "keys");
     Object ids =
-        versions.stream().flatMap(v -> Stream.ofNullable(v.sourceId())).map(SqlIds::uuid).toArray(UUID[]::new);
+        versions.stream()
+            .flatMap(v -> Stream.ofNullable(v.sourceId()))
+            .map(SqlIds::uuid)
+            .toArray(UUID[]::new);
     var existing = ObjectRowMapper.lockExistingBucket(tx, request.bucket());
     var supported = RollbackGuard.tryEndRollback(tx);
     var heads = ObjectRowMapper.lockHeads(tx, keys.stream());
     var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys.stream());
     var locked = Database.run(tx, "SELECT lock_data_owners($1::uuid[])", ids);
-    var found = Database.run(tx, FIND_SOURCES, ids, request.bucket(), request.restore(), KEY_HEADER);
+    var found =
+        Database.run(tx, FIND_SOURCES, ids, request.bucket(), request.restore(), KEY_HEADER);
     var copies = versions.stream().flatMap(v -> Stream.ofNullable(v.copy()));
     Object copyIds = copies.map(copy -> SqlIds.uuid(copy.versionId())).toArray(UUID[]::new);
     var repeated = Database.run(tx, ObjectRowMapper.FIND_VERSIONS, copyIds);
@@ -98,7 +104,8 @@ public final class ShareTransaction {
           plan.setVersions(heads.result(), noncurrentNulls.result());
           var results = new ArrayList<LongFunction<ShareResult>>();
           for (var version : versions) {
-            results.add(supported.result() ? add(plan, bucket, version) : only(ShareOutcome.UNSUPPORTED));
+            results.add(
+                supported.result() ? add(plan, bucket, version) : only(ShareOutcome.UNSUPPORTED));
           }
           return write(tx, bucket, plan)
               .map(seq -> new ShareResults(results.stream().map(r -> r.apply(seq)).toList()));
@@ -114,7 +121,12 @@ public final class ShareTransaction {
       throw KintsugiException.invalid("The bucket has neither versioning nor soft delete");
     }
     return new LockedBucket(
-        bucket.id(), VersioningMode.ENABLED, bucket.objectLock(), bucket.databaseTime(), bucket.created(), false);
+        bucket.id(),
+        VersioningMode.ENABLED,
+        bucket.objectLock(),
+        bucket.databaseTime(),
+        bucket.created(),
+        false);
   }
 
   private static LongFunction<ShareResult> only(ShareOutcome outcome) {
@@ -122,7 +134,8 @@ public final class ShareTransaction {
   }
 
   /// Returns the result as a function of the sequence number that precedes the transaction.
-  private LongFunction<ShareResult> add(DeletePlan plan, LockedBucket bucket, SharedVersion version) {
+  private LongFunction<ShareResult> add(
+      DeletePlan plan, LockedBucket bucket, SharedVersion version) {
     var key = version.key();
     var copy = version.copy();
     if (committedCopies.containsKey(key)) {
@@ -141,7 +154,9 @@ public final class ShareTransaction {
     if (source == null || !source.getString("key").equals(key)) {
       return only(ShareOutcome.SOURCE_GONE);
     }
-    var info = ObjectLockDecision.withDefaultRetention(bucket, toInfo(bucket, source, copy == null ? null : copy.info()));
+    var info =
+        ObjectLockDecision.withDefaultRetention(
+            bucket, toInfo(bucket, source, copy == null ? null : copy.info()));
     var transition = plan.transition(key);
     boolean nullVersion = transition.nullVersion();
     var id = copy == null ? plan.newVersionId() : SqlIds.uuid(copy.versionId());
@@ -164,7 +179,9 @@ public final class ShareTransaction {
     }
     var publicId = bucket.versioning().publicId(id, nullVersion);
     return seq ->
-        new ShareResult(ShareOutcome.COMMITTED, new CommitResult(SqlIds.hex(id), seq + position, info, publicId));
+        new ShareResult(
+            ShareOutcome.COMMITTED,
+            new CommitResult(SqlIds.hex(id), seq + position, info, publicId));
   }
 
   private ObjectInfo toInfo(LockedBucket bucket, Row source, @Nullable ObjectInfo given) {
@@ -188,7 +205,8 @@ public final class ShareTransaction {
   }
 
   /// Omits the ACL, which an attacker may have set, and a retention that has ended.
-  private static Map<String, String> restoredAttributes(LockedBucket bucket, Map<String, String> stored) {
+  private static Map<String, String> restoredAttributes(
+      LockedBucket bucket, Map<String, String> stored) {
     var kept = new ArrayList<>(List.of(VersionAttributes.OWNER, VersionAttributes.TAG_PREFIX));
     if (bucket.objectLock() != null) {
       var retention = ObjectRetention.fromAttributes(stored);

@@ -55,7 +55,7 @@ public final class VersionAttributeUpdater {
     return db.inTransactionAtMostOnce(tx ->
         ObjectRowMapper.lockExistingBucket(tx, request.bucket())
             .compose(bucket ->
-              lockVersion(tx, request).compose(row -> update(tx, bucket, request, row))));
+                lockVersion(tx, request).compose(row -> update(tx, bucket, request, row))));
   }
 
   private static Future<Row> lockVersion(SqlConnection tx, UpdateVersionAttributes request) {

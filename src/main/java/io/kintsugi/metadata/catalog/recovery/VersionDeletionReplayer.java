@@ -59,7 +59,8 @@ final class VersionDeletionReplayer {
     return deletions.isEmpty()
         ? Future.succeededFuture()
         : Future.all(
-            Database.run(tx, RELEASE, values[0], values[2]), Database.run(tx, MARK_DELETED, values));
+            Database.run(tx, RELEASE, values[0], values[2]),
+            Database.run(tx, MARK_DELETED, values));
   }
 
   Future<?> apply(SqlConnection tx) {

@@ -203,11 +203,13 @@ final class BucketHistoryQuery {
     return findBucket(tx, request.bucket(), request.at())
         .compose(bucket -> {
           var earliest = time(bucket, "earliest");
-          var end = requireNonNullElse(SqlRows.instantOrNull(bucket, "deleted_at"), time(bucket, "now"));
+          var end =
+              requireNonNullElse(SqlRows.instantOrNull(bucket, "deleted_at"), time(bucket, "now"));
           var to = requireNonNullElse(request.to(), end);
           var wanted = requireNonNullElse(request.from(), to.minus(Duration.ofDays(7)));
           var from = wanted.isBefore(earliest) ? earliest : wanted;
-          long step = Math.max(0, Duration.between(from, to).toMillis() - 1) / (CHART_STEPS * 1_000L) + 1;
+          long step =
+              Math.max(0, Duration.between(from, to).toMillis() - 1) / (CHART_STEPS * 1_000L) + 1;
           var sql = "SELECT * FROM bucket_activity($1, $2, $3::bigint * interval '1 s', $4)";
           return Database.run(tx, sql, bucket.getInteger("bucket_id"), toSql(from), step, toSql(to))
               .map(rows -> SqlRows.map(rows, BucketHistoryQuery::toStep))

@@ -5,8 +5,6 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.Objects.requireNonNullElse;
 
-import io.kintsugi.metadata.catalog.retention.ObjectExpirer;
-import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareOutcome;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
@@ -35,6 +33,8 @@ import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
 import io.kintsugi.metadata.catalog.object.ShareTransaction;
+import io.kintsugi.metadata.catalog.retention.ObjectExpirer;
+import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import io.vertx.sqlclient.Row;
@@ -199,7 +199,8 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
     }
     // The import would take restored versions for a client's writes, and stop following their keys.
     if (!request.scope().dryRun() && bucket.getBoolean("importing")) {
-      throw KintsugiException.conflict("An import writes to the bucket. Finish or cancel it first.");
+      throw KintsugiException.conflict(
+          "An import writes to the bucket. Finish or cancel it first.");
     }
   }
 
@@ -274,7 +275,9 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
       }
       if (effect.writes() && !restore.scope().dryRun()) {
         var key = row.getString("entry");
-        writes.add(new SharedVersion(key, SqlRows.hexOrNull(row, "target_id"), SqlRows.hexOrNull(row, "head_id"), null));
+        writes.add(
+            new SharedVersion(
+                key, SqlRows.hexOrNull(row, "target_id"), SqlRows.hexOrNull(row, "head_id"), null));
         effects.add(effect);
       } else {
         counts.merge(effect.label(), 1L, Long::sum);

@@ -66,8 +66,8 @@ public final class ObjectExpirer {
     var given = request.dryRunRules();
     var all =
         given == null ? loadRulesInForce(tx, request.bucket()) : Future.succeededFuture(given);
-    return all.map(rules ->
-        rules.stream().filter(rule -> appliesTo(rule, request.phase())).toList());
+    return all.map(
+        rules -> rules.stream().filter(rule -> appliesTo(rule, request.phase())).toList());
   }
 
   /// An import brings old modification times and partial histories, so no rule applies until it has
@@ -82,12 +82,15 @@ public final class ObjectExpirer {
   }
 
   public static boolean appliesTo(RetentionRule rule, SweepPhase phase) {
-    return rule.enabled() && switch (phase) {
-      case NONCURRENT -> rule.noncurrentAfterMillis() != null;
-      case CURRENT ->
-          rule.expireAfterMillis() != null || rule.expireAt() != null || rule.removeDeleteMarkers();
-      case UPLOADS -> rule.abortUploadsAfterMillis() != null;
-    };
+    return rule.enabled()
+        && switch (phase) {
+          case NONCURRENT -> rule.noncurrentAfterMillis() != null;
+          case CURRENT ->
+              rule.expireAfterMillis() != null
+                  || rule.expireAt() != null
+                  || rule.removeDeleteMarkers();
+          case UPLOADS -> rule.abortUploadsAfterMillis() != null;
+        };
   }
 
   private Future<ExpiredPage> expire(

@@ -1,10 +1,10 @@
 package io.kintsugi.metadata.journal.recovery;
 
-import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;

@@ -1,12 +1,12 @@
 package io.kintsugi.metadata.journal.recovery;
 
-import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.contract.metadata.JournalContract.RebuildProgress;
 import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
@@ -116,7 +116,8 @@ public final class JournalInventoryLoader {
     if (clusterId == null) {
       return Future.succeededFuture(OriginJournal.empty(origin, null));
     }
-    var scanner = new JournalFileScanner(env, keys, origin.id(), origin.remote(), clusterId, mode, turns);
+    var scanner =
+        new JournalFileScanner(env, keys, origin.id(), origin.remote(), clusterId, mode, turns);
     var indexes = new ArrayList<JournalFileIndexer>();
     var scanned =
         mode == ReadMode.END ? scanEnd(scanner, files, indexes) : scanAll(scanner, files, indexes);

@@ -143,7 +143,8 @@ public final class WritePipeline {
           discardFailedWrite(job, found.result(), reservation);
         })
         .compose(result ->
-            commit.run(result, reservation)
+            commit
+                .run(result, reservation)
                 .onSuccess(_ -> discardShards(reservation, result.segments()))
                 .onFailure(_ -> discardFailedWrite(job, found.result(), reservation)));
   }

@@ -158,7 +158,8 @@ class CommitDecisionTest {
 
   @Test
   void preconditionsTreatDeleteMarkerAsAbsent() {
-    var enabled = new LockedBucket(7, VersioningMode.ENABLED, null, Instant.EPOCH, Instant.EPOCH, false);
+    var enabled =
+        new LockedBucket(7, VersioningMode.ENABLED, null, Instant.EPOCH, Instant.EPOCH, false);
     var marker = new VersionRef(new UUID(4, 4), null, false, 0, Instant.EPOCH);
     var state = new LockedState(null, 0L, enabled, marker, null);
     assertThat(CommitDecision.decide(request(new WritePrecondition(null, "*"), segment()), state))

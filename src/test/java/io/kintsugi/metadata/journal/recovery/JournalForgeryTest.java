@@ -3,14 +3,13 @@ package io.kintsugi.metadata.journal.recovery;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import org.junit.jupiter.params.provider.CsvSource;
-import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.origin.IoClass;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalBytes;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
@@ -33,6 +32,7 @@ import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// An origin that cannot sign anything replays, swaps and pads what the cluster has signed.
@@ -105,7 +105,14 @@ class JournalForgeryTest {
     var file = new JournalFile(CHANGES.fileName(), 1L << 60, null);
     var index =
         client.runOnContext(() ->
-            new JournalFileScanner(client.env(), KEYS, "evil", true, CLUSTER, ReadMode.REBUILD, new KeyedSerialExecutor())
+            new JournalFileScanner(
+                    client.env(),
+                    KEYS,
+                    "evil",
+                    true,
+                    CLUSTER,
+                    ReadMode.REBUILD,
+                    new KeyedSerialExecutor())
                 .scan(file));
     assertThat(index.rejection()).startsWith("evil");
     assertThat(index.changes()).hasSize(content.equals("repeated record") ? 1 : 0);

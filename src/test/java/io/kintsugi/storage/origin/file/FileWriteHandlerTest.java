@@ -140,8 +140,8 @@ class FileWriteHandlerTest {
             .role(OriginRole.FILES)
             .build();
     fixture.request(
-        OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(
-            definition, OriginCredentials.NONE, null));
+        OriginRegistryContract.CREATE_ORIGIN,
+        new CreateOrigin(definition, OriginCredentials.NONE, null));
   }
 
   private StagingHandle begin(String path, long size) throws Exception {

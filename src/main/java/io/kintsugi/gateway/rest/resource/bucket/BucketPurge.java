@@ -91,7 +91,8 @@ final class BucketPurge {
     if (!options.confirmed()) {
       throw KintsugiException.conflict(
           "Cannot purge bucket %s without confirmation: up to %s retained versions would be lost for good. Repeat with --confirm-purge (REST: confirm_purge)."
-              .formatted(name, buckets.stream().mapToLong(b -> b.usage().retainedVersions()).sum()));
+              .formatted(
+                  name, buckets.stream().mapToLong(b -> b.usage().retainedVersions()).sum()));
     }
     return SequentialFutures.forEach(
         buckets, bucket -> SequentialFutures.repeat(() -> purgeBatch(bucket)));

@@ -386,8 +386,7 @@ public record BucketResource(RuntimeEnvironment env) {
         bucket.softDelete() instanceof SoftDelete(long seconds, var since)
             ? JsonObject.of("seconds", seconds, "retained_since", since.toString())
             : null;
-    return json
-        .put("layout", toJson(bucket.layout()))
+    return json.put("layout", toJson(bucket.layout()))
         .put("layout_mode", bucket.layoutMode().label())
         .put("class", bucket.bucketClass())
         .put("strategy", bucket.strategy().label())

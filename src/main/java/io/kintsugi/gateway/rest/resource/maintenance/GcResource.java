@@ -28,10 +28,8 @@ public record GcResource(MessageBus bus) {
 
   private Future<RestResponse> run(RestRequest httpRequest) {
     var request =
-        httpRequest.body(fields ->
-            new RunGc(
-                fields.text("confirm_orphans"),
-                fields.isSet("release_orphans")));
+        httpRequest.body(
+            fields -> new RunGc(fields.text("confirm_orphans"), fields.isSet("release_orphans")));
     return bus.request(GcContract.RUN_GC, request).map(status -> RestResponse.data(toJson(status)));
   }
 

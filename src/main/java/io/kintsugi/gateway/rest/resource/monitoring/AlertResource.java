@@ -43,8 +43,7 @@ public record AlertResource(MessageBus bus) {
         RestRoute.post(
             ALERTS + "/{id}/resolve", request -> act(AlertContract.RESOLVE_ALERT, request)),
         RestRoute.get(SILENCES, _ -> listSilences()),
-        RestRoute.post(SILENCES, this::createSilence)
-            .withReader(body -> body.time("starts_at")),
+        RestRoute.post(SILENCES, this::createSilence).withReader(body -> body.time("starts_at")),
         RestRoute.delete(SILENCES + "/{id}", this::deleteSilence));
   }
 

@@ -13,7 +13,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /// `kintsugi buckets restore`: starts a restore and follows it to its end.
-@Command(name = "restore", description = "Restores a bucket, also a deleted one, to an earlier time.")
+@Command(
+    name = "restore",
+    description = "Restores a bucket, also a deleted one, to an earlier time.")
 final class BucketRestoreCommand extends Subcommand implements Callable<Integer> {
   private static final int POLLS_PER_LINE = 10;
 
@@ -67,7 +69,8 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
       out.println("The history reaches that far.");
     }
     started.path("warnings").forEach(warning -> out.println("WARNING: " + warning.asText()));
-    out.println(dryRun ? "Nothing is changed." : "To undo: " + started.path("undo_command").asText());
+    out.println(
+        dryRun ? "Nothing is changed." : "To undo: " + started.path("undo_command").asText());
     var restore = started;
     for (int poll = 1; restore.path("state").asText().equals("running"); poll++) {
       if (poll % POLLS_PER_LINE == 0) {

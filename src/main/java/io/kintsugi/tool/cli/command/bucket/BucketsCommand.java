@@ -181,7 +181,8 @@ public final class BucketsCommand extends CollectionCommand {
     @Option(
         names = "--soft-delete",
         paramLabel = "DURATION",
-        description = "How long deleted and overwritten data can be restored, such as 7d, or 'off'.")
+        description =
+            "How long deleted and overwritten data can be restored, such as 7d, or 'off'.")
     private @Nullable String softDelete;
 
     @Option(names = "--confirm-purge", description = "Accepts that retained data is purged sooner.")

@@ -72,13 +72,16 @@ public final class ExtractCommand extends Subcommand implements Callable<Integer
       description = "Selects the keys that start with PREFIX.")
   private String prefix = "";
 
-  @Option(names = "--versions", description = "Includes noncurrent and retained versions, and delete markers.")
+  @Option(
+      names = "--versions",
+      description = "Includes noncurrent and retained versions, and delete markers.")
   private boolean versions;
 
   @Option(
       names = "--at",
       paramLabel = "TIME",
-      description = "Selects the state at a time such as 2026-03-01T09:59:00Z, even if deleted since.")
+      description =
+          "Selects the state at a time such as 2026-03-01T09:59:00Z, even if deleted since.")
   private @Nullable Instant at;
 
   @Option(

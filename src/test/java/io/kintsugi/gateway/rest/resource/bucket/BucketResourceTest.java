@@ -57,7 +57,9 @@ class BucketResourceTest extends RestFixture {
             bucket.usage(),
             null,
             bucket.layoutMode(),
-            null, null, null));
+            null,
+            null,
+            null));
     var path = "/api/v1/buckets/user-uploads";
     var response = client.call("PUT", path, "{\"versioning\":\"Suspended\"}");
     openApi.assertConforms("PUT", "/api/v1/buckets/{name}", 200, response.json());
@@ -73,7 +75,8 @@ class BucketResourceTest extends RestFixture {
   @ParameterizedTest
   @ValueSource(strings = {"0s", "999ms", "7", "36501d", "on", ""})
   void rejectsInvalidSoftDelete(String period) {
-    var response = client.call("PUT", "/api/v1/buckets/b-1", "{\"soft_delete\":\"" + period + "\"}");
+    var response =
+        client.call("PUT", "/api/v1/buckets/b-1", "{\"soft_delete\":\"" + period + "\"}");
 
     assertThat(response.status()).isEqualTo(400);
   }

@@ -290,7 +290,8 @@ class BlockResourceTest extends RestFixture {
               0,
               locations);
       return Future.succeededFuture(
-          new ObjectEntry(".blocks", key, "ab".repeat(16), info(bytes), List.of(segment), null, null));
+          new ObjectEntry(
+              ".blocks", key, "ab".repeat(16), info(bytes), List.of(segment), null, null));
     }
 
     private static ObjectInfo info(Buffer bytes) {

@@ -27,7 +27,8 @@ class BucketRestoreResourceTest extends RestFixture {
   private static final Instant TIME = Instant.parse("2030-01-15T09:59:00.123456Z");
 
   private JsonObject call(String method, String suffix, @Nullable String body, int status) {
-    var response = client.call(method, "/api/v1/buckets/photos" + suffix.replace("{id}", "1"), body);
+    var response =
+        client.call(method, "/api/v1/buckets/photos" + suffix.replace("{id}", "1"), body);
     assertThat(response.status()).as(suffix).isEqualTo(status);
     openApi.assertConforms(method, "/api/v1/buckets/{name}" + suffix, status, response.json());
     return response.data();
@@ -39,7 +40,16 @@ class BucketRestoreResourceTest extends RestFixture {
     LabeledEnum.labels(RestoreEffect.class).forEach(effect -> counts.put(effect, 0L));
     var scope = new RestoreScope(TIME, List.of("-a/"), List.of("it's $x"), null, false, false);
     var restore =
-        new Restore(new RestoreId("photos", "1"), scope, RestoreState.RUNNING, counts, false, true, TIME, null, null);
+        new Restore(
+            new RestoreId("photos", "1"),
+            scope,
+            RestoreState.RUNNING,
+            counts,
+            false,
+            true,
+            TIME,
+            null,
+            null);
     stubs.stub(BucketRestoreContract.START_RESTORE, _ -> restore);
     stubs.stub(BucketRestoreContract.GET_RESTORE, _ -> restore);
     stubs.stub(BucketRestoreContract.CANCEL_RESTORE, _ -> restore);
@@ -48,7 +58,10 @@ class BucketRestoreResourceTest extends RestFixture {
     var started = call("POST", "/restores", "{\"to\":\"2h\"}", 202);
 
     assertThat(started.getString("undo_command"))
-        .isEqualTo("kintsugi buckets restore photos --prefix=-a/ --key='it'\\''s $x' --to " + TIME + " --remove-newer");
+        .isEqualTo(
+            "kintsugi buckets restore photos --prefix=-a/ --key='it'\\''s $x' --to "
+                + TIME
+                + " --remove-newer");
     assertThat(started.getJsonArray("warnings")).hasSize(2);
     call("GET", "/restores", null, 200);
     call("GET", "/restores/{id}", null, 200);
@@ -58,7 +71,9 @@ class BucketRestoreResourceTest extends RestFixture {
   @Test
   void historyAndActivityConformToTheDocument() {
     var object = new PastObject("a", "1", 1, "e", TIME, TIME, RestoreEffect.RETURNED);
-    stubs.stub(BucketRestoreContract.LIST_HISTORY, _ -> new HistoryPage(List.of(object), List.of("b/"), null, true));
+    stubs.stub(
+        BucketRestoreContract.LIST_HISTORY,
+        _ -> new HistoryPage(List.of(object), List.of("b/"), null, true));
     stubs.stub(
         BucketRestoreContract.GET_ACTIVITY,
         _ -> new Activity(TIME, TIME, TIME, 1, List.of(new ActivityStep(TIME, 1, 2, false))));
@@ -71,7 +86,9 @@ class BucketRestoreResourceTest extends RestFixture {
   void invalidTimeIsRefused() {
     for (var time : List.of("", "yesterday", "2030-01-15T09:59:00", "99999999999d")) {
       var body = JsonObject.of("to", time).encode();
-      assertThat(client.call("POST", "/api/v1/buckets/photos/restores", body).status()).as(time).isEqualTo(400);
+      assertThat(client.call("POST", "/api/v1/buckets/photos/restores", body).status())
+          .as(time)
+          .isEqualTo(400);
     }
   }
 }
