@@ -287,6 +287,8 @@ components:
         name: {type: string}
         deleted_id: {type: [integer, "null"]}
         done: {type: boolean, description: "False after 20 seconds; the purge then continues, unless the node stops"}
+        before: {type: [string, "null"]}
+        deleted_ids_left: {type: array, items: {type: integer}, description: The deleted buckets of this name that remain}
         purged_versions: {type: integer}
         purged_bytes: {type: integer}
       required: [name, done, purged_versions, purged_bytes]

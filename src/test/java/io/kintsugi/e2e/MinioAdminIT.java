@@ -250,13 +250,19 @@ class MinioAdminIT {
     for (var command : List.of("buckets set guarded --soft-delete 1h", "buckets purge guarded")) {
       assertThat(RunningMinio.cli(node, command).err()).contains("--confirm-purge");
     }
-    assertThat(cli("buckets purge guarded --confirm-purge")).contains("Purged 1 ");
+    var mistyped = "buckets purge guarded --before 2199-01-01T00:00:00Z --confirm-purge";
+    assertThat(RunningMinio.cli(node, mistyped).err()).contains("in the future");
+    var purged = RunningMinio.cli(node, "buckets purge guarded --confirm-purge");
+    assertThat(purged.out()).contains("Purged 1 ");
+    assertThat(purged.err()).contains("--deleted ");
+    var id = purged.err().replaceAll("(?s).*--deleted (\\d+).*", "$1");
+    assertThat(cli("buckets set guarded~" + id + " --soft-delete 30d")).contains("30d");
     cli("buckets set guarded --soft-delete off");
     cli("buckets remove guarded");
     assertThat(cli("buckets purge guarded --before 1h --confirm-purge")).contains("Purged 0 ");
     assertThat(cli("buckets purge guarded --confirm-purge")).contains("Purged 1 ");
     assertThat(cli("buckets list --deleted")).doesNotContain("guarded");
-    assertThat(cli("system audit")).contains("soft_delete_change=off", "purged_versions=1");
+    assertThat(cli("system audit")).contains("soft_delete_change=off", "purged_versions=1", "before=");
   }
 
   private static String cli(String command) {

@@ -62,6 +62,7 @@ public final class RestAccessControl {
           "outcomes",
           "soft_delete_change",
           "deleted_id",
+          "before",
           "purged_versions",
           "scan_id",
           "heal_request_id");

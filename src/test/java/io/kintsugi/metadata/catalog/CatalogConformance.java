@@ -68,6 +68,10 @@ import static io.kintsugi.contract.origin.CatalogOutageContract.TRIM_SHARDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
+import io.kintsugi.contract.catalog.CatalogRetainedContract.ClientCopy;
+import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
@@ -323,6 +327,21 @@ abstract class CatalogConformance {
                 bucket, "k", request.versionId(), request.info(), request.segments(), null, null));
     assertFails(HEAD_OBJECT, new HeadObject(bucket, "other", null), "NOT_FOUND key");
     assertFails(HEAD_OBJECT, new HeadObject(bucket, "k", nextId()), "NOT_FOUND version");
+  }
+
+  @Test
+  void copyOntoItselfKeepsTheSegmentsAndCanBeRetried() {
+    var source = commitRequest("k", WritePrecondition.NONE);
+    call(COMMIT_OBJECT, source);
+    var copy = new ClientCopy(nextId(), source.info(), WritePrecondition.NONE);
+    var version = new SharedVersion("k", source.versionId(), null, copy);
+    var request = new ShareVersions(bucket, List.of(version), false);
+    var result = call(CatalogRetainedContract.SHARE_VERSIONS, request);
+
+    assertThat(call(CatalogRetainedContract.SHARE_VERSIONS, request)).isEqualTo(result);
+    assertThat(currentVersion("k")).isEqualTo(copy.versionId());
+    assertThat(call(FIND_OBJECT, new FindObject(bucket, "k", null)).segments())
+        .isEqualTo(source.segments());
   }
 
   @Test

@@ -126,6 +126,7 @@ class DeletedBucketIT {
     var layout = new ErasureLayout(2, 2);
     catalog.call(
         UPDATE_BUCKET, new UpdateBucket("photos~" + seq, layout, null, null, null, null, null));
+    catalog.call(UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos~" + seq, 9_000, false));
     catalog.createBucket("photos");
 
     assertThatThrownBy(() -> revive(seq, "photos")).hasMessageContaining("--as");
@@ -133,6 +134,7 @@ class DeletedBucketIT {
     deleteBucket("photos");
 
     assertThat(catalog.call(GET_BUCKET, new GetBucket("saved")).layout()).isEqualTo(layout);
+    assertThat(list(Selection.ALL, "saved").getFirst().softDeleteSeconds()).isEqualTo(9_000);
     var stored =
         catalog.call(
             CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments("saved"));

@@ -12,6 +12,13 @@ import static io.kintsugi.contract.catalog.CatalogRetainedContract.PURGE_RETAINE
 import static io.kintsugi.contract.catalog.CatalogRetainedContract.SHARE_VERSIONS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.journal.StoredPolicyCodec;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.model.object.ObjectRetention;
+import io.kintsugi.contract.model.bucket.ObjectLockConfiguration.DefaultRetention;
+import io.kintsugi.contract.model.bucket.ObjectLockConfiguration;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
@@ -330,6 +337,21 @@ class RetainedVersionIT {
     delete("k", null);
     assertThat(usage()).isEqualTo(BucketUsage.ofRetained(2, 200));
     assertThat(share(sharing("k", first, null, true)).outcome()).isEqualTo(ShareOutcome.COMMITTED);
+  }
+
+  @Test
+  void restoreIgnoresADefaultRetentionThatWasSetLater() {
+    var source = put("k");
+    delete("k", null);
+    setVersioning(catalog, bucket, "Enabled");
+    var lock = new ObjectLockConfiguration(new DefaultRetention(ObjectRetention.Mode.COMPLIANCE, 0, 99));
+    catalog.call(
+        CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+        new SetBucketDocument(bucket, BucketDocumentKind.OBJECT_LOCK, StoredPolicyCodec.encode(lock)));
+
+    var restored = Objects.requireNonNull(share(sharing("k", source, null, true)).committed());
+
+    assertThat(ObjectRetention.fromAttributes(restored.info().attributes())).isNull();
   }
 
   @Test

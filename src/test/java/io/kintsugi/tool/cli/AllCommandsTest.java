@@ -54,12 +54,13 @@ class AllCommandsTest {
 
   /// Operations that serve data, probes, browsers or scrapers instead of administrators, the bucket
   /// settings that any S3 client can change, and the heal backlog, which `tasks` obtains as part of
-  /// the task list.
+  /// the task list. The stub has no running restore, which the commands would poll or cancel.
   private static final Pattern NOT_ADMINISTRATION =
       Pattern.compile(
           "/docs.*|/openapi.json|/livez|/readyz|/metrics|/api/v1/blocks.*|.*/content"
               + "|/metrics/batch|/insert|/analytics|/compute|/health|/api/v1/write"
               + "|/api/v1/buckets/[^/]+/(objects|shards)|/api/v1/session|.*/events"
+              + "|/api/v1/buckets/[^/]+/(history|activity|restores/.*)"
               + "|/api/v1/s3-endpoint|/api/v1/import-sources/buckets"
               + "|/api/v1/login.*"
               + "|/api/v1/(buckets|trees)/[^/]+/(versions|object(/.*)?|delete|rights|share)"
@@ -177,6 +178,8 @@ class AllCommandsTest {
     }
     // The counterpart of S3's CreateBucket; `buckets add` uses PUT, which takes more settings.
     operations.remove("POST /api/v1/buckets/{name}");
+    // `tasks` lists the running restores.
+    operations.remove("GET /api/v1/buckets/{name}/restores");
     assertThat(operations)
         .hasSizeGreaterThan(60)
         .filteredOn(operation -> !wasRequested(operation))

@@ -252,8 +252,8 @@ public final class BucketRepository {
     // was made under the old mode. A replay relies on that.
     var lock =
         request.versioning() == null && softDelete == null ? "FOR NO KEY UPDATE" : "FOR UPDATE";
-    // A deleted bucket has to fit a changed pool too. No S3 request sets a layout.
-    var where = whereNamed(layout != null && softDelete == null);
+    // A deleted bucket may need another layout or more time. No S3 request sets either.
+    var where = whereNamed(softDelete == null ? layout != null : softDelete.seconds() > 0);
     return db.inTransaction(tx -> {
       AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
       return Database.run(tx, "SELECT " + COLUMNS + " FROM bucket" + where + lock, request.name())

@@ -154,9 +154,11 @@ public final class ShareTransaction {
     if (source == null || !source.getString("key").equals(key)) {
       return only(ShareOutcome.SOURCE_GONE);
     }
+    // A restore ignores the default retention, with which an attacker could lock the data for good.
     var info =
-        ObjectLockDecision.withDefaultRetention(
-            bucket, toInfo(bucket, source, copy == null ? null : copy.info()));
+        copy == null
+            ? toInfo(bucket, source, null)
+            : ObjectLockDecision.withDefaultRetention(bucket, toInfo(bucket, source, copy.info()));
     var transition = plan.transition(key);
     boolean nullVersion = transition.nullVersion();
     var id = copy == null ? plan.newVersionId() : SqlIds.uuid(copy.versionId());

@@ -25,6 +25,7 @@ import org.slf4j.LoggerFactory;
 final class BucketPurge {
   private static final Logger LOG = LoggerFactory.getLogger(BucketPurge.class);
   private static final Duration MAX_WAIT = Duration.ofSeconds(20);
+  private static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(1);
 
   private record Options(@Nullable Instant before, @Nullable Long deletedId, boolean confirmed) {}
 
@@ -47,6 +48,10 @@ final class BucketPurge {
   }
 
   Future<RestResponse> run() {
+    var before = options.before();
+    if (before != null && before.isAfter(env.clock().instant().plus(MAX_CLOCK_SKEW))) {
+      throw KintsugiException.invalid("Cannot purge: " + before + " is in the future.");
+    }
     Promise<Boolean> done = Promise.promise();
     env.after(MAX_WAIT, () -> done.tryComplete(false));
     find(Selection.ALL)
@@ -59,9 +64,12 @@ final class BucketPurge {
           }
         });
     return done.future()
-        .map(ended ->
+        .compose(_ -> find(Selection.DELETED))
+        .map(left ->
             RestResponse.data(
-                JsonObject.of("name", name, "deleted_id", options.deletedId(), "done", ended)
+                JsonObject.of("name", name, "deleted_id", options.deletedId(), "before", before)
+.put("done", done.future().result())
+.put("deleted_ids_left", left.stream().map(BucketPurge::deletedSeq).toList())
                     .put("purged_versions", versions)
                     .put("purged_bytes", bytes)));
   }

@@ -68,6 +68,7 @@ final class BucketRestoreCommand extends Subcommand implements Callable<Integer>
     if (started.path("history_complete").asBoolean()) {
       out.println("The history reaches that far.");
     }
+    out.println("Settings have no history: check the policy, ACLs, quota and default retention.");
     started.path("warnings").forEach(warning -> out.println("WARNING: " + warning.asText()));
     out.println(
         dryRun ? "Nothing is changed." : "To undo: " + started.path("undo_command").asText());

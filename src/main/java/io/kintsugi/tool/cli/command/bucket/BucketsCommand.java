@@ -102,6 +102,9 @@ public final class BucketsCommand extends CollectionCommand {
     var body = AdminApiClient.object().put("before", before).put("deleted_id", id);
     var data = api().post(path(name) + "/purge", body.put("confirm_purge", confirmed));
     var size = UnitFormat.bytes(data.path("purged_bytes").asLong());
+    for (var left : data.path("deleted_ids_left")) {
+      err().println("kintsugi: note: a deleted bucket of this name remains: --deleted " + left);
+    }
     var rest = data.path("done").asBoolean() ? "" : " so far; the node continues";
     return printMessage(
         data, "Purged %s versions (%s)%s".formatted(data.path("purged_versions"), size, rest));
