@@ -262,7 +262,8 @@ class MinioAdminIT {
     assertThat(cli("buckets purge guarded --before 1h --confirm-purge")).contains("Purged 0 ");
     assertThat(cli("buckets purge guarded --confirm-purge")).contains("Purged 1 ");
     assertThat(cli("buckets list --deleted")).doesNotContain("guarded");
-    assertThat(cli("system audit")).contains("soft_delete_change=off", "purged_versions=1", "before=");
+    assertThat(cli("system audit"))
+        .contains("soft_delete_change=off", "purged_versions=1", "before=");
   }
 
   private static String cli(String command) {

@@ -14,11 +14,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
-import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
-import io.kintsugi.contract.model.object.ObjectRetention;
-import io.kintsugi.contract.model.bucket.ObjectLockConfiguration.DefaultRetention;
-import io.kintsugi.contract.model.bucket.ObjectLockConfiguration;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
@@ -46,9 +43,12 @@ import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListRange;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentSource;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SplitSegments;
 import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.model.bucket.ObjectLockConfiguration;
+import io.kintsugi.contract.model.bucket.ObjectLockConfiguration.DefaultRetention;
 import io.kintsugi.contract.model.heal.HealMode;
 import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.object.ByteRange;
+import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.contract.model.scan.ScanTarget;
 import io.kintsugi.core.FailureCode;
@@ -344,10 +344,12 @@ class RetainedVersionIT {
     var source = put("k");
     delete("k", null);
     setVersioning(catalog, bucket, "Enabled");
-    var lock = new ObjectLockConfiguration(new DefaultRetention(ObjectRetention.Mode.COMPLIANCE, 0, 99));
+    var lock =
+        new ObjectLockConfiguration(new DefaultRetention(ObjectRetention.Mode.COMPLIANCE, 0, 99));
     catalog.call(
         CatalogAttributeContract.SET_BUCKET_DOCUMENT,
-        new SetBucketDocument(bucket, BucketDocumentKind.OBJECT_LOCK, StoredPolicyCodec.encode(lock)));
+        new SetBucketDocument(
+            bucket, BucketDocumentKind.OBJECT_LOCK, StoredPolicyCodec.encode(lock)));
 
     var restored = Objects.requireNonNull(share(sharing("k", source, null, true)).committed());
 

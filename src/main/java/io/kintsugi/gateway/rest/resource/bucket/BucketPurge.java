@@ -68,8 +68,8 @@ final class BucketPurge {
         .map(left ->
             RestResponse.data(
                 JsonObject.of("name", name, "deleted_id", options.deletedId(), "before", before)
-.put("done", done.future().result())
-.put("deleted_ids_left", left.stream().map(BucketPurge::deletedSeq).toList())
+                    .put("done", done.future().result())
+                    .put("deleted_ids_left", left.stream().map(BucketPurge::deletedSeq).toList())
                     .put("purged_versions", versions)
                     .put("purged_bytes", bytes)));
   }
