@@ -93,7 +93,7 @@ import org.jspecify.annotations.Nullable;
 public final class InMemoryCatalog {
   private static final int PAGE_ROWS = 3;
 
-  public volatile long sessionLeaseMillis = 3_000;
+  public volatile long sessionLeaseMillis = 60_000;
 
   public final AtomicInteger failingScanLookups = new AtomicInteger();
   public final AtomicInteger failingPartitionLists = new AtomicInteger();

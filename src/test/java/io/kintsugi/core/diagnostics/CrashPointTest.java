@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.regex.Pattern;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,11 +21,13 @@ class CrashPointTest {
   void everyPointIsUsedAndDocumented(CrashPoint point) throws IOException {
     assertThat(Files.readString(Path.of("docs/reference/crash-points.md")))
         .contains("| `" + point.externalName() + "` |");
+    // A point is hit directly, or passed to code that several operations share.
+    var usage = Pattern.compile("CrashPoint\\." + point + "(\\.hit\\()?\\)");
     try (var files = Files.walk(Path.of("src/main/java"))) {
       var usages =
           files
               .filter(file -> file.toString().endsWith(".java"))
-              .filter(file -> text(file).contains("CrashPoint." + point + ".hit()"))
+              .filter(file -> usage.matcher(text(file)).find())
               .collect(Collectors.toSet());
       assertThat(usages).isNotEmpty();
     }

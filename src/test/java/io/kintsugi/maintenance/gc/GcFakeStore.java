@@ -53,7 +53,6 @@ final class GcFakeStore {
   GcFakeStore(MessageBus bus) {
     this.bus = bus;
     packs = new GcFakePacks(bus, log);
-    fake.sessionLeaseMillis = 60_000;
     fake.registerSessions(bus);
     catalog.register(bus);
     handle(bus, OriginContract.LIST_ORIGINS, _ -> new Origins(List.of(state("a"), state("b"))));

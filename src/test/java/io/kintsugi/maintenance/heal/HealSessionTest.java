@@ -138,6 +138,7 @@ class HealSessionTest {
 
   @Test
   void abortsRepairWhenSessionIsClosed() throws Exception {
+    services.catalog.sessionLeaseMillis = 3_000;
     var stored = storeDamaged(1);
     var disk = services.origins.disk("disk-b");
     disk.hangOnRead.add(stored.name(1));
@@ -159,6 +160,7 @@ class HealSessionTest {
 
   @Test
   void opensNewSessionAfterLosingOne() throws Exception {
+    services.catalog.sessionLeaseMillis = 3_000;
     deploy("process-1");
     var claim = Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
     services.catalog.closeSession(claim.owner());

@@ -487,7 +487,6 @@ public final class ObjectFixture extends VerticleBase {
 
   private static InMemoryCatalog newCatalog() {
     var catalog = new InMemoryCatalog();
-    catalog.sessionLeaseMillis = 60_000;
     catalog.objects.layout = new ErasureLayout(3, 2);
     catalog.objects.ensureBucket(BUCKET);
     var info = new ObjectInfo(0, "", "text/plain", Map.of(), Map.of("a", "b"), Instant.EPOCH);
