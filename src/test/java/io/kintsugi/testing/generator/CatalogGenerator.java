@@ -76,7 +76,7 @@ public final class CatalogGenerator {
     load(
         "version",
         "version_id, bucket_id, key, seq, size_bytes, etag, content_type, headers, metadata,"
-            + " created, segments, part_sizes, null_version, noncurrent",
+            + " created, segments, part_sizes, null_version, noncurrent, committed",
         Write::hasVersion,
         this::writeVersion);
     load(
@@ -165,7 +165,8 @@ public final class CatalogGenerator {
         Math.max(1, parts),
         encodeArray(Oid.INT8, Collections.nCopies(parts, partSize)),
         write.isNullVersion(),
-        !write.isCurrent());
+        !write.isCurrent(),
+        write.time());
   }
 
   private static void writeSegment(CopyWriter out, Write write) throws SQLException {
