@@ -603,7 +603,14 @@ public final class RestBusStubs {
                     new MetricValue("heal_success_rate", 0.98, "ratio", Map.of()),
                     new MetricValue(
                         "health_issues_total", 3, "count", Map.of("severity", "high")))));
-    stub(CatalogContract.LIST_BUCKETS, request -> new BucketList(request.selection() == CatalogContract.ListBuckets.Selection.DELETED ? List.of() : List.of(bucket()), Map.of()));
+    stub(
+        CatalogContract.LIST_BUCKETS,
+        request ->
+            new BucketList(
+                request.selection() == CatalogContract.ListBuckets.Selection.DELETED
+                    ? List.of()
+                    : List.of(bucket()),
+                Map.of()));
     stub(CatalogContract.GET_BUCKET, _ -> bucket());
     stub(CatalogRetainedContract.PURGE_RETAINED, _ -> new CatalogRetainedContract.Purged(0, 0, 9));
     stub(CatalogContract.UPDATE_BUCKET, _ -> bucket());
