@@ -12,6 +12,7 @@ import io.kintsugi.contract.origin.OriginContract.ReadCachedStripe;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.MessageEnvelope;
+import io.kintsugi.core.bus.VertxMessageBus;
 import io.kintsugi.core.format.StripeLayout;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSource;
@@ -42,10 +43,15 @@ class CachedReadTest extends ObjectTestBase {
   private final Map<String, Long> counters = new ConcurrentHashMap<>();
   private volatile Function<ReadCachedStripe, Future<CachedStripe>> middleHandler = this::hit;
 
-  @BeforeEach
-  void serveCachedStripes() throws Exception {
+  /// Replaces the codec before anything is deployed, so that no message finds it missing.
+  CachedReadTest() {
+    VertxMessageBus.installCodecs(vertx.eventBus());
     var codec = new MessageEnvelope.Codec(false);
     vertx.eventBus().unregisterCodec(codec.name()).registerCodec(codec);
+  }
+
+  @BeforeEach
+  void serveCachedStripes() throws Exception {
     fixture.origins.forEach(origin -> origin.node = fixture.env().node());
     fixture.call(() -> {
       var bus = fixture.env().bus();
