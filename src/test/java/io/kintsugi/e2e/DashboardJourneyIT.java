@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import org.junit.jupiter.api.Tag;
 import io.kintsugi.gateway.rest.RestTestClient;
 import java.net.URI;
 import java.nio.file.Files;
@@ -21,6 +22,7 @@ import org.openqa.selenium.Keys;
 /// command line nor the REST API changes anything.
 @SuppressWarnings("NullAway.Init")
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class DashboardJourneyIT {
   private static final String PASSWORD = "correct horse battery";
   private static final String NOTES = "Mend it with gold.";

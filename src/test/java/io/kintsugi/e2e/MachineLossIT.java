@@ -2,6 +2,7 @@ package io.kintsugi.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import io.kintsugi.testing.UnexpectedErrorCheck;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 ///
 /// `-Dkintsugi.machines` selects other [MachineScenarios], separated by commas, or `all`. A number
 /// is the seed of two overlapping faults.
+@Tag("long")
 class MachineLossIT {
   private static final Path LOGS = Path.of("target/test-reports/machines").toAbsolutePath();
 
