@@ -130,6 +130,9 @@ public record JournalRecord(
     if (plainBytes < 0 || plainBytes > MAX_BODY_BYTES) {
       return null;
     }
+    if (maxBytes == 0) {
+      return "";
+    }
     try (var inflater = new Inflater()) {
       inflater.setInput(compressed);
       // The extra byte lets the inflater reach the end of the stream.
@@ -152,6 +155,11 @@ public record JournalRecord(
   /// Like [#decode], but the body may end soon after its first line. All of it is authenticated.
   public static Decoded decodeHead(byte[] source, int offset, int end, KeyRing keys) {
     return decodeRecord(source, offset, end, keys, HEAD_BYTES);
+  }
+
+  /// Like [#decode], but a compressed body is only authenticated, and returned as empty.
+  public static Decoded decodeHeader(byte[] source, int offset, int end, KeyRing keys) {
+    return decodeRecord(source, offset, end, keys, 0);
   }
 
   /// Like [#decode], but verifies only the checksum. For reading disks whose key is lost.

@@ -1,5 +1,6 @@
 package io.kintsugi.metadata.journal.recovery;
 
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.changelog.JournalBodyFormat;
 import io.kintsugi.core.format.JournalFileName;
@@ -28,7 +29,8 @@ public final class JournalFileIndexer {
 
   private static final long MAX_WASTED_BYTES = 4L * JournalRecord.MAX_BODY_BYTES;
 
-  private final RecordDecoder decoder;
+  private final RecordDecoder firstDecoder;
+  private final RecordDecoder laterDecoder;
   private final String originId;
   private final String clusterId;
   private final JournalFileName name;
@@ -48,11 +50,33 @@ public final class JournalFileIndexer {
 
   public JournalFileIndexer(
       RecordDecoder decoder, String originId, String clusterId, JournalFileName name) {
-    this.decoder = decoder;
+    this(decoder, decoder, originId, clusterId, name);
+  }
+
+  private JournalFileIndexer(
+      RecordDecoder firstDecoder,
+      RecordDecoder laterDecoder,
+      String originId,
+      String clusterId,
+      JournalFileName name) {
+    this.firstDecoder = firstDecoder;
+    this.laterDecoder = laterDecoder;
     this.originId = originId;
     this.clusterId = clusterId;
     this.name = name;
     file = name.fileName();
+  }
+
+  /// Returns an indexer that authenticates every record, but decompresses only until it has found
+  /// the cluster's id. The others belong to that cluster because the same process wrote them.
+  static JournalFileIndexer ofHeaders(
+      KeyRing keys, String originId, String clusterId, JournalFileName name) {
+    return new JournalFileIndexer(
+        (bytes, at, end) -> JournalRecord.decodeHead(bytes, at, end, keys),
+        (bytes, at, end) -> JournalRecord.decodeHeader(bytes, at, end, keys),
+        originId,
+        clusterId,
+        name);
   }
 
   /// Starts at the first record after this position. A snapshot then needs only its trailer.
@@ -94,6 +118,7 @@ public final class JournalFileIndexer {
       if (JournalRecord.isBlank(bytes, position, bytes.length)) {
         return new ParseResult(bytes.length, 0);
       }
+      var decoder = spans.isEmpty() ? firstDecoder : laterDecoder;
       switch (decoder.decode(bytes, position, bytes.length)) {
         case Decoded.Ok(var record, var length) -> {
           var problem = validate(record, offset + position);
@@ -152,6 +177,9 @@ public final class JournalFileIndexer {
             : isAdjacent(position) && record.lastSeq() == spans.getLast().lastSeq() + 1;
     if (snapshotComplete || (inSnapshot && !isNextPart)) {
       return "snapshot record is out of sequence";
+    }
+    if (!spans.isEmpty() && record.body().isEmpty()) {
+      return null;
     }
     try {
       var recordClusterId = JournalBodyFormat.decodeClusterId(record.body());

@@ -57,7 +57,10 @@ record JournalFileScanner(
 
   private Future<JournalFileIndexer> scan(JournalFile file, long endBytes) {
     var name = JournalFileName.parse(file.name()).orElseThrow();
-    var indexer = new JournalFileIndexer(this::decode, originId, clusterId, name);
+    var indexer =
+        mode == ReadMode.READ_BACK
+            ? new JournalFileIndexer(this::decode, originId, clusterId, name)
+            : JournalFileIndexer.ofHeaders(keys, originId, clusterId, name);
     indexer.skipTo(Math.max(0, file.sizeBytes() - endBytes));
     var chunkBytes = new AtomicInteger(JournalFileIndexer.CHUNK_BYTES);
     return SequentialFutures.repeat(() ->
@@ -78,9 +81,7 @@ record JournalFileScanner(
   }
 
   private Decoded decode(byte[] source, int offset, int end) {
-    return mode == ReadMode.READ_BACK
-        ? JournalRecord.decode(source, offset, end, keys)
-        : JournalRecord.decodeHead(source, offset, end, keys);
+    return JournalRecord.decode(source, offset, end, keys);
   }
 
   /// Returns the size of the next chunk, or 0 if there is none.

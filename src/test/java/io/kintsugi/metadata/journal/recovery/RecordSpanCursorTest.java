@@ -37,12 +37,12 @@ class RecordSpanCursorTest {
   }
 
   private static List<RecordSpan> index(byte[] file) {
+    return index(file, CLUSTER);
+  }
+
+  private static List<RecordSpan> index(byte[] file, String clusterId) {
     var indexer =
-        new JournalFileIndexer(
-            (bytes, at, end) -> JournalRecord.decodeHead(bytes, at, end, KEYS),
-            "disk",
-            CLUSTER,
-            new JournalFileName(7, 1, false));
+        JournalFileIndexer.ofHeaders(KEYS, "disk", clusterId, new JournalFileName(7, 1, false));
     for (int length = JournalFileIndexer.CHUNK_BYTES; length > 0; ) {
       var chunk = read(file, indexer.offset(), length);
       length = indexer.index(chunk, chunk.length < length);
@@ -76,6 +76,15 @@ class RecordSpanCursorTest {
     var file = file("", 5, 6, 6, 7, 1, 2, 8);
     assertThat(index(file).stream().flatMap(span -> pages(file, span).stream()))
         .containsExactly(List.of(5L, 6L, 7L), List.of(1L, 2L), List.of(8L));
+  }
+
+  @Test
+  void compressedRecordsOfAnotherClusterOrWithAForgedMacAreNotIndexed() {
+    var file = file("x".repeat(1_000), 1, 2, 3);
+    assertThat(index(file, "d".repeat(32))).isEmpty();
+
+    file[file.length / 3 * 2 - 1] ^= 1;
+    assertThat(index(file)).extracting(RecordSpan::lastSeq).containsExactly(1L, 3L);
   }
 
   @Test
