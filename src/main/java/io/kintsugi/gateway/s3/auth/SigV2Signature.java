@@ -92,10 +92,8 @@ record SigV2Signature(
   private static SigV2Signature fromHeader(S3RequestHead head, String resource, String credential) {
     int colon = credential.lastIndexOf(':');
     if (colon < 1 || colon == credential.length() - 1) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT,
+      throw S3GatewayException.invalidArgument(
           "AWS authorization header is invalid. Expected AwsAccessKeyId:signature.",
-          "ArgumentName",
           "Authorization");
     }
     var date = head.headers().getOrDefault("x-amz-date", head.headers().getOrDefault("date", ""));

@@ -101,11 +101,7 @@ public record SigV4Signature(
     if (!authorization.startsWith(SigV4.ALGORITHM + " ")) {
       throw authorization.startsWith("AWS")
           ? unsupported()
-          : S3GatewayException.of(
-              S3ErrorCode.INVALID_ARGUMENT,
-              "Unsupported Authorization Type.",
-              "ArgumentName",
-              "Authorization");
+          : S3GatewayException.invalidArgument("Unsupported Authorization Type.", "Authorization");
     }
     String credential = null;
     String signedHeaders = null;

@@ -231,11 +231,7 @@ public final class AclCodec {
   }
 
   private static S3GatewayException invalidHeader(String name) {
-    return S3GatewayException.of(
-        S3ErrorCode.INVALID_ARGUMENT,
-        "The value of " + name + " is not valid.",
-        "ArgumentName",
-        name);
+    return S3GatewayException.invalidArgument("The value of " + name + " is not valid.", name);
   }
 
   public static XmlWriter toXml(String owner, AccessControlList acl) {

@@ -113,11 +113,8 @@ final class MultipartFormParser {
       throw malformed();
     }
     if (form == null) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT,
-          "POST requires exactly one file upload per request.",
-          "ArgumentName",
-          "file");
+      throw S3GatewayException.invalidArgument(
+          "POST requires exactly one file upload per request.", "file");
     }
   }
 

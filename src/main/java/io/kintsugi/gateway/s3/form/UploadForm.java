@@ -79,11 +79,8 @@ record UploadForm(Map<String, String> fields) {
   String key() {
     var key = fields.getOrDefault("key", "");
     if (key.isEmpty()) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT,
-          "Bucket POST must contain a field named 'key' before the file.",
-          "ArgumentName",
-          "key");
+      throw S3GatewayException.invalidArgument(
+          "Bucket POST must contain a field named 'key' before the file.", "key");
     }
     return key;
   }

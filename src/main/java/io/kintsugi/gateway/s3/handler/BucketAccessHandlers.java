@@ -117,11 +117,8 @@ public final class BucketAccessHandlers {
     if (header != null) {
       var ownership = ObjectOwnership.fromWireName(header);
       if (ownership == null) {
-        throw S3GatewayException.of(
-            S3ErrorCode.INVALID_ARGUMENT,
-            "The value of " + OWNERSHIP_HEADER + " is not valid.",
-            "ArgumentName",
-            OWNERSHIP_HEADER);
+        throw S3GatewayException.invalidArgument(
+            "The value of " + OWNERSHIP_HEADER + " is not valid.", OWNERSHIP_HEADER);
       }
       requireCompatible(ownership, acl, owner);
       initial.put(BucketDocumentKind.OWNERSHIP, ownership.wireName());

@@ -203,14 +203,11 @@ public final class GetHandlers {
   /// Returns the byte range of a part, which has no bounds if the part is empty.
   private static ByteRange partRange(List<Long> sizes, long sizeBytes, int number) {
     if (number > Math.max(1, sizes.size())) {
-      throw new S3GatewayException(
+      throw S3GatewayException.of(
           S3ErrorCode.INVALID_PART_NUMBER,
-          S3ErrorCode.INVALID_PART_NUMBER.defaultMessage(),
           Map.of(
-              "PartNumberRequested",
-              Integer.toString(number),
-              "ActualPartCount",
-              Integer.toString(Math.max(1, sizes.size()))));
+              "PartNumberRequested", Integer.toString(number),
+              "ActualPartCount", Integer.toString(Math.max(1, sizes.size()))));
     }
     long offset = sizes.stream().limit(number - 1L).mapToLong(Long::longValue).sum();
     long length = sizes.isEmpty() ? sizeBytes : sizes.get(number - 1);

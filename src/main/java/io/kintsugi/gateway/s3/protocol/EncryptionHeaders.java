@@ -120,7 +120,7 @@ public final class EncryptionHeaders {
   }
 
   public static S3GatewayException invalid(String header, String message) {
-    return S3GatewayException.of(S3ErrorCode.INVALID_ARGUMENT, message, "ArgumentName", header);
+    return S3GatewayException.invalidArgument(message, header);
   }
 
   /// Returns the response headers for an object. The MD5 of a customer key is not stored, so it is

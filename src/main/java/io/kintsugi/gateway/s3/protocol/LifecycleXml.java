@@ -294,11 +294,7 @@ public final class LifecycleXml {
     var text = text(element).strip();
     if (!text.matches("[1-9][0-9]{0,8}")) {
       var name = element.name();
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT,
-          name + " must be a positive integer.",
-          "ArgumentName",
-          name);
+      throw S3GatewayException.invalidArgument(name + " must be a positive integer.", name);
     }
     return Integer.parseInt(text);
   }

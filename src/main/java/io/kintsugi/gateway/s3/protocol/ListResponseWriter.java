@@ -34,11 +34,8 @@ public final class ListResponseWriter {
       return S3NameValidator.rejectNul(
           new String(Base64.getUrlDecoder().decode(token), StandardCharsets.UTF_8));
     } catch (IllegalArgumentException e) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT,
-          "The continuation token provided is incorrect.",
-          "ArgumentName",
-          "continuation-token");
+      throw S3GatewayException.invalidArgument(
+          "The continuation token provided is incorrect.", "continuation-token");
     }
   }
 

@@ -115,6 +115,10 @@ public final class S3GatewayException extends RuntimeException {
     return of(S3ErrorCode.INVALID_ARGUMENT, message);
   }
 
+  public static S3GatewayException invalidArgument(String message, String name) {
+    return of(S3ErrorCode.INVALID_ARGUMENT, message, "ArgumentName", name);
+  }
+
   public static S3GatewayException invalidArgument(String message, String name, String value) {
     return new S3GatewayException(
         S3ErrorCode.INVALID_ARGUMENT,

@@ -391,10 +391,8 @@ public final class S3OperationParser {
   private static int parsePartNumber(S3RequestHead head) {
     int number = parseInt(head, "partNumber", 0);
     if (number < 1 || number > MAX_PART_NUMBER) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT,
+      throw S3GatewayException.invalidArgument(
           "Part number must be an integer between 1 and " + MAX_PART_NUMBER + ", inclusive.",
-          "ArgumentName",
           "partNumber");
     }
     return number;
@@ -420,11 +418,8 @@ public final class S3OperationParser {
   private static @Nullable String parseVersionMarker(S3RequestHead head) {
     var marker = emptyToNull(head.param("version-id-marker"));
     if (marker != null && emptyToNull(head.param("key-marker")) == null) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT,
-          "A version-id marker cannot be specified without a key marker.",
-          "ArgumentName",
-          "version-id-marker");
+      throw S3GatewayException.invalidArgument(
+          "A version-id marker cannot be specified without a key marker.", "version-id-marker");
     }
     return parseVersionId(marker);
   }

@@ -45,10 +45,8 @@ public final class TagSet {
   }
 
   private static S3GatewayException malformedHeader() {
-    return S3GatewayException.of(
-        S3ErrorCode.INVALID_ARGUMENT,
+    return S3GatewayException.invalidArgument(
         "The header x-amz-tagging must be URL-encoded query parameters without duplicate keys.",
-        "ArgumentName",
         HEADER);
   }
 
