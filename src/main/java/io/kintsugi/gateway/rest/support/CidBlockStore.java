@@ -40,7 +40,7 @@ public final class CidBlockStore {
   /// The result of storing a block.
   ///
   /// @param created false if an intact block already existed
-  public record PutResult(Cid cid, long sizeBytes, boolean created, List<String> backends) {}
+  public record PutResult(BlockInfo info, boolean created) {}
 
   /// The metadata of a stored block.
   ///
@@ -88,14 +88,9 @@ public final class CidBlockStore {
                 ? Future.succeededFuture(Optional.empty())
                 : Future.failedFuture(cause))
         .compose(stored ->
-            stored
-                .map(info -> Future.succeededFuture(put(info, false)))
-                .orElseGet(
-                    () -> write(cid, bytes).compose(_ -> find(cid)).map(info -> put(info, true))));
-  }
-
-  private static PutResult put(BlockInfo info, boolean created) {
-    return new PutResult(info.cid(), info.sizeBytes(), created, info.backends());
+            stored.isPresent()
+                ? Future.succeededFuture(new PutResult(stored.get(), false))
+                : write(cid, bytes).compose(_ -> find(cid)).map(info -> new PutResult(info, true)));
   }
 
   private static boolean isReplaceable(KintsugiException failure) {

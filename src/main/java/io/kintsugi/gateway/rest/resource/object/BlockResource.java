@@ -15,8 +15,8 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to store, read, list and delete content-addressed blocks by CID.
 public final class BlockResource {
@@ -70,9 +70,7 @@ public final class BlockResource {
   }
 
   private static RestResponse toResponse(CidBlockStore.PutResult put) {
-    var body =
-        toJson(new BlockInfo(put.cid(), put.sizeBytes(), put.backends()))
-            .put("created", put.created());
+    var body = toJson(put.info()).put("created", put.created());
     return put.created() ? RestResponse.created(body) : RestResponse.data(body);
   }
 
@@ -112,13 +110,10 @@ public final class BlockResource {
   }
 
   private Future<RestResponse> list(RestRequest httpRequest) {
-    record ListQuery(@Nullable String after, int max) {}
-    var request =
-        httpRequest.query(query -> new ListQuery(query.text("after"), query.requiredInt("limit")));
+    var after = httpRequest.query(query -> Optional.ofNullable(query.text("after")));
+    int limit = httpRequest.query(query -> query.requiredInt("limit"));
     return blocks
-        .list(
-            request.after() == null ? null : parse("after", request.after()).toBase32(),
-            request.max())
+        .list(after.map(text -> parse("after", text).toBase32()).orElse(null), limit)
         .map(page -> {
           var list = page.blocks().stream().map(BlockResource::toJson).toList();
           return RestResponse.data(
