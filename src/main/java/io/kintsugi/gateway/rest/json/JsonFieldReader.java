@@ -110,6 +110,11 @@ public final class JsonFieldReader {
     return label == null ? null : LabeledEnum.parse(type, label);
   }
 
+  public <E extends Enum<E> & LabeledEnum> E choiceOr(String name, E fallback) {
+    var label = text(name);
+    return label == null ? fallback : LabeledEnum.parse(fallback.getDeclaringClass(), label);
+  }
+
   public @Nullable Long longValue(String name) {
     return wholeNumber(name, BigDecimal::longValueExact);
   }

@@ -30,7 +30,6 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -59,7 +58,7 @@ public record HealResource(MessageBus bus) {
     var bucket = body.requiredText("bucket");
     var object = body.requiredText("object");
     var version = body.text("version_id");
-    var mode = Objects.requireNonNullElse(body.choice("mode", HealMode.class), HealMode.ON_DEMAND);
+    var mode = body.choiceOr("mode", HealMode.ON_DEMAND);
     var priority = Priority.parse(body.textOrEmpty("priority"));
     var defaultPriority = mode == HealMode.EMERGENCY ? Priority.EMERGENCY : Priority.NORMAL;
     var retries = body.intValue("max_retries");

@@ -72,9 +72,8 @@ public record AlertResource(MessageBus bus) {
     var request =
         httpRequest.body(fields ->
             new CreateAlert(
-                requireNonNullElse(
-                    fields.choice("severity", AlertSeverity.class), AlertSeverity.WARNING),
-                requireNonNullElse(fields.choice("source", AlertSource.class), AlertSource.SYSTEM),
+                fields.choiceOr("severity", AlertSeverity.WARNING),
+                fields.choiceOr("source", AlertSource.SYSTEM),
                 fields.requiredText("title"),
                 fields.textOrEmpty("message"),
                 fields.text("resource_type"),

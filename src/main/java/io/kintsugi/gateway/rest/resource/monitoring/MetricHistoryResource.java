@@ -51,7 +51,7 @@ public record MetricHistoryResource(RuntimeEnvironment env) {
     long toMillis = inRange ? to.toEpochMilli() : 0;
     return new HistoryQuery(
         fields.textsOrEmpty("metrics"),
-        requireNonNullElse(fields.choice("statistic", Statistic.class), Statistic.AVG),
+        fields.choiceOr("statistic", Statistic.AVG),
         SeriesResource.readLabels(fields),
         fields.textsOrEmpty("group_by"),
         toMillis - periodMillis,

@@ -144,8 +144,7 @@ public record NotificationResource(MessageBus bus) {
     var rule =
         new NotificationRule(
             fields.textOrEmpty("id"),
-            requireNonNullElse(
-                fields.choice("kind", NotificationRule.Kind.class), NotificationRule.Kind.QUEUE),
+            fields.choiceOr("kind", NotificationRule.Kind.QUEUE),
             requireNonNullElse(fields.text("arn"), NotificationRule.arnOf(target)),
             new EventFilter(
                 fields.textsOrEmpty("events"),

@@ -218,10 +218,7 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
   }
 
   private Future<RestResponse> drain(RestRequest httpRequest) {
-    var action =
-        httpRequest.body(body ->
-            Objects.requireNonNullElse(
-                body.choice("action", DrainAction.class), DrainAction.START));
+    var action = httpRequest.body(body -> body.choiceOr("action", DrainAction.START));
     return env.bus()
         .request(
             OriginRegistryContract.DRAIN_ORIGIN,
@@ -244,10 +241,7 @@ public record OriginRegistryResource(RuntimeEnvironment env) {
   }
 
   private Future<RestResponse> rebalance(RestRequest httpRequest, @Nullable String id) {
-    var action =
-        httpRequest.body(body ->
-            Objects.requireNonNullElse(
-                body.choice("action", DrainAction.class), DrainAction.START));
+    var action = httpRequest.body(body -> body.choiceOr("action", DrainAction.START));
     return env.bus()
         .request(OriginRegistryContract.REBALANCE, new Rebalance(id, action))
         .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));

@@ -20,7 +20,6 @@ import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
-import java.util.Objects;
 
 /// REST endpoints that list, drain and remove the nodes of a cluster.
 public record ClusterResource(MessageBus bus) {
@@ -111,10 +110,7 @@ public record ClusterResource(MessageBus bus) {
   }
 
   private Future<RestResponse> drain(RestRequest request) {
-    var action =
-        request.body(body ->
-            Objects.requireNonNullElse(
-                body.choice("action", DrainAction.class), DrainAction.START));
+    var action = request.body(body -> body.choiceOr("action", DrainAction.START));
     return bus.request(ClusterContract.DRAIN_NODE, new DrainNode(request.pathParam("name"), action))
         .map(node -> RestResponse.data(toJson(node)));
   }

@@ -27,7 +27,6 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to manage trees and to list their files and replicas.
@@ -82,9 +81,7 @@ public record TreeResource(RuntimeEnvironment env) {
               source.textOrEmpty("path"),
               priority == null ? DEFAULT_PRIORITY : priority));
     }
-    var conflicts =
-        Objects.requireNonNullElse(
-            body.choice("conflicts", ConflictPolicy.class), ConflictPolicy.PRIORITY);
+    var conflicts = body.choiceOr("conflicts", ConflictPolicy.PRIORITY);
     boolean writes = body.isSet("writes");
     var copies = body.intValue("replication_factor");
     var maintenance = TreeMaintenanceResource.readPolicy(body, writes);
