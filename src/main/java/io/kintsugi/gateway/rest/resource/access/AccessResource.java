@@ -232,9 +232,7 @@ public final class AccessResource {
 
   /// Reads the fields `add_NAME` and `remove_NAME`.
   static NameChanges readChanges(JsonFieldReader body, String name) {
-    return new NameChanges(
-        requireNonNullElse(body.texts("add_" + name), List.of()),
-        requireNonNullElse(body.texts("remove_" + name), List.of()));
+    return new NameChanges(body.textsOrEmpty("add_" + name), body.textsOrEmpty("remove_" + name));
   }
 
   /// The user's buckets stay, and nobody could change the limit on them afterwards.

@@ -10,19 +10,13 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 
 /// REST endpoint that lists all background work of the cluster.
-public final class TaskResource {
-  private final TaskCollector collector;
-
-  public TaskResource(RuntimeEnvironment env) {
-    collector = new TaskCollector(env);
-  }
-
+public record TaskResource(RuntimeEnvironment env) {
   public List<RestRoute> routes() {
     return List.of(RestRoute.get("/api/v1/tasks", _ -> list()));
   }
 
   private Future<RestResponse> list() {
-    return collector
+    return new TaskCollector(env)
         .collect()
         .map(tasks -> RestResponse.list("tasks", tasks, TaskResource::toJson));
   }

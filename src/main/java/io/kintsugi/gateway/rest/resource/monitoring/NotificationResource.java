@@ -54,8 +54,7 @@ public record NotificationResource(MessageBus bus) {
 
   private Future<RestResponse> list() {
     return listTargets()
-        .map(list -> list.targets().stream().map(NotificationResource::toJson).toList())
-        .map(targets -> RestResponse.data(new JsonObject().put("targets", targets)));
+        .map(list -> RestResponse.list("targets", list.targets(), NotificationResource::toJson));
   }
 
   private Future<JsonObject> describe(String name) {

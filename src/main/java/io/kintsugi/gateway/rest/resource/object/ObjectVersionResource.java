@@ -291,19 +291,15 @@ public record ObjectVersionResource(RuntimeEnvironment env) {
   }
 
   private Future<Void> requireObjectLock(String bucket) {
-    return loadDocuments(bucket)
+    return env.bus()
+        .request(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments(bucket))
+        .map(StoredBucketDocuments::documents)
         .compose(documents ->
             documents.containsKey(BucketDocumentKind.OBJECT_LOCK)
                 ? Future.succeededFuture()
                 : Future.failedFuture(
                     KintsugiException.conflict(
                         "Object Lock is not enabled for " + bucket, FailureReason.BUCKET_STATE)));
-  }
-
-  private Future<Map<BucketDocumentKind, String>> loadDocuments(String bucket) {
-    return env.bus()
-        .request(CatalogAttributeContract.GET_BUCKET_DOCUMENTS, new GetBucketDocuments(bucket))
-        .map(StoredBucketDocuments::documents);
   }
 
   private Future<RestResponse> update(

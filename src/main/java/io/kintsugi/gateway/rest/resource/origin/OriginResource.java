@@ -34,16 +34,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for origin status: listing, probing, replacement, outages and safe mode.
-public final class OriginResource {
-  private final RuntimeEnvironment env;
-  private final OriginHealthResource health;
-
-  public OriginResource(RuntimeEnvironment env) {
-    this.env = env;
-    health = new OriginHealthResource(env);
-  }
-
+public record OriginResource(RuntimeEnvironment env) {
   public List<RestRoute> routes() {
+    var health = new OriginHealthResource(env);
     return OriginNotFoundExplainer.wrapAll(
         env,
         RestRoute.get("/api/v1/origins", _ -> list()),

@@ -88,9 +88,7 @@ public record NodeResource(MessageBus bus) {
                       new SetLogLevel(request.getKey(), request.getValue()))
                   .mapEmpty());
     }
-    return applied
-        .compose(_ -> bus.request(MemberContract.GET_LOG_LEVELS, new GetLogLevels()))
-        .map(NodeResource::toResponse);
+    return applied.compose(_ -> levels());
   }
 
   private static RestResponse toResponse(LogLevels levels) {

@@ -57,8 +57,7 @@ public record TreeMaintenanceResource(MessageBus bus) {
 
   private Future<RestResponse> durability() {
     return listDurability()
-        .map(trees -> trees.stream().map(TreeMaintenanceResource::describe).toList())
-        .map(trees -> RestResponse.data(JsonObject.of("trees", trees)));
+        .map(trees -> RestResponse.list("trees", trees, TreeMaintenanceResource::describe));
   }
 
   private static JsonObject describe(TreeDurability tree) {
@@ -156,14 +155,10 @@ public record TreeMaintenanceResource(MessageBus bus) {
         .put("sources", sources);
   }
 
-  private static JsonArray unreadablePaths(SourceProgress source) {
-    var paths = new JsonArray();
-    source
-        .unreadablePaths()
-        .forEach(skipped ->
-            paths.add(
-                new JsonObject().put("path", skipped.path()).put("reason", skipped.reason())));
-    return paths;
+  private static List<JsonObject> unreadablePaths(SourceProgress source) {
+    return source.unreadablePaths().stream()
+        .map(skipped -> JsonObject.of("path", skipped.path(), "reason", skipped.reason()))
+        .toList();
   }
 
   private static JsonObject counts(List<SourceProgress> sources) {

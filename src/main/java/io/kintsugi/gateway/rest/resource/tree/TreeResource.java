@@ -46,10 +46,7 @@ public record TreeResource(RuntimeEnvironment env) {
   private Future<RestResponse> list() {
     return env.bus()
         .request(TreeContract.LIST_TREES, new ListTrees())
-        .map(found -> {
-          var trees = found.trees().stream().map(tree -> toJson(tree, List.of())).toList();
-          return RestResponse.data(new JsonObject().put("trees", trees));
-        });
+        .map(found -> RestResponse.list("trees", found.trees(), tree -> toJson(tree, List.of())));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
