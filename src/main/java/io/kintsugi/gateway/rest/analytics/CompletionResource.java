@@ -70,11 +70,9 @@ public final class CompletionResource {
   private static List<JsonObject> tagsOf(AggregateResult result) {
     return valuesByTag(result).entrySet().stream()
         .map(tag ->
-            JsonObject.of(
-                "name",
-                tag.getKey(),
-                "values",
-                tag.getValue().stream().limit(MAX_TAG_VALUES).toList()))
+            new JsonObject()
+                .put("name", tag.getKey())
+                .put("values", tag.getValue().stream().limit(MAX_TAG_VALUES).toList()))
         .toList();
   }
 

@@ -126,11 +126,9 @@ public final class WorkerResource {
   }
 
   private static JsonObject storage(WorkerStatus worker) {
-    return JsonObject.of(
-        "total_size",
-        formatSize(worker.storageBytes()),
-        "free_space",
-        formatSize(worker.freeBytes()));
+    return new JsonObject()
+        .put("total_size", formatSize(worker.storageBytes()))
+        .put("free_space", formatSize(worker.freeBytes()));
   }
 
   /// Shows the replica that leads, or else the most advanced one, and then all of them.

@@ -131,17 +131,12 @@ final class UiEventRelay {
         .limit(MAX_NAMED_OBJECTS)
         .forEach(object ->
             objects.add(
-                JsonObject.of(
-                    "bucket",
-                    object.bucket(),
-                    "object",
-                    object.key(),
-                    "version_id",
-                    object.versionId(),
-                    "size",
-                    object.sizeBytes(),
-                    "etag",
-                    object.etag())));
+                new JsonObject()
+                    .put("bucket", object.bucket())
+                    .put("object", object.key())
+                    .put("version_id", object.versionId())
+                    .put("size", object.sizeBytes())
+                    .put("etag", object.etag())));
     return JsonObject.of("count", batch.objects().size() + batch.omitted(), "objects", objects);
   }
 

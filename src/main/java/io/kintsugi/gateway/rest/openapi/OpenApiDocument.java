@@ -95,13 +95,10 @@ public final class OpenApiDocument {
             "type",
             "object",
             "properties",
-            JsonObject.of(
-                "success",
-                JsonObject.of("const", true),
-                "data",
-                data,
-                "timestamp",
-                JsonObject.of("type", "string", "format", "date-time")),
+            new JsonObject()
+                .put("success", JsonObject.of("const", true))
+                .put("data", data)
+                .put("timestamp", JsonObject.of("type", "string", "format", "date-time")),
             "required",
             JsonArray.of("success", "data", "timestamp"));
     response.put(

@@ -55,9 +55,7 @@ public final class EstimateJsonMapper {
 
   private static JsonObject toJson(
       @Nullable TimeEstimate verification, @Nullable TimeEstimate rebuild) {
-    return new JsonObject()
-        .put("verification", toJson(verification))
-        .put("rebuild", toJson(rebuild));
+    return JsonObject.of("verification", toJson(verification), "rebuild", toJson(rebuild));
   }
 
   private static @Nullable JsonObject toJson(@Nullable TimeEstimate estimate) {

@@ -292,20 +292,7 @@ final class MinioIdentityCalls {
   }
 
   private static JsonObject listAttachments(Call call, MinioDirectory all) {
-    var users =
-        call.params("user").stream()
-            .map(all::user)
-            .map(user ->
-                JsonObject.of(
-                    "user",
-                    all.nameOf(user.name()),
-                    "policies",
-                    user.identity().policies(),
-                    "memberOfMappings",
-                    user.identity().groups().stream()
-                        .map(name -> toMapping(all.group(name)))
-                        .toList()))
-            .toList();
+    var users = call.params("user").stream().map(name -> toMapping(all.user(name), all)).toList();
     var groups = call.params("group").stream().map(name -> toMapping(all.group(name))).toList();
     boolean listsAll = call.head().params().isEmpty();
     var policies =
@@ -314,16 +301,21 @@ final class MinioIdentityCalls {
                 (listsAll || call.params("policy").contains(policy.name()))
                     && !(policy.users().isEmpty() && policy.groups().isEmpty()))
             .map(policy ->
-                JsonObject.of(
-                    "policy",
-                    policy.name(),
-                    "users",
-                    all.namesOf(policy.users()),
-                    "groups",
-                    policy.groups()))
+                new JsonObject()
+                    .put("policy", policy.name())
+                    .put("users", all.namesOf(policy.users()))
+                    .put("groups", policy.groups()))
             .toList();
     return JsonObject.of(
         "userMappings", users, "groupMappings", groups, "policyMappings", policies);
+  }
+
+  private static JsonObject toMapping(User user, MinioDirectory all) {
+    var groups = user.identity().groups().stream().map(name -> toMapping(all.group(name)));
+    return new JsonObject()
+        .put("user", all.nameOf(user.name()))
+        .put("policies", user.identity().policies())
+        .put("memberOfMappings", groups.toList());
   }
 
   private static JsonObject toMapping(Group group) {

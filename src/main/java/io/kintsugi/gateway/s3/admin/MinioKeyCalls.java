@@ -97,13 +97,10 @@ final class MinioKeyCalls {
         .map(issued ->
             JsonObject.of(
                 "credentials",
-                JsonObject.of(
-                    "accessKey",
-                    issued.credential().id(),
-                    "secretKey",
-                    issued.secret(),
-                    "expiration",
-                    expiryOf(issued.credential()))));
+                new JsonObject()
+                    .put("accessKey", issued.credential().id())
+                    .put("secretKey", issued.secret())
+                    .put("expiration", expiryOf(issued.credential()))));
   }
 
   private Future<?> update(Call call, MinioDirectory all) {

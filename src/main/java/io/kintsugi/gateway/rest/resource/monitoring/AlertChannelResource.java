@@ -67,9 +67,7 @@ public record AlertChannelResource(MessageBus bus) {
     return bus.request(AlertContract.TEST_CHANNEL, new ChannelName(httpRequest.pathParam("name")))
         .map(result ->
             RestResponse.data(
-                new JsonObject()
-                    .put("delivered", result.delivered())
-                    .put("error", result.error())));
+                JsonObject.of("delivered", result.delivered(), "error", result.error())));
   }
 
   private static ChannelChange readChange(String name, JsonFieldReader fields) {

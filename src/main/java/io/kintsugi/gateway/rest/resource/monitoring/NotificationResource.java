@@ -99,9 +99,7 @@ public record NotificationResource(MessageBus bus) {
             NotificationContract.TEST_TARGET, new TestTarget(httpRequest.pathParam("name")))
         .map(result ->
             RestResponse.data(
-                new JsonObject()
-                    .put("delivered", result.error() == null)
-                    .put("error", result.error())));
+                JsonObject.of("delivered", result.error() == null, "error", result.error())));
   }
 
   private Future<RestResponse> getRules(String bucket) {

@@ -67,12 +67,7 @@ public record SeriesResource(MessageBus bus) {
   }
 
   private static JsonObject toJson(Series series) {
-    return new JsonObject()
-        .put("labels", AlertJson.labels(series.labels()))
-        .put(
-            "points",
-            series.points().stream()
-                .map(point -> JsonArray.of(point.epochMillis(), point.value()))
-                .toList());
+    var points = series.points().stream().map(one -> JsonArray.of(one.epochMillis(), one.value()));
+    return JsonObject.of("labels", AlertJson.labels(series.labels()), "points", points.toList());
   }
 }

@@ -174,14 +174,8 @@ public record TreeContentResource(RuntimeEnvironment env) {
         .request(TreeWriteContract.LIST_PENDING, request)
         .map(found -> {
           var list = found.intents().stream().map(TreeContentResource::toJson).toList();
-          return RestResponse.data(
-              new JsonObject()
-                  .put("pending", list)
-                  .put(
-                      "next",
-                      found.intents().size() < request.max()
-                          ? null
-                          : found.intents().getLast().key()));
+          var next = list.size() < request.max() ? null : found.intents().getLast().key();
+          return RestResponse.data(JsonObject.of("pending", list, "next", next));
         });
   }
 
