@@ -56,16 +56,7 @@ final class MinioIdentityCalls {
             "GET user-info",
             "listUsers",
             reading(bus, (call, all) -> describe(all.user(call.param("accessKey"))))),
-        plain(
-            "PUT set-user-status",
-            "changeUser",
-            using(
-                bus,
-                (call, all) ->
-                    change(
-                        all.user(call.param("accessKey")),
-                        isDisabled(call.param("status")),
-                        NameChanges.NONE))),
+        plain("PUT set-user-status", "changeUser", using(bus, this::setUserStatus)),
         plain("DELETE remove-user", "removeUser", using(bus, this::removeUser)),
         plain("PUT update-group-members", "changeGroup", using(bus, this::updateMembers)),
         plain(
@@ -73,32 +64,14 @@ final class MinioIdentityCalls {
             "listGroups",
             reading(bus, (_, all) -> all.groups().stream().map(Group::name).toList())),
         plain("GET group", "listGroups", reading(bus, MinioIdentityCalls::describeGroup)),
-        plain(
-            "PUT set-group-status",
-            "changeGroup",
-            using(
-                bus,
-                (call, all) ->
-                    change(
-                        all.group(call.param("group")),
-                        isDisabled(call.param("status")),
-                        NameChanges.NONE))),
+        plain("PUT set-group-status", "changeGroup", using(bus, this::setGroupStatus)),
         plain("PUT add-canned-policy", "putAccessPolicy", this::putPolicy),
         plain("GET info-canned-policy", "getAccessPolicy", using(bus, this::describePolicy)),
         plain(
             "GET list-canned-policies",
             "listAccessPolicies",
             using(bus, (_, all) -> listPolicies(all))),
-        plain(
-            "DELETE remove-canned-policy",
-            "removeAccessPolicy",
-            using(
-                bus,
-                (call, all) ->
-                    bus.request(
-                            IdentityContract.REMOVE_ACCESS_POLICY,
-                            new AccessPolicyRef(all.policy(call.param("name")).name()))
-                        .mapEmpty())),
+        plain("DELETE remove-canned-policy", "removeAccessPolicy", using(bus, this::removePolicy)),
         encrypted(
             "POST idp/builtin/policy/attach",
             "attachPolicy",
@@ -175,6 +148,16 @@ final class MinioIdentityCalls {
         .put("memberOf", identity.groups());
   }
 
+  private Future<?> setUserStatus(Call call, MinioDirectory all) {
+    var user = all.user(call.param("accessKey"));
+    return change(user, isDisabled(call.param("status")), NameChanges.NONE);
+  }
+
+  private Future<?> setGroupStatus(Call call, MinioDirectory all) {
+    var group = all.group(call.param("group"));
+    return change(group, isDisabled(call.param("status")), NameChanges.NONE);
+  }
+
   private Future<?> change(User user, @Nullable Boolean disabled, NameChanges policies) {
     return bus.request(
             IdentityContract.CHANGE_USER,
@@ -235,6 +218,11 @@ final class MinioIdentityCalls {
             IdentityContract.PUT_ACCESS_POLICY,
             new PutAccessPolicy(call.param("name"), MinioDirectory.translate(call.body())))
         .mapEmpty();
+  }
+
+  private Future<?> removePolicy(Call call, MinioDirectory all) {
+    var policy = new AccessPolicyRef(all.policy(call.param("name")).name());
+    return bus.request(IdentityContract.REMOVE_ACCESS_POLICY, policy).mapEmpty();
   }
 
   private Future<JsonObject> readPolicy(NamedPolicy policy) {

@@ -57,17 +57,7 @@ final class MinioKeyCalls {
             reading(bus, (call, all) -> JsonObject.of("accounts", list(call.param("user"), all)))),
         encrypted(
             "GET list-access-keys-bulk", "listS3Keys", reading(bus, MinioKeyCalls::listByUser)),
-        plain(
-            "DELETE delete-service-account",
-            "removeS3Key",
-            using(
-                bus,
-                (call, all) ->
-                    bus.request(
-                            AccessContract.REMOVE_CREDENTIAL,
-                            new RemoveCredential(
-                                CredentialKind.S3_KEY, all.account(call.param("accessKey")).id()))
-                        .mapEmpty())));
+        plain("DELETE delete-service-account", "removeS3Key", using(bus, this::remove)));
   }
 
   private Future<?> add(Call call, MinioDirectory all) {
@@ -101,6 +91,12 @@ final class MinioKeyCalls {
                     .put("accessKey", issued.credential().id())
                     .put("secretKey", issued.secret())
                     .put("expiration", expiryOf(issued.credential()))));
+  }
+
+  private Future<?> remove(Call call, MinioDirectory all) {
+    var key = all.account(call.param("accessKey"));
+    var request = new RemoveCredential(CredentialKind.S3_KEY, key.id());
+    return bus.request(AccessContract.REMOVE_CREDENTIAL, request).mapEmpty();
   }
 
   private Future<?> update(Call call, MinioDirectory all) {
