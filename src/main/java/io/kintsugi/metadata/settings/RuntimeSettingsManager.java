@@ -24,10 +24,9 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.ValidationErrors;
 import io.vertx.core.Future;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
@@ -169,7 +168,7 @@ final class RuntimeSettingsManager {
       var current = policies();
       requireVersion("scan", change.expectedVersion(), current.scan().version());
       var scan = RuntimeSettingsValidator.applyChange(current.scan(), change);
-      requireValid(RuntimeSettingsValidator.validate(scan));
+      new RuntimeSettingsValidator().validate(scan).throwIfInvalid();
       scan.maxVerificationAgeMillis().keySet().stream()
           .filter(bucket -> !current.scan().maxVerificationAgeMillis().containsKey(bucket))
           .forEach(this::requireBucket);
@@ -184,10 +183,9 @@ final class RuntimeSettingsManager {
       env.bus().call(CatalogContract.GET_BUCKET, new GetBucket(bucket));
     } catch (KintsugiException e) {
       if (e.is(FailureCode.NOT_FOUND)) {
-        var field = "max_verification_age." + bucket;
-        requireValid(
-            List.of(
-                new RuntimeSettingsValidator.Violation(field, "names no erasure-coded bucket")));
+        var errors = new ValidationErrors();
+        errors.add("max_verification_age." + bucket, "names no erasure-coded bucket");
+        errors.throwIfAny();
       }
       throw e;
     }
@@ -198,7 +196,7 @@ final class RuntimeSettingsManager {
       var current = policies();
       requireVersion("heal", change.expectedVersion(), current.heal().version());
       var heal = RuntimeSettingsValidator.applyChange(current.heal(), change);
-      requireValid(RuntimeSettingsValidator.validate(heal));
+      new RuntimeSettingsValidator().validate(heal).throwIfInvalid();
       save("heal", StoredPolicyCodec.encode(heal), current.heal().version());
       return applyAndPublish(new Policies(current.scan(), heal, current.system()));
     });
@@ -211,10 +209,8 @@ final class RuntimeSettingsManager {
       var heal = RuntimeSettingsValidator.applyStart(current.heal(), start);
       var system =
           RuntimeSettingsValidator.applyStart(current.system(), start, env.clock().instant());
-      var violations = new ArrayList<>(RuntimeSettingsValidator.validate(scan));
-      violations.addAll(RuntimeSettingsValidator.validate(heal));
-      violations.addAll(RuntimeSettingsValidator.validate(system));
-      requireValid(violations);
+      var validator = new RuntimeSettingsValidator();
+      validator.validate(scan).validate(heal).validate(system).throwIfInvalid();
       if (!scan.equals(current.scan())) {
         save("scan", StoredPolicyCodec.encode(scan), current.scan().version());
       }
@@ -280,20 +276,5 @@ final class RuntimeSettingsManager {
               FailureReason.POLICY)
           .withDetails(Map.of("version", Long.toString(version)));
     }
-  }
-
-  private static void requireValid(List<RuntimeSettingsValidator.Violation> violations) {
-    if (violations.isEmpty()) {
-      return;
-    }
-    var details = new TreeMap<String, String>();
-    for (var violation : violations) {
-      details.merge(violation.field(), violation.message(), (a, b) -> a + "; " + b);
-    }
-    var first = violations.getFirst();
-    throw new KintsugiException(
-        details.size() == 1 ? FailureCode.INVALID_REQUEST : FailureCode.VALIDATION_ERROR,
-        first.field() + " " + first.message(),
-        details);
   }
 }

@@ -1,5 +1,7 @@
 package io.kintsugi.metadata.settings;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeHealPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.ChangeScanPolicy;
 import io.kintsugi.contract.metadata.RuntimeSettingsContract.HealPolicy;
@@ -11,10 +13,11 @@ import io.kintsugi.contract.model.heal.Priority;
 import io.kintsugi.contract.model.scan.ScanMode;
 import io.kintsugi.contract.model.scan.ScanWindows;
 import io.kintsugi.contract.model.task.RunState;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -40,9 +43,8 @@ final class RuntimeSettingsValidator {
   private static final int MAX_PRIORITY_BUCKETS = 1_000;
   private static final String BUCKET_NAME = "\\.?[a-z0-9][a-z0-9.-]{1,62}";
 
-  record Violation(String field, String message) {}
-
-  private RuntimeSettingsValidator() {}
+  private final Map<String, String> problemsByField = new TreeMap<>();
+  private @Nullable String firstProblem;
 
   static Policies defaults(String systemId, Instant now) {
     return new Policies(
@@ -77,18 +79,18 @@ final class RuntimeSettingsValidator {
 
   static ScanPolicy applyChange(ScanPolicy old, ChangeScanPolicy change) {
     var maxAges = new TreeMap<>(old.maxVerificationAgeMillis());
-    maxAges.putAll(orElse(change.maxVerificationAgeMillis(), Map.of()));
+    maxAges.putAll(requireNonNullElse(change.maxVerificationAgeMillis(), Map.of()));
     maxAges.values().removeIf(millis -> millis == ScanPolicy.NO_MAX_AGE);
     return new ScanPolicy(
         old.version() + 1,
-        orElse(change.defaultScanMode(), old.defaultScanMode()),
-        orElse(change.defaultScanIntervalMillis(), old.defaultScanIntervalMillis()),
-        orElse(change.deepScanProbability(), old.deepScanProbability()),
-        orElse(change.bandwidthLimitMbps(), old.bandwidthLimitMbps()),
-        orElse(change.concurrentScanners(), old.concurrentScanners()),
-        orElse(change.skipSystemObjects(), old.skipSystemObjects()),
-        orElse(change.priorityBuckets(), old.priorityBuckets()),
-        orElse(change.scanWindows(), old.scanWindows()),
+        requireNonNullElse(change.defaultScanMode(), old.defaultScanMode()),
+        requireNonNullElse(change.defaultScanIntervalMillis(), old.defaultScanIntervalMillis()),
+        requireNonNullElse(change.deepScanProbability(), old.deepScanProbability()),
+        requireNonNullElse(change.bandwidthLimitMbps(), old.bandwidthLimitMbps()),
+        requireNonNullElse(change.concurrentScanners(), old.concurrentScanners()),
+        requireNonNullElse(change.skipSystemObjects(), old.skipSystemObjects()),
+        requireNonNullElse(change.priorityBuckets(), old.priorityBuckets()),
+        requireNonNullElse(change.scanWindows(), old.scanWindows()),
         maxAges);
   }
 
@@ -99,16 +101,16 @@ final class RuntimeSettingsValidator {
     }
     return new HealPolicy(
         old.version() + 1,
-        orElse(change.maxConcurrentHeals(), old.maxConcurrentHeals()),
-        orElse(change.emergencyHealTimeoutMillis(), old.emergencyHealTimeoutMillis()),
-        orElse(change.autoHealEnabled(), old.autoHealEnabled()),
-        orElse(change.healVerificationRequired(), old.healVerificationRequired()),
+        requireNonNullElse(change.maxConcurrentHeals(), old.maxConcurrentHeals()),
+        requireNonNullElse(change.emergencyHealTimeoutMillis(), old.emergencyHealTimeoutMillis()),
+        requireNonNullElse(change.autoHealEnabled(), old.autoHealEnabled()),
+        requireNonNullElse(change.healVerificationRequired(), old.healVerificationRequired()),
         mapping,
         old.maxWorkers(),
         old.queueCapacity(),
-        orElse(change.rebuildAfterMillis(), old.effectiveRebuildAfterMillis()),
-        orElse(change.throttleMbps(), old.effectiveThrottleMbps()),
-        orElse(change.restripePaused(), old.pausesRestripes()));
+        requireNonNullElse(change.rebuildAfterMillis(), old.effectiveRebuildAfterMillis()),
+        requireNonNullElse(change.throttleMbps(), old.effectiveThrottleMbps()),
+        requireNonNullElse(change.restripePaused(), old.pausesRestripes()));
   }
 
   /// Returns `old` unchanged if the request has no scan settings.
@@ -143,8 +145,8 @@ final class RuntimeSettingsValidator {
         old.autoHealEnabled(),
         old.healVerificationRequired(),
         old.priorityMapping(),
-        orElse(start.maxWorkers(), old.maxWorkers()),
-        orElse(start.queueCapacity(), old.queueCapacity()),
+        requireNonNullElse(start.maxWorkers(), old.maxWorkers()),
+        requireNonNullElse(start.queueCapacity(), old.queueCapacity()),
         old.rebuildAfterMillis(),
         old.throttleMbps(),
         old.restripePaused());
@@ -157,8 +159,8 @@ final class RuntimeSettingsValidator {
         old.systemId(),
         RunState.RUNNING,
         running ? old.startedAt() : now,
-        orElse(start.eventBufferSize(), old.eventBufferSize()),
-        orElse(start.maxConcurrentOperations(), old.maxConcurrentOperations()));
+        requireNonNullElse(start.eventBufferSize(), old.eventBufferSize()),
+        requireNonNullElse(start.maxConcurrentOperations(), old.maxConcurrentOperations()));
   }
 
   static SystemState applyStop(SystemState old) {
@@ -171,48 +173,35 @@ final class RuntimeSettingsValidator {
         old.maxConcurrentOperations());
   }
 
-  private static <T> T orElse(@Nullable T requested, T old) {
-    return requested == null ? old : requested;
-  }
-
-  static List<Violation> validate(ScanPolicy policy) {
-    var violations = new ArrayList<Violation>();
-
-    checkInterval(violations, "default_scan_interval", policy.defaultScanIntervalMillis());
-    double probability = policy.deepScanProbability();
+  RuntimeSettingsValidator validate(ScanPolicy policy) {
+    long intervalMillis = policy.defaultScanIntervalMillis();
     check(
-        violations,
-        probability >= 0 && probability <= 1,
-        "deep_scan_probability",
-        "must be from 0 to 1");
+        intervalMillis >= MIN_INTERVAL_MILLIS && intervalMillis <= MAX_INTERVAL_MILLIS,
+        "default_scan_interval",
+        "must be from 1m to 366d");
+    double probability = policy.deepScanProbability();
+    check(probability >= 0 && probability <= 1, "deep_scan_probability", "must be from 0 to 1");
     long megabytes = policy.bandwidthLimitMbps();
     check(
-        violations,
         megabytes >= 0 && megabytes <= 1_000_000,
         "bandwidth_limit_mbps",
         "must be 0 (no limit) to 1000000");
-    checkRange(violations, "concurrent_scanners", policy.concurrentScanners(), 1, 64);
+    checkRange("concurrent_scanners", policy.concurrentScanners(), 1, 64);
     var buckets = policy.priorityBuckets();
     check(
-        violations,
         buckets.size() <= MAX_PRIORITY_BUCKETS,
         "priority_buckets",
         "must have at most " + MAX_PRIORITY_BUCKETS + " names");
     for (var bucket : buckets) {
       check(
-          violations,
-          bucket.matches(BUCKET_NAME),
-          "priority_buckets",
-          "'" + bucket + "' is not a bucket name");
+          bucket.matches(BUCKET_NAME), "priority_buckets", "'" + bucket + "' is not a bucket name");
     }
     check(
-        violations,
         policy.scanWindows().size() <= MAX_WINDOWS,
         "scan_windows",
         "must have at most " + MAX_WINDOWS + " entries");
     for (var window : policy.scanWindows()) {
       check(
-          violations,
           ScanWindows.isValid(window),
           "scan_windows",
           "'" + window + "' is not a UTC time range such as 22:00-06:00");
@@ -221,81 +210,64 @@ final class RuntimeSettingsValidator {
         .maxVerificationAgeMillis()
         .forEach((bucket, millis) ->
             check(
-                violations,
                 millis >= 1_000 && millis <= MAX_INTERVAL_MILLIS,
                 "max_verification_age." + bucket,
                 "must be from 1s to 366d, or never"));
-    return violations;
+    return this;
   }
 
-  static List<Violation> validate(HealPolicy policy) {
-    var violations = new ArrayList<Violation>();
-    checkRange(violations, "max_concurrent_heals", policy.maxConcurrentHeals(), 1, MAX_WORKERS);
-    checkRange(violations, "heal.max_workers", policy.maxWorkers(), 1, MAX_WORKERS);
-    checkRange(violations, "heal.queue_capacity", policy.queueCapacity(), 1, MAX_QUEUE_SIZE);
+  RuntimeSettingsValidator validate(HealPolicy policy) {
+    checkRange("max_concurrent_heals", policy.maxConcurrentHeals(), 1, MAX_WORKERS);
+    checkRange("heal.max_workers", policy.maxWorkers(), 1, MAX_WORKERS);
+    checkRange("heal.queue_capacity", policy.queueCapacity(), 1, MAX_QUEUE_SIZE);
     checkRange(
-        violations,
-        "throttle_mbps",
-        policy.effectiveThrottleMbps(),
-        MIN_THROTTLE_MBPS,
-        MAX_THROTTLE_MBPS);
+        "throttle_mbps", policy.effectiveThrottleMbps(), MIN_THROTTLE_MBPS, MAX_THROTTLE_MBPS);
     long timeoutMillis = policy.emergencyHealTimeoutMillis();
     check(
-        violations,
         timeoutMillis >= 1_000 && timeoutMillis <= Duration.ofDays(1).toMillis(),
         "emergency_heal_timeout",
         "must be from 1s to 24h");
     long rebuildMillis = policy.effectiveRebuildAfterMillis();
     check(
-        violations,
         rebuildMillis == HealPolicy.NEVER
             || (rebuildMillis >= 1_000 && rebuildMillis <= MAX_INTERVAL_MILLIS),
         "rebuild_after",
         "must be from 1s to 366d, or never");
     for (var name : policy.priorityMapping().keySet()) {
       check(
-          violations,
           BUCKET_CLASSES.contains(name),
           "priority_mapping",
           "'" + name + "' is not one of critical_buckets, important_buckets, standard_buckets");
     }
-    return violations;
+    return this;
   }
 
-  static List<Violation> validate(SystemState system) {
-    var violations = new ArrayList<Violation>();
+  RuntimeSettingsValidator validate(SystemState system) {
+    checkRange("coordinator.event_buffer_size", system.eventBufferSize(), 1, MAX_QUEUE_SIZE);
     checkRange(
-        violations, "coordinator.event_buffer_size", system.eventBufferSize(), 1, MAX_QUEUE_SIZE);
-    checkRange(
-        violations,
-        "coordinator.max_concurrent_operations",
-        system.maxConcurrentOperations(),
-        1,
-        1_000_000);
-    return violations;
+        "coordinator.max_concurrent_operations", system.maxConcurrentOperations(), 1, 1_000_000);
+    return this;
   }
 
-  private static void checkInterval(List<Violation> violations, String field, long millis) {
+  private void checkRange(String field, long value, long min, long max) {
     check(
-        violations,
-        millis >= MIN_INTERVAL_MILLIS && millis <= MAX_INTERVAL_MILLIS,
-        field,
-        "must be from 1m to 366d");
+        value >= min && value <= max, field, "must be %d to %d, not %d".formatted(min, max, value));
   }
 
-  private static void checkRange(
-      List<Violation> violations, String field, long value, long min, long max) {
-    check(
-        violations,
-        value >= min && value <= max,
-        field,
-        "must be %d to %d, not %d".formatted(min, max, value));
-  }
-
-  private static void check(
-      List<Violation> violations, boolean valid, String field, String message) {
+  private void check(boolean valid, String field, String problem) {
     if (!valid) {
-      violations.add(new Violation(field, message));
+      problemsByField.merge(field, problem, (a, b) -> a + "; " + b);
+      firstProblem = requireNonNullElse(firstProblem, field + " " + problem);
+    }
+  }
+
+  /// Throws INVALID_REQUEST for one invalid field and VALIDATION_ERROR for several.
+  void throwIfInvalid() {
+    if (firstProblem != null) {
+      throw new KintsugiException(
+          problemsByField.size() == 1 ? FailureCode.INVALID_REQUEST : FailureCode.VALIDATION_ERROR,
+          firstProblem,
+          problemsByField);
     }
   }
 }
