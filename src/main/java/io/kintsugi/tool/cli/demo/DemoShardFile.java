@@ -11,7 +11,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -40,15 +39,6 @@ record DemoShardFile(
 
   private static final Pattern NAME = Pattern.compile("([0-9a-f]{32})\\.([0-9]{2})\\.[0-9a-f]{32}");
   private static final Pattern PACK = Pattern.compile("packs/[0-9a-f]{16}-[0-9]+");
-  private static final String MAGIC = "KTSGSHRD";
-  private static final int INDEX_OFFSET = 10;
-  private static final int K_OFFSET = 11;
-  private static final int M_OFFSET = 12;
-  private static final int WRITE_ID_OFFSET = 16;
-  private static final int WRITE_ID_BYTES = 16;
-  private static final int BLOCK_COUNT_OFFSET = 44;
-  private static final int LAST_CELL_OFFSET = 48;
-  private static final int FOOTER_BYTES_OFFSET = 52;
   private static final int PACK_ALIGN_BYTES = 64;
 
   /// The fixed-size end of the footer, which starts with the length of the preceding JSON.
@@ -78,9 +68,12 @@ record DemoShardFile(
     try (var file = FileChannel.open(path, StandardOpenOption.READ)) {
       long offset = 0;
       while (offset + HEADER_BYTES <= file.size()) {
-        var header = readFully(file, offset, HEADER_BYTES);
-        long bytes = packedBytes(header);
-        if (!MAGIC.equals(text(header, MAGIC.length())) || offset + bytes > file.size()) {
+        var header = readHeader(file, offset);
+        if (header == null) {
+          break;
+        }
+        long bytes = HEADER_BYTES + header.layout().shardBlocksBytes() + header.footerBytes();
+        if (offset + bytes > file.size()) {
           break;
         }
         var shard = read(path, origin, file, offset, bytes, true);
@@ -93,38 +86,35 @@ record DemoShardFile(
     return shards;
   }
 
-  private static long packedBytes(ByteBuffer header) {
-    long blocks = header.getInt(BLOCK_COUNT_OFFSET);
-    long last = header.getInt(LAST_CELL_OFFSET) + (long) StripeLayout.BLOCK_HEADER_BYTES;
-    return HEADER_BYTES
-        + (blocks == 0 ? 0 : (blocks - 1) * StripeLayout.BLOCK_BYTES + last)
-        + header.getInt(FOOTER_BYTES_OFFSET);
+  private static @Nullable ShardHeader readHeader(FileChannel file, long offset)
+      throws IOException {
+    var decoded = ShardHeader.decode(readFully(file, offset, HEADER_BYTES), 0);
+    return decoded instanceof ShardHeader.Decoded.Ok ok ? ok.header() : null;
   }
 
   /// Returns null if the shard is incomplete.
   private static @Nullable DemoShardFile read(
       Path path, String origin, FileChannel file, long offset, long bytes, boolean packed)
       throws IOException {
-    var header = readFully(file, offset, HEADER_BYTES);
-    int footerBytes = header.getInt(FOOTER_BYTES_OFFSET);
-    if (footerBytes <= FOOTER_TAIL_BYTES || footerBytes > bytes - HEADER_BYTES) {
+    var header = readHeader(file, offset);
+    if (header == null || header.footerBytes() > bytes - HEADER_BYTES) {
       return null;
     }
+    int footerBytes = header.footerBytes();
     var footer = readFully(file, offset + bytes - footerBytes, footerBytes);
-    int jsonBytes = footer.getInt(footerBytes - FOOTER_TAIL_BYTES);
+    int jsonBytes = ByteBuffer.wrap(footer).getInt(footerBytes - FOOTER_TAIL_BYTES);
     if (jsonBytes <= 0 || jsonBytes > footerBytes - FOOTER_TAIL_BYTES) {
       return null;
     }
-    var manifest = AdminApiClient.readTree(text(footer, jsonBytes));
-    var writeId = new byte[WRITE_ID_BYTES];
-    header.get(WRITE_ID_OFFSET, writeId);
+    var json = new String(footer, 0, jsonBytes, StandardCharsets.UTF_8);
+    var manifest = AdminApiClient.readTree(json);
     return new DemoShardFile(
         path,
         origin,
-        HexFormat.of().formatHex(writeId),
-        header.get(INDEX_OFFSET),
-        header.get(K_OFFSET),
-        header.get(M_OFFSET),
+        header.writeId().toString(),
+        header.index(),
+        header.k(),
+        header.m(),
         offset,
         bytes,
         footerBytes,
@@ -132,20 +122,15 @@ record DemoShardFile(
         manifest.path("bucket").asText() + "/" + manifest.path("key").asText());
   }
 
-  private static String text(ByteBuffer from, int bytes) {
-    var text = new byte[bytes];
-    from.get(0, text);
-    return new String(text, StandardCharsets.UTF_8);
-  }
-
-  private static ByteBuffer readFully(FileChannel file, long offset, int count) throws IOException {
-    var buffer = ByteBuffer.allocate(count);
+  private static byte[] readFully(FileChannel file, long offset, int count) throws IOException {
+    var content = new byte[count];
+    var buffer = ByteBuffer.wrap(content);
     while (buffer.hasRemaining()) {
       if (file.read(buffer, offset + buffer.position()) < 0) {
         throw new IOException("unexpected end of file");
       }
     }
-    return buffer.flip();
+    return content;
   }
 
   boolean isData() {
