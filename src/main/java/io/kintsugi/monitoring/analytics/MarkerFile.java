@@ -2,11 +2,10 @@ package io.kintsugi.monitoring.analytics;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 
 /// A small file that is written once and durably. All methods block.
 record MarkerFile(Path path) {
@@ -20,16 +19,9 @@ record MarkerFile(Path path) {
       var directory = Files.createDirectories(requireNonNull(path.getParent()));
       var temporary = directory.resolve(path.getFileName() + ".tmp");
       Files.writeString(temporary, text + "\n");
-      sync(temporary);
-      Files.move(temporary, path, StandardCopyOption.ATOMIC_MOVE);
-      sync(directory);
+      OwnerOnlyFiles.fsync(temporary);
+      OwnerOnlyFiles.renameDurably(temporary, path);
     }
     return Files.readString(path).strip();
-  }
-
-  private static void sync(Path file) throws IOException {
-    try (var channel = FileChannel.open(file)) {
-      channel.force(true);
-    }
   }
 }

@@ -114,7 +114,7 @@ public final class CliS3Client {
     }
   }
 
-  private static ReadResult.Complete digest(InputStream body) throws IOException {
+  public static ReadResult.Complete digest(InputStream body) throws IOException {
     var digest = Digests.newDigest("SHA-256");
     var buffer = new byte[BUFFER_BYTES];
     long bytes = 0;

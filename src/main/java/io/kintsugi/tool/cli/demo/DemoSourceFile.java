@@ -1,6 +1,6 @@
 package io.kintsugi.tool.cli.demo;
 
-import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.tool.cli.connection.CliS3Client;
 import io.kintsugi.tool.cli.support.CliException;
 import java.io.IOException;
 import java.nio.file.FileVisitOption;
@@ -8,7 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HexFormat;
 import java.util.List;
 
 /// A local file that the demo uploads, with its target bucket and key.
@@ -20,8 +19,6 @@ record DemoSourceFile(Path path, String bucket, String key, long bytes) {
   private static final long MAX_SMALL_BYTES = 131_072;
 
   private static final long MAX_PUT_BYTES = 5L * 1024 * 1024 * 1024;
-
-  private static final int BUFFER_BYTES = 256 * 1024;
 
   /// Returns the readable regular files under a directory, sorted by key.
   static List<DemoSourceFile> listAll(Path root) {
@@ -50,16 +47,11 @@ record DemoSourceFile(Path path, String bucket, String key, long bytes) {
   }
 
   String sha256() {
-    var digest = Digests.newDigest("SHA-256");
     try (var in = Files.newInputStream(path)) {
-      var buffer = new byte[BUFFER_BYTES];
-      for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
-        digest.update(buffer, 0, n);
-      }
+      return CliS3Client.digest(in).sha256();
     } catch (IOException e) {
       throw new CliException("FAILED", "cannot read " + path + ": " + e.getMessage(), e);
     }
-    return HexFormat.of().formatHex(digest.digest());
   }
 
   /// Returns `bucket/key`, the form used in scan results.

@@ -1,11 +1,11 @@
 package io.kintsugi.tool.cli.mount;
 
+import io.kintsugi.common.filesystem.OwnerOnlyFiles;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 
 /// Inspects and deletes an rclone VFS cache directory.
@@ -35,10 +35,6 @@ record RcloneCache(Path directory) {
   }
 
   void remove() throws IOException {
-    try (var files = Files.walk(directory)) {
-      for (var file : files.sorted(Comparator.reverseOrder()).toList()) {
-        Files.deleteIfExists(file);
-      }
-    }
+    OwnerOnlyFiles.deleteRecursively(directory);
   }
 }
