@@ -46,6 +46,10 @@ public final class ValueFormat {
     return text.isEmpty() ? "-" : text;
   }
 
+  public static String bytes(JsonNode size, String ifAbsent) {
+    return size.isNumber() ? UnitFormat.bytes(size.asLong()) : ifAbsent;
+  }
+
   /// Joins the texts of an array with commas.
   public static String join(JsonNode texts) {
     return texts.valueStream().map(JsonNode::asText).collect(Collectors.joining(", "));

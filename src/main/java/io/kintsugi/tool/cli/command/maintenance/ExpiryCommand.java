@@ -7,6 +7,7 @@ import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.support.CliException;
+import java.io.PrintStream;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -160,30 +161,21 @@ public final class ExpiryCommand extends Subcommand {
   }
 
   private int printPolicy(JsonNode policy) {
-    return root()
-        .print(
-            policy,
-            () -> {
-              if (policy.has("audit")) {
-                out()
-                    .printf(
-                        "Finished tasks are kept for %s, alerts for %s, audit entries for %s"
-                            + " and metrics for %s.%n",
-                        policy.path("finished_tasks").asText(),
-                        policy.path("alerts").asText(),
-                        policy.path("audit").asText(),
-                        policy.path("metrics").asText());
-              }
-              if (policy.path("rules").isEmpty()) {
-                out()
-                    .println(
-                        policy.has("audit")
-                            ? "No global rules."
-                            : "No rules; the global rules apply.");
-              } else {
-                TextTable.ofObjects(policy.path("rules")).print(out(), "");
-              }
-            });
+    return printResult(policy, () -> describePolicy(out(), policy));
+  }
+
+  private static void describePolicy(PrintStream out, JsonNode policy) {
+    if (policy.has("audit")) {
+      out.printf(
+          "Finished tasks are kept for %s, alerts for %s, audit entries for %s"
+              + " and metrics for %s.%n",
+          policy.path("finished_tasks").asText(),
+          policy.path("alerts").asText(),
+          policy.path("audit").asText(),
+          policy.path("metrics").asText());
+    }
+    var empty = policy.has("audit") ? "No global rules." : "No rules; the global rules apply.";
+    TextTable.ofObjects(policy.path("rules")).print(out, "", empty);
   }
 
   private int printSweep(JsonNode sweep) {

@@ -54,19 +54,12 @@ public final class HealCommand extends Subcommand {
     body.put("max_retries", retries);
     var data = api().post("/admin/heal/request", body);
     var id = data.path("heal_request_id").asText();
-    return tasks()
-        .onStarted(
-            id,
-            data,
-            watch,
-            () ->
-                out()
-                    .printf(
-                        "%s %s, priority %s, position %s%n",
-                        id,
-                        data.path("status").asText(),
-                        data.path("priority").asText(),
-                        data.path("queue_position").asText("-")));
+    var status = data.path("status").asText();
+    var position = data.path("queue_position").asText("-");
+    var summary =
+        "%s %s, priority %s, position %s"
+            .formatted(id, status, data.path("priority").asText(), position);
+    return tasks().onStarted(id, data, watch, summary);
   }
 
   @Command(description = "Shows a request and its result.")
@@ -123,9 +116,7 @@ public final class HealCommand extends Subcommand {
         "  %d of %d shards repaired (%s) in %s%n",
         result.path("shards_repaired").asInt(),
         result.path("total_shards").asInt(),
-        result.hasNonNull("strategy_used")
-            ? result.path("strategy_used").asText()
-            : "no damage found",
+        result.path("strategy_used").asText("no damage found"),
         result.path("duration").asText("-"));
     for (var check : result.path("validation_results")) {
       out.printf(

@@ -9,6 +9,7 @@ import io.kintsugi.tool.cli.connection.QueryString;
 import io.kintsugi.tool.cli.output.EstimateFormat;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import java.io.PrintStream;
 import java.util.List;
@@ -111,22 +112,14 @@ public final class ScanCommand extends Subcommand {
     body.put("priority", priority);
     var data = api().post("/admin/scan/start", body);
     var id = data.path("scan_id").asText();
-    return tasks()
-        .onStarted(
-            id,
-            data,
-            watch,
-            () ->
-                out()
-                    .printf(
-                        "%s %s, about %d objects, %s%n",
-                        id,
-                        data.path("status").asText(),
-                        data.path("estimated_objects").asLong(),
-                        data.path("estimate_measured").asBoolean()
-                            ? "about "
-                                + EstimateFormat.duration(data.path("estimated_duration_seconds"))
-                            : "duration " + EstimateFormat.NOT_MEASURED));
+    var status = data.path("status").asText();
+    long count = data.path("estimated_objects").asLong();
+    var duration =
+        data.path("estimate_measured").asBoolean()
+            ? "about " + EstimateFormat.duration(data.path("estimated_duration_seconds"))
+            : "duration " + EstimateFormat.NOT_MEASURED;
+    var summary = "%s %s, about %d objects, %s".formatted(id, status, count, duration);
+    return tasks().onStarted(id, data, watch, summary);
   }
 
   private static void addTargets(
@@ -237,12 +230,7 @@ public final class ScanCommand extends Subcommand {
                     device.hasNonNull("writable")
                         ? (device.path("writable").asBoolean() ? "yes" : "no")
                         : "-")
-            .column(
-                "FREE",
-                device ->
-                    device.hasNonNull("free_bytes")
-                        ? UnitFormat.bytes(device.path("free_bytes").asLong())
-                        : "-")
+            .column("FREE", device -> ValueFormat.bytes(device.path("free_bytes"), "-"))
             .column("INODES", "free_inodes")
             .column(
                 "PROBE",

@@ -17,8 +17,8 @@ record TaskCommandSupport(
     String kind,
     BiConsumer<PrintStream, JsonNode> printer,
     ToIntFunction<JsonNode> exitCode) {
-  int onStarted(String id, JsonNode response, boolean watch, Runnable printSummary) {
-    return watch ? follow(id) : root.print(response, printSummary);
+  int onStarted(String id, JsonNode response, boolean watch, String summary) {
+    return watch ? follow(id) : root.print(response, () -> root.out().println(summary));
   }
 
   int status(String id, boolean watch) {

@@ -1,12 +1,11 @@
 package io.kintsugi.tool.cli.command.pool;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kintsugi.tool.cli.command.Subcommand;
+import io.kintsugi.tool.cli.command.CollectionCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.ValueFormat;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -14,17 +13,17 @@ import picocli.CommandLine.Parameters;
 
 /// `kintsugi nodes`: lists, drains and removes the nodes of a cluster.
 @Command(name = "nodes", description = "Lists, drains and removes cluster nodes.")
-public final class NodesCommand extends Subcommand implements Callable<Integer> {
+public final class NodesCommand extends CollectionCommand {
   private static final String YEAR_OF_NO_EXPIRY = "9999";
 
-  @Override
-  public Integer call() {
-    return list();
+  public NodesCommand() {
+    super("/api/v1/nodes");
   }
 
+  @Override
   @Command(description = "Lists the nodes and the database servers (the default).")
-  int list() {
-    var data = api().get("/api/v1/nodes");
+  protected int list() {
+    var data = api().get(path());
     return printResult(
         data,
         () -> {
@@ -57,7 +56,7 @@ public final class NodesCommand extends Subcommand implements Callable<Integer> 
       @Parameters(paramLabel = "NODE") String name,
       @Option(names = "--cancel", description = "Cancels the drain.") boolean cancel) {
     var body = AdminApiClient.object().put("action", cancel ? "cancel" : "start");
-    var data = api().post(nodePath(name) + "/drain", body);
+    var data = api().post(path(name) + "/drain", body);
     return printResult(data, () -> printTable(List.of(data)));
   }
 
@@ -68,7 +67,7 @@ public final class NodesCommand extends Subcommand implements Callable<Integer> 
               names = "--force",
               description = "Removes a node that is lost for good; its shards are rebuilt.")
           boolean force) {
-    return printFields(api().delete(nodePath(name) + (force ? "?force=true" : "")));
+    return printFields(api().delete(path(name) + (force ? "?force=true" : "")));
   }
 
   private void printDatabaseState(JsonNode data) {
@@ -109,10 +108,6 @@ public final class NodesCommand extends Subcommand implements Callable<Integer> 
     if (missing > 0) {
       println("warning: standbys that are not connected: " + missing);
     }
-  }
-
-  private static String nodePath(String name) {
-    return "/api/v1/nodes/" + AdminApiClient.escape(name);
   }
 
   private void printTable(Iterable<JsonNode> nodes) {

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.tool.cli.command.CollectionCommand;
-import io.kintsugi.tool.cli.command.CommandContext;
 import io.kintsugi.tool.cli.command.maintenance.PolicyCommand;
 import io.kintsugi.tool.cli.connection.AdminApiClient;
 import io.kintsugi.tool.cli.output.EstimateFormat;
@@ -13,6 +12,7 @@ import io.kintsugi.tool.cli.output.ProgressBar;
 import io.kintsugi.tool.cli.output.TaskPoller;
 import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
+import io.kintsugi.tool.cli.output.ValueFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import io.kintsugi.tool.cli.support.InputFiles;
 import java.nio.file.Files;
@@ -90,7 +90,7 @@ public final class OriginsCommand extends CollectionCommand {
       // Zero means that no limit is configured.
       omitted.add("capacity");
     }
-    if (data.path("role").asText().equals("files")) {
+    if (holdsFiles(data)) {
       omitted.add("estimates");
     }
     JsonNode shown = data.deepCopy();
@@ -210,9 +210,7 @@ public final class OriginsCommand extends CollectionCommand {
     var data = status ? api().get(path) : api().post(path, startAction());
     if (!watch) {
       printFields(data);
-      return data.hasNonNull("blocked_reason")
-          ? CommandContext.EXIT_FAILED
-          : CommandContext.EXIT_OK;
+      return exitCodeFor(!data.hasNonNull("blocked_reason"));
     }
     var end = awaitDrain(path);
     printFields(end);
@@ -328,44 +326,32 @@ public final class OriginsCommand extends CollectionCommand {
   private static TextTable table(Iterable<JsonNode> origins) {
     var nodes = new HashSet<String>();
     origins.forEach(origin -> nodes.add(origin.path("node").asText("-")));
-    var table =
-        new TextTable(
-            nodes.size() > 1 ? "ORIGIN (NODE)" : "ORIGIN",
-            "ROLE",
-            "KIND",
-            "HEALTH",
-            "MARKER",
-            "WRITABLE",
-            "ENCRYPTED",
-            "FREE",
-            "REASON");
-    for (var origin : origins) {
-      boolean files = origin.path("role").asText().equals("files");
-      table.row(
-          origin.path("id").asText()
-              + (nodes.size() > 1 ? " (" + origin.path("node").asText("-") + ")" : ""),
-          origin.path("role").asText("-"),
-          origin.path("kind").asText("-"),
-          origin.path("health").asText("-"),
-          origin.path("marker").asText("-"),
-          // For a file origin, writability is configured per tree.
-          files ? "-" : origin.path("writable").asText("-"),
-          origin.path("encrypted").asText("-"),
-          origin.hasNonNull("free_bytes")
-              ? UnitFormat.bytes(origin.path("free_bytes").asLong())
-              : "unknown",
-          reason(origin));
-    }
-    return table;
+    boolean showsNode = nodes.size() > 1;
+    return TextTable.of(origins)
+        .column(
+            showsNode ? "ORIGIN (NODE)" : "ORIGIN",
+            origin ->
+                origin.path("id").asText()
+                    + (showsNode ? " (" + origin.path("node").asText("-") + ")" : ""))
+        .column("ROLE", "role")
+        .column("KIND", "kind")
+        .column("HEALTH", "health")
+        .column("MARKER", "marker")
+        // For a file origin, writability is configured per tree.
+        .column("WRITABLE", row -> holdsFiles(row) ? "-" : row.path("writable").asText("-"))
+        .column("ENCRYPTED", "encrypted")
+        .column("FREE", row -> ValueFormat.bytes(row.path("free_bytes"), "unknown"))
+        .column("REASON", OriginsCommand::reason);
+  }
+
+  private static boolean holdsFiles(JsonNode origin) {
+    return origin.path("role").asText().equals("files");
   }
 
   /// Falls back to the flags, which explain why a healthy origin is not writable.
   private static String reason(JsonNode origin) {
-    if (origin.hasNonNull("reason")) {
-      return origin.path("reason").asText();
-    }
     var flags = new StringJoiner(", ").setEmptyValue("-");
     origin.path("flags").forEach(flag -> flags.add(flag.asText()));
-    return flags.toString();
+    return origin.path("reason").asText(flags.toString());
   }
 }

@@ -177,10 +177,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
   }
 
   static String formatRoom(JsonNode bytes) {
-    if (bytes.isMissingNode()) {
-      return "unknown";
-    }
-    return bytes.isNumber() ? UnitFormat.bytes(bytes.asLong()) : "no known limit";
+    return ValueFormat.bytes(bytes, bytes.isMissingNode() ? "unknown" : "no known limit");
   }
 
   private static String describeObjects(JsonNode durability) {
