@@ -98,6 +98,13 @@ final class ConditionCollector {
 
   interface GaugeSink {
     void accept(ConditionGauge gauge, Map<String, String> labels, double value);
+
+    default void acceptIfKnown(
+        ConditionGauge gauge, Map<String, String> labels, @Nullable Number value) {
+      if (value != null) {
+        accept(gauge, labels, value.doubleValue());
+      }
+    }
   }
 
   private final RuntimeEnvironment env;
@@ -147,14 +154,11 @@ final class ConditionCollector {
   }
 
   void start() {
-    env.bus()
-        .subscribe(
-            RetentionContract.ABANDONED_UPLOADS_COUNTED, all -> abandonedBytes = all.sizeBytes());
-    env.bus()
-        .subscribe(HealContract.EMERGENCY_TIMED_OUT, event -> recordFailure("heal", event.at()));
-    env.bus()
-        .subscribe(
-            DatabaseContract.REPAIR_REPORTED, status -> databaseRepairs = status.completed());
+    var bus = env.bus();
+    bus.subscribe(
+        RetentionContract.ABANDONED_UPLOADS_COUNTED, all -> abandonedBytes = all.sizeBytes());
+    bus.subscribe(HealContract.EMERGENCY_TIMED_OUT, event -> recordFailure("heal", event.at()));
+    bus.subscribe(DatabaseContract.REPAIR_REPORTED, status -> databaseRepairs = status.completed());
     poll(this::pollServices);
     pollSettings();
     poll(() -> ServiceSurvey.listNodes(env).onSuccess(found -> respondingNodes = found));
@@ -202,7 +206,7 @@ final class ConditionCollector {
     }
     poll("unconfigured-origins", this::pollUnconfiguredOrigins);
     poll("file-origins", this::pollFileOrigins);
-    env.bus().subscribe(OriginFileReadContract.FILE_ORIGIN_CHANGED, _ -> pollFileOrigins());
+    bus.subscribe(OriginFileReadContract.FILE_ORIGIN_CHANGED, _ -> pollFileOrigins());
   }
 
   private Future<?> pollFileOrigins() {
@@ -451,9 +455,7 @@ final class ConditionCollector {
     collectCapacity(sink);
     collectNodes(sink);
     collectDatabaseRepairs(sink);
-    if (abandonedBytes != null) {
-      sink.accept(ConditionGauge.ABANDONED_UPLOAD_BYTES, Map.of(), abandonedBytes.doubleValue());
-    }
+    sink.acceptIfKnown(ConditionGauge.ABANDONED_UPLOAD_BYTES, Map.of(), abandonedBytes);
     if (database != null) {
       collectReplication(database, sink);
     }
@@ -557,44 +559,32 @@ final class ConditionCollector {
       boolean up =
           node.name().equals(env.node())
               || (node.live() && env.bus().reachablePeers().contains(node.name()));
-      sink.accept(ConditionGauge.NODE_UP, Map.of("node", node.name()), up ? 1 : 0);
-      if (node.certificateExpires() != null) {
-        sink.accept(
-            ConditionGauge.NODE_CERTIFICATE_REMAINING_SECONDS,
-            Map.of("node", node.name()),
-            remainingSeconds(node.certificateExpires()));
-      }
+      var labels = Map.of("node", node.name());
+      sink.accept(ConditionGauge.NODE_UP, labels, up ? 1 : 0);
+      var seconds = remainingSeconds(node.certificateExpires());
+      sink.acceptIfKnown(ConditionGauge.NODE_CERTIFICATE_REMAINING_SECONDS, labels, seconds);
     }
     for (var node : respondingNodes) {
+      var labels = Map.of("node", node.node());
       if (node.host() != null) {
-        collectHost(node.host(), Map.of("node", node.node()), sink);
+        collectHost(node.host(), labels, sink);
       }
-      if (node.httpsCertificateExpires() != null) {
-        sink.accept(
-            ConditionGauge.HTTPS_CERTIFICATE_REMAINING_SECONDS,
-            Map.of("node", node.node()),
-            remainingSeconds(node.httpsCertificateExpires()));
-      }
+      var seconds = remainingSeconds(node.httpsCertificateExpires());
+      sink.acceptIfKnown(ConditionGauge.HTTPS_CERTIFICATE_REMAINING_SECONDS, labels, seconds);
     }
   }
 
   private void collectHost(HostCondition host, Map<String, String> labels, GaugeSink sink) {
-    if (host.freeBytes() != null) {
-      sink.accept(ConditionGauge.NODE_FREE_BYTES, labels, host.freeBytes().doubleValue());
-    }
+    sink.acceptIfKnown(ConditionGauge.NODE_FREE_BYTES, labels, host.freeBytes());
     if (host.clockSuspect() != null) {
       sink.accept(ConditionGauge.NODE_CLOCK_SUSPECT, labels, host.clockSuspect() ? 1 : 0);
     }
-    if (host.databaseCertificateExpires() != null) {
-      sink.accept(
-          ConditionGauge.DATABASE_CERTIFICATE_REMAINING_SECONDS,
-          labels,
-          remainingSeconds(host.databaseCertificateExpires()));
-    }
+    var seconds = remainingSeconds(host.databaseCertificateExpires());
+    sink.acceptIfKnown(ConditionGauge.DATABASE_CERTIFICATE_REMAINING_SECONDS, labels, seconds);
   }
 
-  private double remainingSeconds(Instant time) {
-    return Math.max(0, time.toEpochMilli() - env.clock().millis()) / 1_000.0;
+  private @Nullable Double remainingSeconds(@Nullable Instant time) {
+    return time == null ? null : Math.max(0, time.toEpochMilli() - env.clock().millis()) / 1_000.0;
   }
 
   /// Omits the former names of a node that runs alone.
