@@ -211,10 +211,7 @@ public final class ConfigChecker {
 
   /// Throws if the certificate is not valid now, and returns a warning if it expires soon.
   private static List<String> checkValidity(TlsCertificate certificate) {
-    var problem = certificate.findValidityProblem(Instant.now());
-    if (problem.isPresent()) {
-      throw new StartupException(problem.get());
-    }
+    certificate.requireValid(Instant.now());
     var subject = "The certificate " + certificate.source().certificateFile();
     return CheckFinding.ofExpiry(subject, certificate.expiresAt()).stream()
         .map(CheckFinding::toString)

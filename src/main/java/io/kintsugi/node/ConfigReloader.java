@@ -2,7 +2,6 @@ package io.kintsugi.node;
 
 import io.kintsugi.common.config.ConfigDiff;
 import io.kintsugi.common.config.NodeConfig;
-import io.kintsugi.common.config.StartupException;
 import io.kintsugi.common.config.TlsCertificate;
 import io.kintsugi.common.filesystem.MountCheck;
 import io.kintsugi.core.KintsugiException;
@@ -95,10 +94,7 @@ public final class ConfigReloader {
       return null;
     }
     var certificate = TlsCertificate.load(config.tls());
-    var problem = certificate.findValidityProblem(Instant.now());
-    if (problem.isPresent()) {
-      throw new StartupException(problem.get());
-    }
+    certificate.requireValid(Instant.now());
     return certificate;
   }
 

@@ -61,10 +61,7 @@ public record ClusterCertificates(TlsCertificate node, String authorityPem) {
           "The certificate %s was not issued by %s"
               .formatted(directory.resolve("node.pem"), authorityFile));
     }
-    var problem = node.findValidityProblem(Instant.now());
-    if (problem.isPresent()) {
-      throw new StartupException(problem.get());
-    }
+    node.requireValid(Instant.now());
     return new ClusterCertificates(node, authorityPem);
   }
 

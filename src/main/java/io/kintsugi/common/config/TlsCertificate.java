@@ -185,6 +185,13 @@ public final class TlsCertificate {
         : Optional.empty();
   }
 
+  public void requireValid(Instant now) {
+    var problem = findValidityProblem(now);
+    if (problem.isPresent()) {
+      throw new StartupException(problem.get());
+    }
+  }
+
   /// Returns the SHA-256 fingerprint, in the format of `openssl x509 -fingerprint -sha256`.
   public String fingerprint() {
     return fingerprint(certificate);

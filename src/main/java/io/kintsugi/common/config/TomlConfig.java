@@ -13,10 +13,7 @@ import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
 import com.fasterxml.jackson.dataformat.toml.TomlMapper;
 import io.kintsugi.common.config.OidcConfigParser.OidcTable;
 import io.kintsugi.contract.origin.OriginKind;
-import java.io.IOException;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -232,7 +229,10 @@ record TomlConfig(
   }
 
   static TomlConfig read(Path file) {
-    var text = readText(file);
+    if (Files.notExists(file)) {
+      throw new StartupException("Configuration file not found: " + file);
+    }
+    var text = SecretFile.read(file);
     try {
       return MAPPER.readValue(text, TomlConfig.class);
     } catch (UnrecognizedPropertyException e) {
@@ -285,18 +285,6 @@ record TomlConfig(
       return "text";
     }
     return type != null && List.class.isAssignableFrom(type) ? "a list" : "a table";
-  }
-
-  private static String readText(Path file) {
-    try {
-      return Files.readString(file);
-    } catch (NoSuchFileException e) {
-      throw new StartupException("Configuration file not found: " + file, e);
-    } catch (AccessDeniedException e) {
-      throw new StartupException("Cannot read " + file + ": permission denied", e);
-    } catch (IOException e) {
-      throw new StartupException("Cannot read " + file + ": " + e.getMessage(), e);
-    }
   }
 
   /// Jackson reports no line numbers for TOML mapping errors, so the line is found by searching the
