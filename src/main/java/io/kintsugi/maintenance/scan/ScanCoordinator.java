@@ -557,8 +557,9 @@ final class ScanCoordinator {
     run.setActive(true);
     // Origins may still be reading for the tasks of an earlier coordinator.
     long taskId = env.random().nextLong();
-    var task = ScanTask.create(run.newTaskContext(taskId, this::onObjectsChecked), action);
-    run.tasks().put(taskId, new ScanRun.RunningTask(task, action.position()));
+    var context = run.newTaskContext(taskId, this::onObjectsChecked);
+    var task = ScanTask.create(context, action);
+    run.tasks().put(taskId, new ScanRun.RunningTask(task, context, action.position()));
     task.run()
         .onComplete(outcome -> {
           // An aborted task has already been removed and its unit requeued.

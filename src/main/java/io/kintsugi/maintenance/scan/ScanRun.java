@@ -23,9 +23,11 @@ import io.kintsugi.maintenance.scan.task.ScanStateMachine;
 import io.kintsugi.maintenance.scan.task.ScanTask;
 import io.kintsugi.maintenance.scan.task.ScanTaskContext;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
@@ -41,7 +43,7 @@ final class ScanRun {
   private static final Duration SAVE_RETRY_DELAY = Duration.ofSeconds(1);
 
   /// @param position the position of the task's unit in the scan
-  record RunningTask(ScanTask task, int position) {}
+  record RunningTask(ScanTask task, ScanTaskContext context, int position) {}
 
   private final RuntimeEnvironment env;
   private final String scanId;
@@ -142,7 +144,16 @@ final class ScanRun {
   }
 
   ScanTaskContext newTaskContext(long taskId, Consumer<List<String>> objectSink) {
-    return new ScanTaskContext(env, scanId, spec, taskId, watermark, this::addIssues, objectSink);
+    return new ScanTaskContext(
+        env,
+        scanId,
+        spec,
+        taskId,
+        watermark,
+        this::addIssues,
+        objectSink,
+        new HashMap<>(),
+        Promise.promise());
   }
 
   ScanSpec spec() {
@@ -233,7 +244,7 @@ final class ScanRun {
     var aborted = List.copyOf(tasks.values());
     tasks.clear();
     state = ScanStateMachine.requeueRunning(state);
-    aborted.forEach(running -> running.task().cancel());
+    aborted.forEach(running -> running.context().cancel());
   }
 
   /// Cancels the task that has the least work to lose and requeues its unit.
@@ -242,7 +253,7 @@ final class ScanRun {
     if (state instanceof ScanStateMachine.Scanning scanning) {
       state = ScanStateMachine.requeue(scanning, newest.position());
     }
-    newest.task().cancel();
+    newest.context().cancel();
   }
 
   ScanStatus status() {

@@ -1,20 +1,15 @@
 package io.kintsugi.maintenance.scan.task;
 
 import io.kintsugi.contract.catalog.CatalogScanContract;
-import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
-import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
-import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.maintenance.scan.task.DamageClassifier.OriginFindings;
 import io.kintsugi.maintenance.scan.task.DamageClassifier.SegmentAssessment;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -25,59 +20,37 @@ final class OriginPartitionScanTask implements ScanTask {
 
   private final ScanTaskContext context;
   private final ScanUnit.OriginPartition unit;
-  private final PackVerifyClient verifyClient;
-  private final Map<String, OriginState> origins = new HashMap<>();
   private final List<SegmentRow> rows = new ArrayList<>();
   private @Nullable PartitionFindingsReader reader;
 
   OriginPartitionScanTask(ScanTaskContext context, ScanUnit.OriginPartition unit) {
     this.context = context;
     this.unit = unit;
-    verifyClient = new PackVerifyClient(context);
   }
 
   @Override
   public Future<Outcome> run() {
     return context
-        .watermark()
-        .get()
+        .prepare()
         .compose(watermark ->
             context
-                .fetchOrigins()
-                .compose(current -> {
-                  origins.putAll(current);
-                  return listRows().map(rows::addAll);
-                })
+                .listRows(unit.name())
+                .map(rows::addAll)
                 .compose(_ -> readFindings())
                 .compose(findings -> report(findings, watermark)));
   }
 
-  private Future<List<SegmentRow>> listRows() {
-    var bus = context.env().bus();
-    return PagingLoop.collect(
-        after ->
-            bus.request(
-                CatalogScanContract.LIST_SHARDS, new ListShards(unit.name(), after, ROWS_PER_PAGE)),
-        ShardRows::nextAfter,
-        ShardRows::segments);
-  }
-
   private Future<OriginFindings> readFindings() {
-    var origin = origins.get(unit.originId());
-    var incarnation = origin == null ? null : origin.incarnation();
-    if (verifyClient.isCancelled()
-        || incarnation == null
-        || !DamageClassifier.hasValidMarker(origin)) {
+    var incarnation = context.usableIncarnation(unit.originId());
+    if (context.isCancelled() || incarnation == null) {
       return Future.succeededFuture(OriginFindings.NONE);
     }
-    reader =
-        new PartitionFindingsReader(
-            context.env(), context.scanId(), new OriginRef(unit.originId(), incarnation));
-    return reader.read(unit.name(), context.depth(unit.originId()), context.taskId());
+    reader = new PartitionFindingsReader(context, new OriginRef(unit.originId(), incarnation));
+    return reader.read(unit.name());
   }
 
   private Future<Outcome> report(OriginFindings findings, Instant watermark) {
-    if (verifyClient.isCancelled()) {
+    if (context.isCancelled()) {
       return ScanTaskContext.cancelledFuture();
     }
     var suspects = new ArrayList<String>();
@@ -95,7 +68,7 @@ final class OriginPartitionScanTask implements ScanTask {
             DamageClassifier.classify(
                 segment,
                 location,
-                origins.get(unit.originId()),
+                context.origins().get(unit.originId()),
                 findings,
                 context.depth(unit.originId()));
         corruption.add(unit.originId(), shard.status());
@@ -135,7 +108,7 @@ final class OriginPartitionScanTask implements ScanTask {
   }
 
   private Future<List<SegmentAssessment>> assess(List<String> suspects, OriginFindings findings) {
-    var checker = new SegmentChecker(context, origins, verifyClient);
+    var checker = new SegmentChecker(context, new PackVerifyClient(context));
     var segments = new ArrayList<SegmentAssessment>();
     return SequentialFutures.forEach(
             SequentialFutures.partition(suspects, ROWS_PER_PAGE),
@@ -147,23 +120,9 @@ final class OriginPartitionScanTask implements ScanTask {
   }
 
   private Future<?> recordCoverage(Instant watermark) {
-    return context
-        .env()
-        .bus()
-        .request(
-            CatalogScanContract.RECORD_VERIFIED,
-            new RecordVerified(
-                unit.name(),
-                List.of(unit.originId()),
-                context.coverageDepth(unit.originId()),
-                watermark));
-  }
-
-  @Override
-  public void cancel() {
-    verifyClient.cancel();
-    if (reader != null) {
-      reader.cancel();
-    }
+    var depth = context.coverageDepth(unit.originId());
+    return context.request(
+        CatalogScanContract.RECORD_VERIFIED,
+        new RecordVerified(unit.name(), List.of(unit.originId()), depth, watermark));
   }
 }

@@ -5,10 +5,8 @@ import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
 import io.kintsugi.contract.catalog.CatalogPackContract.PackPage;
 import io.kintsugi.contract.catalog.CatalogPackContract.PackRef;
 import io.kintsugi.contract.catalog.CatalogPackContract.PackSummary;
-import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
 import io.kintsugi.contract.catalog.CatalogPackContract.SummarizePacks;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Pack;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.PagingLoop;
@@ -34,12 +32,9 @@ final class PackInventoryScanTask implements ScanTask {
   private final String originId;
   private final List<PackSummary> summaries = new ArrayList<>();
   private final List<String> coveredPacks = new ArrayList<>();
-  private Map<String, OriginState> origins = Map.of();
   private ScanCounters counters = ScanCounters.NONE;
   private boolean allInScope = true;
-  private @Nullable PackPageScanner activeScanner;
   private Instant watermark = Instant.EPOCH;
-  private boolean cancelled;
 
   PackInventoryScanTask(ScanTaskContext context, String originId) {
     this.context = context;
@@ -49,14 +44,9 @@ final class PackInventoryScanTask implements ScanTask {
   @Override
   public Future<Outcome> run() {
     return context
-        .watermark()
-        .get()
+        .prepare()
         .compose(timestamp -> {
           watermark = timestamp;
-          return context.fetchOrigins();
-        })
-        .compose(currentOrigins -> {
-          origins = currentOrigins;
           // Read the catalog first: every record it lists is already on the origin.
           return PagingLoop.forEach(this::listExpected, PackPage::nextAfter, this::loadSummaries);
         })
@@ -68,16 +58,16 @@ final class PackInventoryScanTask implements ScanTask {
 
   private Future<PackPage> listExpected(@Nullable PackRef after) {
     var request = new ListPacks(originId, after, NAMES_PER_PAGE);
-    return cancelled
+    return context.isCancelled()
         ? ScanTaskContext.cancelledFuture()
-        : context.env().bus().request(CatalogPackContract.LIST_PACKS, request);
+        : context.request(CatalogPackContract.LIST_PACKS, request);
   }
 
   private Future<?> loadSummaries(PackPage page) {
     var names = page.packs().stream().map(PackRef::pack).toList();
     var request = new SummarizePacks(originId, names, context.spec().scope());
-    var bus = context.env().bus();
-    return bus.request(CatalogPackContract.SUMMARIZE_PACKS, request)
+    return context
+        .request(CatalogPackContract.SUMMARIZE_PACKS, request)
         .onSuccess(response -> {
           summaries.addAll(response.packs());
           allInScope &= response.allInScope();
@@ -86,14 +76,11 @@ final class PackInventoryScanTask implements ScanTask {
 
   /// Returns the origin's packs by name, or null if they cannot be listed.
   private Future<@Nullable Map<String, Pack>> listPacks() {
-    var origin = origins.get(originId);
-    var incarnation = origin == null ? null : origin.incarnation();
-    if (incarnation == null || !DamageClassifier.hasValidMarker(origin)) {
+    var incarnation = context.usableIncarnation(originId);
+    if (incarnation == null) {
       return Future.succeededFuture(null);
     }
     return context
-        .env()
-        .bus()
         .request(OriginContract.LIST_PACKS.at(originId), new OriginContract.ListPacks(incarnation))
         .<@Nullable Map<String, Pack>>map(response -> {
           var storedPacks = new HashMap<String, Pack>();
@@ -115,7 +102,7 @@ final class PackInventoryScanTask implements ScanTask {
   private Future<Void> compare(@Nullable Map<String, Pack> storedPacks) {
     Future<Void> done = Future.succeededFuture();
     for (var summary : summaries) {
-      if (!origins.containsKey(originId)) {
+      if (!context.origins().containsKey(originId)) {
         // The summary of a removed origin still counts deleted shards. Only live ones matter.
         done = done.compose(_ -> scanRecords(summary));
       } else if (storedPacks == null) {
@@ -131,7 +118,7 @@ final class PackInventoryScanTask implements ScanTask {
   }
 
   private boolean isLongEnough(PackSummary summary, @Nullable Pack pack) {
-    var origin = origins.get(originId);
+    var origin = context.origins().get(originId);
     return pack != null
         && pack.sizeBytes() >= summary.endBytes()
         && origin != null
@@ -148,14 +135,9 @@ final class PackInventoryScanTask implements ScanTask {
   }
 
   private Future<Void> scanRecords(PackSummary summary) {
-    if (cancelled) {
-      return ScanTaskContext.cancelledFuture();
-    }
-    var scanner =
-        new PackPageScanner(context, new ScanUnit.Pack(originId, summary.pack()), origins, null);
-    activeScanner = scanner;
+    var scanner = new PackScanTask(context, new ScanUnit.Pack(originId, summary.pack()), null);
     return scanner
-        .run()
+        .scanRecords()
         .map(outcome -> {
           counters = counters.plus(outcome.counters());
           if (scanner.isCovered()) {
@@ -166,21 +148,9 @@ final class PackInventoryScanTask implements ScanTask {
   }
 
   private Future<Void> recordCoverage() {
-    var depth = context.coverageDepth(originId);
     return SequentialFutures.forEach(
         SequentialFutures.partition(
             allInScope ? coveredPacks : List.<String>of(), PACKS_PER_UPDATE),
-        packs -> {
-          var request = new RecordPacksVerified(originId, packs, depth, watermark);
-          return context.env().bus().request(CatalogPackContract.RECORD_PACKS_VERIFIED, request);
-        });
-  }
-
-  @Override
-  public void cancel() {
-    cancelled = true;
-    if (activeScanner != null) {
-      activeScanner.cancel();
-    }
+        packs -> context.recordPackCoverage(originId, packs, watermark));
   }
 }

@@ -32,18 +32,9 @@ final class PackVerifyClient {
   private final ScanTaskContext context;
   private final Set<String> failedOrigins = new HashSet<>();
   private long readBytes;
-  private boolean cancelled;
 
   PackVerifyClient(ScanTaskContext context) {
     this.context = context;
-  }
-
-  void cancel() {
-    cancelled = true;
-  }
-
-  boolean isCancelled() {
-    return cancelled;
   }
 
   long readBytes() {
@@ -96,7 +87,7 @@ final class PackVerifyClient {
   }
 
   private Future<List<ShardFinding>> send(List<RecordRef> refs) {
-    if (cancelled) {
+    if (context.isCancelled()) {
       return ScanTaskContext.cancelledFuture();
     }
     var first = refs.getFirst();

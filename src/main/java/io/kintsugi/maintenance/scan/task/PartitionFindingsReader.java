@@ -4,12 +4,10 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.PartitionSummary;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
-import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyPartition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.maintenance.scan.task.DamageClassifier.OriginFindings;
@@ -30,8 +28,7 @@ final class PartitionFindingsReader {
   /// Only the last line of the stream has this field.
   private static final String END_MARK = "\"end\":true";
 
-  private final RuntimeEnvironment env;
-  private final String scanId;
+  private final ScanTaskContext context;
   private final OriginRef origin;
   private final ByteStreamSource source;
   private final Map<String, ShardFinding> findings = new HashMap<>();
@@ -39,24 +36,26 @@ final class PartitionFindingsReader {
   private boolean trusted;
   private long readBytes;
 
-  PartitionFindingsReader(RuntimeEnvironment env, String scanId, OriginRef origin) {
-    this.env = env;
-    this.scanId = scanId;
+  PartitionFindingsReader(ScanTaskContext context, OriginRef origin) {
+    this.context = context;
     this.origin = origin;
-    source = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
+    source = context.env().streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
   }
 
   /// Never fails; an incomplete stream yields untrusted findings.
-  Future<OriginFindings> read(String partition, VerifyDepth depth, long taskId) {
+  Future<OriginFindings> read(String partition) {
+    context.cancellation().future().onSuccess(_ -> cancel());
+    var depth = context.depth(origin.originId());
     // Attach the handlers first, because data may arrive before the response.
     RecordParser.newDelimited("\n", source)
         .exceptionHandler(this::onFailure)
         .endHandler(_ -> finish())
         .handler(this::onLine);
-    env.bus()
+    context
         .request(
             OriginContract.VERIFY_PARTITION.at(origin.originId()),
-            new VerifyPartition(partition, origin.incarnation(), depth, taskId, source.ticket()))
+            new VerifyPartition(
+                partition, origin.incarnation(), depth, context.taskId(), source.ticket()))
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));
           onFailure(cause);
@@ -72,7 +71,7 @@ final class PartitionFindingsReader {
     return findings.containsKey(shardName);
   }
 
-  void cancel() {
+  private void cancel() {
     source.cancel(KintsugiException.cancelled("Scan task was cancelled"));
     finish();
   }
@@ -101,7 +100,7 @@ final class PartitionFindingsReader {
   private void onFailure(Throwable cause) {
     trusted = false;
     LOG.atWarn()
-        .addKeyValue("task", scanId)
+        .addKeyValue("task", context.scanId())
         .addKeyValue("code", KintsugiException.from(cause).code())
         .log(
             "Partition verification failed origin={} error={}",

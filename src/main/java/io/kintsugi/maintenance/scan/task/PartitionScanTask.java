@@ -2,11 +2,9 @@ package io.kintsugi.maintenance.scan.task;
 
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
-import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
-import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
@@ -14,7 +12,6 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.maintenance.scan.task.DamageClassifier.OriginFindings;
@@ -34,7 +31,6 @@ import org.jspecify.annotations.Nullable;
 /// Scans one partition (a directory of shard files) across all origins: reads its catalog rows,
 /// verifies the files, then reports damage, coverage and orphans.
 final class PartitionScanTask implements ScanTask {
-  private static final int ROWS_PER_PAGE = 1000;
   private static final int NAMES_PER_REQUEST = 1000;
 
   /// After a replacement, a partition that has lost fewer is still listed, which costs little.
@@ -46,18 +42,18 @@ final class PartitionScanTask implements ScanTask {
   private final String partition;
   private final @Nullable Long objectsLeft;
   private final PackVerifyClient verifyClient;
-  private final Map<String, OriginState> origins = new HashMap<>();
+  private final Map<String, OriginState> origins;
   private final Map<String, PartitionFindingsReader> readers = new HashMap<>();
   private final Map<String, OriginFindings> originResults = new HashMap<>();
   private final Map<String, Map<String, ShardFinding>> packedFindings = new HashMap<>();
   private final List<SegmentRow> rows = new ArrayList<>();
   private Instant watermark = Instant.EPOCH;
-  private boolean cancelled;
 
   PartitionScanTask(ScanTaskContext context, String partition, @Nullable Long objectsLeft) {
     this.context = context;
     env = context.env();
     spec = context.spec();
+    origins = context.origins();
     this.partition = partition;
     this.objectsLeft = objectsLeft;
     verifyClient = new PackVerifyClient(context);
@@ -81,24 +77,12 @@ final class PartitionScanTask implements ScanTask {
   }
 
   @Override
-  public void cancel() {
-    cancelled = true;
-    verifyClient.cancel();
-    readers.values().forEach(PartitionFindingsReader::cancel);
-  }
-
-  @Override
   public Future<Outcome> run() {
     return context
-        .watermark()
-        .get()
+        .prepare()
         .compose(timestamp -> {
           watermark = timestamp;
-          return context.fetchOrigins();
-        })
-        .compose(currentOrigins -> {
-          origins.putAll(currentOrigins);
-          return listRows().map(rows::addAll);
+          return context.listRows(partition).map(rows::addAll);
         })
         .compose(_ ->
             spec.cause() == ScanSpec.Trigger.ORIGIN_REPLACED
@@ -137,41 +121,24 @@ final class PartitionScanTask implements ScanTask {
         .compose(_ -> classifyAndReport());
   }
 
-  private Future<List<SegmentRow>> listRows() {
-    return PagingLoop.collect(
-        after ->
-            cancelled
-                ? ScanTaskContext.cancelledFuture()
-                : env.bus()
-                    .request(
-                        CatalogScanContract.LIST_SHARDS,
-                        new ListShards(partition, after, ROWS_PER_PAGE)),
-        ShardRows::nextAfter,
-        ShardRows::segments);
-  }
-
   private Future<Void> verifyOnAllOrigins() {
-    if (cancelled) {
+    if (context.isCancelled()) {
       return ScanTaskContext.cancelledFuture();
     }
     if (!spec.buckets().isEmpty() && rows.stream().noneMatch(spec::includes)) {
       return Future.succeededFuture();
     }
-    var usableOrigins = origins.values().stream().filter(DamageClassifier::hasValidMarker).toList();
-
     var pending = new ArrayList<Future<Void>>();
-    for (var origin : usableOrigins) {
-      var incarnation = origin.incarnation();
+    for (var originId : origins.keySet()) {
+      var incarnation = context.usableIncarnation(originId);
       if (incarnation != null) {
-        var reader =
-            new PartitionFindingsReader(
-                env, context.scanId(), new OriginRef(origin.id(), incarnation));
-        readers.put(origin.id(), reader);
+        var reader = new PartitionFindingsReader(context, new OriginRef(originId, incarnation));
+        readers.put(originId, reader);
         pending.add(
             reader
-                .read(partition, context.depth(origin.id()), context.taskId())
+                .read(partition)
                 .map(result -> {
-                  originResults.put(origin.id(), result);
+                  originResults.put(originId, result);
                   return null;
                 }));
       }
@@ -181,13 +148,13 @@ final class PartitionScanTask implements ScanTask {
 
   /// A segment can have both file and packed locations, for example after a partially failed write.
   private Future<Void> verifyPackedShards() {
-    if (cancelled) {
+    if (context.isCancelled()) {
       return ScanTaskContext.cancelledFuture();
     }
     var mixed =
         rows.stream().filter(row -> !originResults.isEmpty() && hasPackedShard(row)).toList();
     var findings = new HashMap<String, ShardFinding>();
-    return new SegmentChecker(context, origins, verifyClient)
+    return new SegmentChecker(context, verifyClient)
         .verifyPackedShards(mixed, findings)
         .map(_ -> {
           for (var row : mixed) {
@@ -223,7 +190,7 @@ final class PartitionScanTask implements ScanTask {
   }
 
   private Future<Outcome> classifyAndReport() {
-    if (cancelled) {
+    if (context.isCancelled()) {
       return ScanTaskContext.cancelledFuture();
     }
     var inScope = writeIdsInScope();
@@ -273,7 +240,8 @@ final class PartitionScanTask implements ScanTask {
     if (assessments.stream().noneMatch(SegmentAssessment::isDamaged)) {
       return Future.succeededFuture(assessments);
     }
-    return listRows()
+    return context
+        .listRows(partition)
         .compose(current -> {
           var byWriteId = new HashMap<String, SegmentRow>();
           current.forEach(row -> byWriteId.put(row.segment().writeId(), row));

@@ -23,15 +23,11 @@ public interface ScanTask {
       case ScanUnit.Range range -> new SegmentRangeScanTask(context, range);
       case ScanUnit.Segments segments -> new SegmentRangeScanTask(context, segments);
       case ScanUnit.PackInventory(var origin) -> new PackInventoryScanTask(context, origin);
-      case ScanUnit.Pack(var origin, var pack) ->
-          new PackScanTask(context, origin, pack, action.objectsLeft());
+      case ScanUnit.Pack pack -> new PackScanTask(context, pack, action.objectsLeft());
     };
   }
 
   Future<Outcome> run();
-
-  /// Stops as soon as possible and discards the partial result.
-  void cancel();
 
   /// Returns the logical bytes checked so far. Units that are quick to scan need not report them.
   default long scannedBytes() {

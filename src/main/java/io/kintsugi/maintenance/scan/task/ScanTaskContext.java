@@ -5,8 +5,13 @@ import io.kintsugi.contract.catalog.CatalogGcContract.RecordVerifyStats;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogPackContract;
+import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
+import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.HealContract.DamageReported;
 import io.kintsugi.contract.maintenance.ScanContract;
@@ -18,15 +23,19 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.PagingLoop;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.maintenance.scan.task.DamageClassifier.SegmentAssessment;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /// The parameters of a scan task and the reporting operations common to all task types.
 ///
@@ -35,6 +44,7 @@ import java.util.function.Consumer;
 /// @param issueSink receives issues while a long task is still running
 /// @param objectSink receives the write id of the first segment of each checked object
 /// @param origins filled by [#fetchOrigins]
+/// @param cancellation completed by [#cancel]
 public record ScanTaskContext(
     RuntimeEnvironment env,
     String scanId,
@@ -43,18 +53,28 @@ public record ScanTaskContext(
     CommitWatermarkCache watermark,
     Consumer<List<Issue>> issueSink,
     Consumer<List<String>> objectSink,
-    Map<String, OriginState> origins) {
+    Map<String, OriginState> origins,
+    Promise<Void> cancellation) {
   private static final int DAMAGES_PER_REPORT = 500;
+  private static final int ROWS_PER_PAGE = 1000;
 
-  public ScanTaskContext(
-      RuntimeEnvironment env,
-      String scanId,
-      ScanSpec spec,
-      long taskId,
-      CommitWatermarkCache watermark,
-      Consumer<List<Issue>> issueSink,
-      Consumer<List<String>> objectSink) {
-    this(env, scanId, spec, taskId, watermark, issueSink, objectSink, new HashMap<>());
+  /// Stops the task as soon as possible and discards its partial result.
+  public void cancel() {
+    cancellation.tryComplete();
+  }
+
+  boolean isCancelled() {
+    return cancellation.future().isComplete();
+  }
+
+  <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> method, Q request) {
+    return env.bus().request(method, request);
+  }
+
+  /// Returns null unless the origin's marker is valid.
+  @Nullable String usableIncarnation(String originId) {
+    var origin = origins.get(originId);
+    return origin != null && DamageClassifier.hasValidMarker(origin) ? origin.incarnation() : null;
   }
 
   VerifyDepth depth(String originId) {
@@ -65,14 +85,34 @@ public record ScanTaskContext(
     return spec.coverageDepth(origins.get(originId));
   }
 
-  Future<Map<String, OriginState>> fetchOrigins() {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .map(Origins::byId)
+  /// Reads the watermark and then the origins, and returns the watermark.
+  Future<Instant> prepare() {
+    return watermark.get().compose(timestamp -> fetchOrigins().map(timestamp));
+  }
+
+  Future<Origins> fetchOrigins() {
+    return request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .map(current -> {
-          origins.putAll(current);
+          origins.putAll(current.byId());
           return current;
         });
+  }
+
+  Future<List<SegmentRow>> listRows(String partition) {
+    return PagingLoop.collect(
+        after ->
+            isCancelled()
+                ? cancelledFuture()
+                : request(
+                    CatalogScanContract.LIST_SHARDS,
+                    new ListShards(partition, after, ROWS_PER_PAGE)),
+        ShardRows::nextAfter,
+        ShardRows::segments);
+  }
+
+  Future<Void> recordPackCoverage(String originId, List<String> packs, Instant until) {
+    var verified = new RecordPacksVerified(originId, packs, coverageDepth(originId), until);
+    return request(CatalogPackContract.RECORD_PACKS_VERIFIED, verified).mapEmpty();
   }
 
   /// Queues the damaged shards for healing.
@@ -94,8 +134,7 @@ public record ScanTaskContext(
   }
 
   private Future<Void> reportDamage(ReportDamage damage) {
-    return env.bus()
-        .request(CatalogHealContract.REPORT_DAMAGE, damage)
+    return request(CatalogHealContract.REPORT_DAMAGE, damage)
         .map(response -> {
           env.bus()
               .publish(
@@ -127,9 +166,7 @@ public record ScanTaskContext(
             .toList();
     return stats.isEmpty()
         ? Future.succeededFuture()
-        : env.bus()
-            .request(CatalogGcContract.RECORD_VERIFY_STATS, new RecordVerifyStats(stats))
-            .mapEmpty();
+        : request(CatalogGcContract.RECORD_VERIFY_STATS, new RecordVerifyStats(stats)).mapEmpty();
   }
 
   void publishDiscovered(List<SegmentRow> firstSegments) {

@@ -9,7 +9,6 @@ import io.kintsugi.contract.model.shard.ShardLocation;
 import io.kintsugi.contract.model.shard.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
-import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
@@ -34,14 +33,11 @@ final class SegmentChecker {
           .thenComparingLong(ref -> ref.record().offset());
 
   private final ScanTaskContext context;
-  private final Map<String, OriginState> origins;
   private final PackVerifyClient verifyClient;
   private long fileReadBytes;
 
-  SegmentChecker(
-      ScanTaskContext context, Map<String, OriginState> origins, PackVerifyClient verifyClient) {
+  SegmentChecker(ScanTaskContext context, PackVerifyClient verifyClient) {
     this.context = context;
-    this.origins = origins;
     this.verifyClient = verifyClient;
   }
 
@@ -51,8 +47,6 @@ final class SegmentChecker {
   Future<List<SegmentAssessment>> assess(
       List<String> writeIds, Map<String, ShardFinding> knownFindings) {
     return context
-        .env()
-        .bus()
         .request(CatalogPackContract.FIND_SHARDS, new FindShards(writeIds))
         .compose(rows -> {
           var findings = new HashMap<>(knownFindings);
@@ -87,11 +81,8 @@ final class SegmentChecker {
 
   private boolean needsVerification(
       Segment segment, ShardLocation location, Map<String, ShardFinding> findings) {
-    var origin = origins.get(location.originId());
     return location.durable()
-        && DamageClassifier.hasValidMarker(origin)
-        && origin != null
-        && location.incarnation().equals(origin.incarnation())
+        && location.incarnation().equals(context.usableIncarnation(location.originId()))
         && !findings.containsKey(DamageClassifier.shardName(segment, location));
   }
 
@@ -126,7 +117,7 @@ final class SegmentChecker {
     return SequentialFutures.forEach(
         rows,
         row -> {
-          if (verifyClient.isCancelled()) {
+          if (context.isCancelled()) {
             return ScanTaskContext.cancelledFuture();
           }
           var segment = row.segment();
@@ -156,8 +147,6 @@ final class SegmentChecker {
   private Future<ShardFinding> verifyShard(Segment segment, ShardLocation location) {
     var name = DamageClassifier.shardName(segment, location);
     return context
-        .env()
-        .bus()
         .request(
             OriginContract.VERIFY_SHARD.at(location.originId()),
             new VerifyShard(
@@ -176,7 +165,7 @@ final class SegmentChecker {
     var shards = new ArrayList<ShardAssessment>();
     for (var location : row.segment().locations()) {
       var result = new OriginFindings(true, findings);
-      var origin = origins.get(location.originId());
+      var origin = context.origins().get(location.originId());
       boolean checked = findings.containsKey(DamageClassifier.shardName(row.segment(), location));
       shards.add(
           DamageClassifier.classify(

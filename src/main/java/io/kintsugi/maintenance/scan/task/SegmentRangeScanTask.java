@@ -3,12 +3,10 @@ package io.kintsugi.maintenance.scan.task;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListRange;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.RecordSegmentsVerified;
-import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.maintenance.scan.task.DamageClassifier.SegmentAssessment;
 import io.vertx.core.Future;
 import java.time.Instant;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -19,8 +17,6 @@ import org.jspecify.annotations.Nullable;
 final class SegmentRangeScanTask implements ScanTask {
   private final ScanTaskContext context;
   private final Function<SegmentRangeScanTask, Future<Void>> scan;
-  private final PackVerifyClient verifyClient;
-  private final Map<String, OriginState> origins = new HashMap<>();
   private final SegmentChecker checker;
   private ScanCounters counters = ScanCounters.NONE;
 
@@ -36,18 +32,14 @@ final class SegmentRangeScanTask implements ScanTask {
       ScanTaskContext context, Function<SegmentRangeScanTask, Future<Void>> scan) {
     this.context = context;
     this.scan = scan;
-    verifyClient = new PackVerifyClient(context);
-    checker = new SegmentChecker(context, origins, verifyClient);
+    checker = new SegmentChecker(context, new PackVerifyClient(context));
   }
 
   @Override
   public Future<Outcome> run() {
     return context
         .fetchOrigins()
-        .compose(current -> {
-          origins.putAll(current);
-          return scan.apply(this);
-        })
+        .compose(_ -> scan.apply(this))
         .map(_ ->
             new Outcome(
                 counters.plus(new ScanCounters(0, 0, checker.readBytes(), 0, 0, List.of())),
@@ -55,13 +47,11 @@ final class SegmentRangeScanTask implements ScanTask {
   }
 
   private Future<Void> scanPage(ScanUnit.Range range, @Nullable String afterWriteId) {
-    if (verifyClient.isCancelled()) {
+    if (context.isCancelled()) {
       return ScanTaskContext.cancelledFuture();
     }
     var source = context.spec().sources().get(range.source());
     return context
-        .env()
-        .bus()
         .request(
             CatalogScanSelectionContract.LIST_SEGMENT_RANGE,
             new ListRange(source, range.after(), range.until(), afterWriteId))
@@ -121,8 +111,6 @@ final class SegmentRangeScanTask implements ScanTask {
                 .filter(
                     segment -> !segment.isDamaged() && segment.inconclusiveOrigins().isEmpty()));
     return context
-        .env()
-        .bus()
         .request(
             CatalogScanSelectionContract.RECORD_SEGMENTS_VERIFIED,
             new RecordSegmentsVerified(intact, at))
@@ -146,10 +134,5 @@ final class SegmentRangeScanTask implements ScanTask {
 
   private static List<String> writeIds(Stream<SegmentAssessment> segments) {
     return segments.map(segment -> segment.row().segment().writeId()).toList();
-  }
-
-  @Override
-  public void cancel() {
-    verifyClient.cancel();
   }
 }
