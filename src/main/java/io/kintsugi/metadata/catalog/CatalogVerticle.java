@@ -172,27 +172,20 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
 
   private Database openDatabase(
       String name,
-      PgConnectionConfig connectionConfig,
       int size,
       Map<String, String> settings,
       Duration idleTimeout,
       RuntimeEnvironment env) {
-    return new Database(
-        openPool(name, connectionConfig, size, settings, idleTimeout), env, rollbackDetector);
+    return new Database(openPool(name, size, settings, idleTimeout), env, rollbackDetector);
   }
 
-  private Pool openPool(
-      String name,
-      PgConnectionConfig connectionConfig,
-      int size,
-      Map<String, String> settings,
-      Duration idleTimeout) {
+  private Pool openPool(String name, int size, Map<String, String> settings, Duration idleTimeout) {
     var allSettings = new HashMap<>(settings);
     if (clustered) {
       allSettings.putAll(CLUSTER_SETTINGS);
     }
     if (poolFactory == null) {
-      poolFactory = new PgPoolFactory(vertx, connectionConfig);
+      poolFactory = new PgPoolFactory(vertx, settings().database());
     }
     var pool = poolFactory.open(name, size, allSettings, idleTimeout, this::checkNewConnection);
     pools.add(pool);
@@ -228,39 +221,20 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     var db =
         openDatabase(
             "catalog",
-            connectionConfig,
             tuning.poolSize(),
             DEFAULT_SETTINGS,
             PgPoolFactory.DEFAULT_READ_TIMEOUT,
             env);
     var lookupDb =
-        openDatabase(
-            "catalog-lookup",
-            connectionConfig,
-            LOOKUP_POOL_SIZE,
-            LOOKUP_SETTINGS,
-            idleTimeout,
-            env);
+        openDatabase("catalog-lookup", LOOKUP_POOL_SIZE, LOOKUP_SETTINGS, idleTimeout, env);
     var commitDb =
-        openDatabase(
-            "catalog-commit",
-            connectionConfig,
-            COMMIT_POOL_SIZE,
-            COMMIT_SETTINGS,
-            idleTimeout,
-            env);
+        openDatabase("catalog-commit", COMMIT_POOL_SIZE, COMMIT_SETTINGS, idleTimeout, env);
     var countDb =
-        openDatabase(
-            "catalog-count",
-            connectionConfig,
-            COUNT_POOL_SIZE,
-            DEFAULT_SETTINGS,
-            COUNT_IDLE_TIMEOUT,
-            env);
+        openDatabase("catalog-count", COUNT_POOL_SIZE, DEFAULT_SETTINGS, COUNT_IDLE_TIMEOUT, env);
     // Ignores rollbacks, because the journal needs its lease to recover from one.
     var leaseDb =
         new Database(
-            openPool("catalog-lease", connectionConfig, LEASE_POOL_SIZE, Map.of(), lease),
+            openPool("catalog-lease", LEASE_POOL_SIZE, Map.of(), lease),
             env,
             new CatalogRollbackDetector());
     boolean embedded = settings().embedded();
