@@ -162,6 +162,12 @@ public final class S3Driver implements StorageDriver {
         response.etag().isEmpty() ? null : response.etag());
   }
 
+  /// Returns null unless the object is still the one that an upload stored with this ETag.
+  @Nullable Entry statIfEtagMatches(String name, String etag) throws DriverException {
+    var entry = etag.isEmpty() ? null : stat(name);
+    return entry != null && S3MultipartUpload.isSameEtag(etag, entry.tag()) ? entry : null;
+  }
+
   @Override
   public void createDirectory(String directory) throws DriverException {
     directories.create(directory);
@@ -229,7 +235,7 @@ public final class S3Driver implements StorageDriver {
       throws DriverException {
     var writer = newReplacingWriter(name, sizeBytes);
     return base == null
-        ? new S3FullUploadAssembler(this, name, writer)
+        ? writer
         : new S3ObjectAssembler(
             this, name, new S3MultipartUpload(bucket, name, base, sizeBytes), usage::recordWrite);
   }
@@ -243,6 +249,7 @@ public final class S3Driver implements StorageDriver {
   private S3ObjectWriter newWriter(String name, long sizeBytes, WriteMode mode)
       throws DriverException {
     return new S3ObjectWriter(
+        this,
         bucket,
         name,
         sizeBytes,

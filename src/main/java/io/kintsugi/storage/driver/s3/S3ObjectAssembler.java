@@ -102,7 +102,7 @@ final class S3ObjectAssembler implements StorageDriver.AssembleHandle {
 
   @Override
   public StorageDriver.@Nullable Entry publishedEntry() throws DriverException {
-    return S3FullUploadAssembler.statIfEtagMatches(driver, name, etag == null ? "" : etag);
+    return driver.statIfEtagMatches(name, etag == null ? "" : etag);
   }
 
   @Override

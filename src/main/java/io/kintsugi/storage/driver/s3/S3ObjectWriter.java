@@ -20,15 +20,16 @@ import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Uploads an object, which appears atomically on flush or, when replacing, on publish. Closing
-/// earlier aborts the upload.
+/// earlier aborts the upload. It also assembles objects that have no base to copy from.
 ///
 /// Large bodies of known length are streamed. Others are buffered one part at a time.
-final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
+final class S3ObjectWriter implements StorageDriver.AssembleHandle {
   private static final int STREAMING_THRESHOLD_BYTES = 1 << 20;
   static final int MAX_PARTS = 10_000;
 
   private static final String SHA256_HEADER = "x-amz-checksum-sha256";
 
+  private final S3Driver driver;
   private final S3BucketOperations bucket;
   private final String name;
   private final String key;
@@ -61,12 +62,14 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
 
   /// @param onStored receives the object's ETag and size in bytes once it is committed
   S3ObjectWriter(
+      S3Driver driver,
       S3BucketOperations bucket,
       String name,
       long sizeBytes,
       WriteMode mode,
       ObjLongConsumer<String> onStored)
       throws DriverException {
+    this.driver = driver;
     this.bucket = bucket;
     this.name = name;
     this.sizeBytes = sizeBytes;
@@ -273,9 +276,19 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
     uploadId = null;
   }
 
-  /// Returns the committed object's ETag, or an empty string.
-  String etag() {
-    return etag;
+  @Override
+  public void copy(long position, long lengthBytes) throws DriverException {
+    throw DriverException.io(name, "no base file to copy from");
+  }
+
+  @Override
+  public StorageDriver.@Nullable ReadHandle openStaged() {
+    return null;
+  }
+
+  @Override
+  public StorageDriver.@Nullable Entry publishedEntry() throws DriverException {
+    return driver.statIfEtagMatches(name, etag);
   }
 
   @Override
