@@ -2,14 +2,11 @@ package io.kintsugi.storage.tree.maintenance;
 
 import io.kintsugi.contract.origin.FileRateLimit;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.storage.tree.lookup.FileReplica;
-import java.util.ArrayDeque;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Queue;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -22,17 +19,12 @@ public final class BackgroundFileHasher {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundFileHasher.class);
   private static final int MAX_QUEUED = 10_000;
 
-  private record HashTaskKey(String originId, String path, Fingerprint fingerprint) {
-    static HashTaskKey of(FileReplica replica) {
-      return new HashTaskKey(replica.originId(), replica.path(), replica.fingerprint());
-    }
-  }
+  private record HashTaskKey(String originId, String path, Fingerprint fingerprint) {}
 
   private final ReplicaVerifier replicaVerifier;
   private final FileRateLimit rateLimit;
-  private final Map<String, Queue<FileReplica>> queues = new HashMap<>();
+  private final KeyedSerialExecutor originQueue = new KeyedSerialExecutor();
   private final Set<HashTaskKey> queued = new HashSet<>();
-  private final Set<String> busyOrigins = new HashSet<>();
 
   public BackgroundFileHasher(ReplicaVerifier replicaVerifier, FileRateLimit rateLimit) {
     this.replicaVerifier = replicaVerifier;
@@ -58,36 +50,17 @@ public final class BackgroundFileHasher {
 
   /// Queues a replica even if it has a hash.
   public void enqueue(FileReplica replica) {
-    if (queued.size() < MAX_QUEUED && queued.add(HashTaskKey.of(replica))) {
-      var originId = replica.originId();
-      queues.computeIfAbsent(originId, _ -> new ArrayDeque<>()).add(replica);
-      hashNext(originId);
+    var key = new HashTaskKey(replica.originId(), replica.path(), replica.fingerprint());
+    if (queued.size() < MAX_QUEUED && queued.add(key)) {
+      originQueue
+          .submit(key.originId(), () -> replicaVerifier.verify(replica, rateLimit))
+          .onFailure(cause ->
+              LOG.debug(
+                  "Failed to hash file: origin={} path={} error={}",
+                  key.originId(),
+                  key.path(),
+                  KintsugiException.from(cause).text()))
+          .onComplete(_ -> queued.remove(key));
     }
-  }
-
-  private void hashNext(String originId) {
-    var queue = queues.get(originId);
-    if (queue == null || busyOrigins.contains(originId)) {
-      return;
-    }
-    var replica = queue.poll();
-    if (replica == null) {
-      queues.remove(originId);
-      return;
-    }
-    busyOrigins.add(originId);
-    replicaVerifier
-        .verify(replica, rateLimit)
-        .onFailure(cause ->
-            LOG.debug(
-                "Failed to hash file: origin={} path={} error={}",
-                originId,
-                replica.path(),
-                KintsugiException.from(cause).text()))
-        .onComplete(_ -> {
-          queued.remove(HashTaskKey.of(replica));
-          busyOrigins.remove(originId);
-          hashNext(originId);
-        });
   }
 }
