@@ -67,7 +67,6 @@ public final class FileMetadataRepository {
   /// recorded as corruption, and the expected checksum is retained.
   public Future<FileRecord> save(SaveFileRecord request) {
     SqlIds.requireText("path", request.path());
-    var fingerprint = request.fingerprint();
     return db.query(
             "INSERT INTO tree_file AS f (origin_id, path, size_bytes, modified, tag, sha256,"
                 + " block_checksums) VALUES ($1, $2, $3, $4, $5, $6, "
@@ -89,19 +88,22 @@ public final class FileMetadataRepository {
                 + " THEN excluded.sha256 END"
                 + " RETURNING "
                 + COLUMNS,
-            request.originId(),
-            request.path(),
-            fingerprint.sizeBytes(),
-            fingerprint.modified().toString(),
-            fingerprint.tag(),
-            request.sha256(),
-            checksumsHex(request))
+            toParameters(request))
         .map(rows -> toFileRecord(rows.iterator().next()));
   }
 
-  static @Nullable String checksumsHex(SaveFileRecord request) {
-    var checksums = request.checksums();
-    return checksums == null ? null : checksums.hex();
+  /// Returns `$1` to `$7` of the statements that insert into `tree_file`.
+  static @Nullable Object[] toParameters(SaveFileRecord file) {
+    var checksums = file.checksums();
+    return new @Nullable Object[] {
+      file.originId(),
+      file.path(),
+      file.fingerprint().sizeBytes(),
+      file.fingerprint().modified().toString(),
+      file.fingerprint().tag(),
+      file.sha256(),
+      checksums == null ? null : checksums.hex()
+    };
   }
 
   public Future<BlockChecksums> getBlockChecksums(GetBlockChecksums request) {

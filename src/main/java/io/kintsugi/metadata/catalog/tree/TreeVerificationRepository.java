@@ -80,7 +80,6 @@ public final class TreeVerificationRepository {
   /// exists.
   public Future<FileRecord> saveExpectedChecksum(SaveFileRecord request) {
     SqlIds.requireText("path", request.path());
-    var fingerprint = request.fingerprint();
     return db.query(
             "INSERT INTO tree_file AS f"
                 + " (origin_id, path, size_bytes, modified, tag, sha256, verified, block_checksums)"
@@ -92,13 +91,7 @@ public final class TreeVerificationRepository {
                 + " tag = excluded.tag, sha256 = excluded.sha256, verified = excluded.verified,"
                 + " corrupt_sha256 = NULL, block_checksums = excluded.block_checksums"
                 + " WHERE f.size_bytes <> excluded.size_bytes OR f.modified <> excluded.modified",
-            request.originId(),
-            request.path(),
-            fingerprint.sizeBytes(),
-            fingerprint.modified().toString(),
-            fingerprint.tag(),
-            request.sha256(),
-            FileMetadataRepository.checksumsHex(request))
+            FileMetadataRepository.toParameters(request))
         .compose(_ ->
             db.query(
                 "SELECT "

@@ -21,6 +21,7 @@ import io.kintsugi.contract.tree.CatalogWriteIntentContract.WriteIntentList;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.changelog.ChangeKind;
 import io.kintsugi.core.changelog.TreeChanges.IntentCompleted;
 import io.kintsugi.core.changelog.TreeChanges.IntentRetained;
@@ -331,23 +332,8 @@ public final class WriteIntentRepository {
   }
 
   private static Future<Void> saveFileRecords(SqlConnection tx, List<SaveFileRecord> files) {
-    Future<Void> chain = Future.succeededFuture();
-    for (var file : files) {
-      chain =
-          chain.compose(_ ->
-              Database.run(
-                      tx,
-                      UPSERT_FILE,
-                      file.originId(),
-                      file.path(),
-                      file.fingerprint().sizeBytes(),
-                      file.fingerprint().modified().toString(),
-                      file.fingerprint().tag(),
-                      file.sha256(),
-                      FileMetadataRepository.checksumsHex(file))
-                  .mapEmpty());
-    }
-    return chain;
+    return SequentialFutures.forEach(
+        files, file -> Database.run(tx, UPSERT_FILE, FileMetadataRepository.toParameters(file)));
   }
 
   public Future<EmptyResponse> retain(UpdateWriteIntent request) {

@@ -13,6 +13,7 @@ import io.kintsugi.contract.tree.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.CorruptionFound;
 import io.kintsugi.contract.tree.TreeMaintenanceContract.ReplicaHealState;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.tree.lookup.FileReplica;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -59,16 +60,12 @@ public final class CorruptReplicaRegistry {
   }
 
   private Future<Void> saveUnsaved() {
-    Future<Void> done = Future.succeededFuture();
-    for (var request : List.copyOf(unsaved.values())) {
-      done =
-          done.compose(_ ->
-              env.bus()
-                  .request(CatalogTreeContract.SAVE_FILE_RECORD, request)
-                  .onSuccess(this::onVerified)
-                  .mapEmpty());
-    }
-    return done;
+    return SequentialFutures.forEach(
+        List.copyOf(unsaved.values()),
+        request ->
+            env.bus()
+                .request(CatalogTreeContract.SAVE_FILE_RECORD, request)
+                .onSuccess(this::onVerified));
   }
 
   /// Loads the corrupt replicas in the catalog, including those found by other nodes.

@@ -18,6 +18,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.diagnostics.LogThrottle;
 import io.kintsugi.storage.tree.lookup.FileLocator;
@@ -72,20 +73,13 @@ public final class TreeFileDeleter {
     if (request.entries().size() > MAX_KEYS) {
       throw KintsugiException.invalid("Cannot delete more than " + MAX_KEYS + " keys per request");
     }
-    var entries = request.entries();
     var outcomes = new ArrayList<DeletedEntry>();
-    Future<Void> done = Future.succeededFuture();
-    for (int from = 0; from < entries.size(); from += CONCURRENCY) {
-      var batch = entries.subList(from, Math.min(entries.size(), from + CONCURRENCY));
-      done =
-          done.compose(_ ->
-                  Future.all(batch.stream().map(entry -> deleteAndReport(tree, entry)).toList()))
-              .map(all -> {
-                outcomes.addAll(all.list());
-                return null;
-              });
-    }
-    return done.map(_ -> new DeletedEntries(outcomes));
+    return SequentialFutures.forEach(
+            SequentialFutures.partition(request.entries(), CONCURRENCY),
+            batch ->
+                Future.all(batch.stream().map(entry -> deleteAndReport(tree, entry)).toList())
+                    .map(all -> outcomes.addAll(all.<DeletedEntry>list())))
+        .map(_ -> new DeletedEntries(outcomes));
   }
 
   private Future<DeletedEntry> deleteAndReport(Tree tree, DeleteEntry entry) {

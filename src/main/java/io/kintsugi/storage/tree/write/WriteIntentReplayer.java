@@ -222,10 +222,7 @@ public final class WriteIntentReplayer {
     }
 
     Future<Void> run() {
-      Future<Void> done = Future.succeededFuture();
-      for (var location : intent.pendingReplicas()) {
-        done = done.compose(_ -> applyTo(location));
-      }
+      var done = SequentialFutures.forEach(intent.pendingReplicas(), this::applyTo);
       return done.compose(_ -> {
         if (remaining.equals(intent.pendingReplicas()) && !intent.open()) {
           return Future.succeededFuture();
