@@ -44,8 +44,8 @@ final class PackScanTask implements ScanTask {
   public Future<Outcome> run() {
     return context
         .prepare()
-        .compose(watermark ->
-            scanRecords().compose(outcome -> recordCoverage(watermark).map(outcome)));
+        .compose(
+            watermark -> scanRecords().compose(outcome -> recordCoverage(watermark).map(outcome)));
   }
 
   private Future<Void> recordCoverage(Instant watermark) {

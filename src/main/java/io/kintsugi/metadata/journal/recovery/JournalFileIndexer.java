@@ -1,11 +1,11 @@
 package io.kintsugi.metadata.journal.recovery;
 
-import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.changelog.JournalBodyFormat;
 import io.kintsugi.core.format.JournalFileName;
 import io.kintsugi.core.format.JournalRecord;
 import io.kintsugi.core.format.JournalRecord.Decoded;
+import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.RecordSpan;
 import io.kintsugi.metadata.journal.recovery.JournalInventory.Snapshot;
 import java.util.ArrayList;
