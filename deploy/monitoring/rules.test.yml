@@ -612,6 +612,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'kintsugi_replication_lag_seconds{job="kintsugi",instance="a"}'
+        values: 0+60x20 5x5
+    alert_rule_test:
+      - {alertname: KintsugiReplicaBehind, eval_time: 15m}
+      - alertname: KintsugiReplicaBehind
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kintsugi}
+            exp_annotations:
+              summary: The second site is more than 15 minutes behind
+              description: Run kintsugi replication status on the replica.
+      - {alertname: KintsugiReplicaBehind, eval_time: 23m}
+
+  - interval: 1m
+    input_series:
       - series: 'kintsugi_database_rebuild_age_seconds{job="kintsugi",instance="a"}'
         values: 600x89 90000x30
     alert_rule_test:

@@ -328,6 +328,14 @@ groups:
           summary: The catalog is fenced and serves no objects
           description: Run kintsugi system catalog for the reason.
 
+      - alert: KintsugiReplicaBehind
+        expr: max by (job) (kintsugi_replication_lag_seconds) > 900
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The second site is more than 15 minutes behind
+          description: Run kintsugi replication status on the replica.
+
       - alert: KintsugiDatabaseRebuilt
         expr: min by (job) (kintsugi_database_rebuild_age_seconds) < 86400
         for: 1m

@@ -35,6 +35,7 @@ x-includes:
   - restores.yaml
   - retention.yaml
   - imports.yaml
+  - replication.yaml
   - metrics.yaml
   - analytics.yaml
   - alerts.yaml

@@ -86,6 +86,11 @@ final class BenchS3Client {
     return response.body();
   }
 
+  boolean exists(String path) throws Exception {
+    var request = signed("HEAD", path).HEAD().build();
+    return http.send(request, HttpResponse.BodyHandlers.discarding()).statusCode() == 200;
+  }
+
   /// Sends a request and returns the body of its response, which must have status 200.
   String call(String method, String path, String query, String body) throws Exception {
     var publisher = HttpRequest.BodyPublishers.ofString(body);

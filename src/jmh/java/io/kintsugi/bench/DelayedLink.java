@@ -15,6 +15,8 @@ import java.lang.invoke.MethodHandle;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.BitSet;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -41,6 +43,8 @@ final class DelayedLink {
   private static final int IFREQ_FLAGS_OFFSET = 16;
   private static final int IP_SOURCE_OFFSET = 12;
   private static final int IP_DESTINATION_OFFSET = 16;
+  private static final int TCP_LENGTH_OFFSET = 12;
+  private static final int TLS_ALERT_BYTES = 40;
 
   private static final FunctionDescriptor TRANSFER =
       FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG);
@@ -58,10 +62,69 @@ final class DelayedLink {
           Linker.Option.firstVariadicArg(2));
 
   private static @Nullable String address;
+  private static volatile @Nullable Line line;
 
   private record Packet(long dueNanos, MemorySegment bytes) {}
 
-  private final BlockingQueue<Packet> inTransit = new LinkedBlockingQueue<>();
+  /// Limits the TCP traffic of one server in each direction, and counts it.
+  static final class Line {
+    /// Like a router, the line drops the packets that would wait longer.
+    private static final long MAX_QUEUE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    private final int serverPort;
+    private final long bitsPerSecond;
+    private final long[] busyUntilNanos = {System.nanoTime(), System.nanoTime()};
+    private final BitSet unansweredPorts = new BitSet();
+    private long requests;
+    private long bytes;
+
+    private Line(int serverPort, long bitsPerSecond) {
+      this.serverPort = serverPort;
+      this.bitsPerSecond = bitsPerSecond;
+    }
+
+    /// Returns how often the server has answered data of a client, which TLS does not hide.
+    synchronized long requests() {
+      return requests;
+    }
+
+    synchronized long bytes() {
+      return bytes;
+    }
+
+    private synchronized void send(ByteBuffer packet, List<BlockingQueue<Packet>> queues) {
+      int tcp = (packet.get(0) & 0xf) * 4;
+      int source = packet.getChar(tcp);
+      int destination = packet.getChar(tcp + 2);
+      int direction = source == serverPort ? 1 : 0;
+      long nowNanos = System.nanoTime();
+      long queueNanos = Math.max(0, busyUntilNanos[direction] - nowNanos);
+      if (queueNanos > MAX_QUEUE_NANOS) {
+        return;
+      }
+      long sentNanos = nowNanos + queueNanos + packet.limit() * 8_000_000_000L / bitsPerSecond;
+      busyUntilNanos[direction] = sentNanos;
+      queues
+          .get(direction)
+          .add(new Packet(sentNanos + ONE_WAY_NANOS, MemorySegment.ofBuffer(packet)));
+      bytes += packet.limit();
+      int headerBytes = tcp + (packet.get(tcp + TCP_LENGTH_OFFSET) & 0xf0) / 4;
+      if (packet.limit() - headerBytes <= TLS_ALERT_BYTES) {
+        return;
+      }
+      if (source != serverPort) {
+        unansweredPorts.set(source);
+      } else if (unansweredPorts.get(destination)) {
+        unansweredPorts.clear(destination);
+        requests++;
+      }
+    }
+  }
+
+  /// One for each direction of a [Line]. Without a line, only the first is used.
+  private final List<BlockingQueue<Packet>> inTransit =
+      List.of(new LinkedBlockingQueue<>(), new LinkedBlockingQueue<>());
+
   private final int descriptor;
   private final String device;
 
@@ -98,6 +161,13 @@ final class DelayedLink {
     return address;
   }
 
+  /// Limits the link, which must from now on be used only for this server.
+  static Line limit(int serverPort, long bitsPerSecond) {
+    var limited = new Line(serverPort, bitsPerSecond);
+    line = limited;
+    return limited;
+  }
+
   private String start() throws Exception {
     var distant = NETWORK + (Integer.parseInt(device.substring(DEVICE_PREFIX.length())) + 1);
     Files.writeString(Path.of("/proc/sys/net/ipv4/conf", device, "route_localnet"), "1");
@@ -105,7 +175,9 @@ final class DelayedLink {
         "ip", "link", "set", device, "up", "mtu", Integer.toString(MTU_BYTES), "qlen", "10000");
     BenchCommands.run("ip", "route", "add", distant, "dev", device, "src", "127.0.0.1");
     Thread.ofPlatform().daemon().name("link-receive").start(this::receive);
-    Thread.ofPlatform().daemon().name("link-deliver").start(this::deliver);
+    for (var queue : inTransit) {
+      Thread.ofPlatform().daemon().name("link-deliver").start(() -> deliver(queue));
+    }
     return distant;
   }
 
@@ -121,8 +193,13 @@ final class DelayedLink {
           int source = bytes.getInt(IP_SOURCE_OFFSET);
           bytes.putInt(IP_SOURCE_OFFSET, bytes.getInt(IP_DESTINATION_OFFSET));
           bytes.putInt(IP_DESTINATION_OFFSET, source);
-          inTransit.add(
-              new Packet(System.nanoTime() + ONE_WAY_NANOS, MemorySegment.ofBuffer(bytes)));
+          var limited = line;
+          if (limited == null) {
+            long dueNanos = System.nanoTime() + ONE_WAY_NANOS;
+            inTransit.getFirst().add(new Packet(dueNanos, MemorySegment.ofBuffer(bytes)));
+          } else {
+            limited.send(bytes, inTransit);
+          }
         }
       }
       throw new IOException("read returned " + length);
@@ -131,11 +208,11 @@ final class DelayedLink {
     }
   }
 
-  private void deliver() {
+  private void deliver(BlockingQueue<Packet> queue) {
     var buffer = Arena.ofAuto().allocate(MTU_BYTES);
     try {
       while (true) {
-        var packet = inTransit.take();
+        var packet = queue.take();
         TimeUnit.NANOSECONDS.sleep(packet.dueNanos() - System.nanoTime());
         buffer.copyFrom(packet.bytes());
         if ((long) WRITE.invokeExact(descriptor, buffer, packet.bytes().byteSize()) < 0) {

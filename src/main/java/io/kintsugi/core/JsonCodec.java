@@ -1,6 +1,8 @@
 package io.kintsugi.core;
 
+import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
@@ -77,6 +79,18 @@ public final class JsonCodec {
       return requireValue(MAPPER.readValue(json, type), type);
     } catch (JsonProcessingException e) {
       throw decodingError(e, type);
+    }
+  }
+
+  /// Limits the tokens, because a few bytes of JSON can become an object. The error does not quote
+  /// the text, which may hold secrets.
+  public static <T> T decodeUntrusted(byte[] json, Class<T> type, int maxTokens) {
+    var limits = StreamReadConstraints.builder().maxTokenCount(maxTokens).build();
+    var factory = JsonFactory.builder().streamReadConstraints(limits).build();
+    try (var parser = factory.createParser(json)) {
+      return requireValue(MAPPER.readValue(parser, type), type);
+    } catch (IOException _) {
+      throw new IllegalArgumentException("the JSON is malformed or too large");
     }
   }
 

@@ -129,6 +129,10 @@ final class DeclaredSetupApplier {
         .compose(_ -> lengthenSoftDelete(name, declared.softDeleteSeconds()))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
+          if (failure.is(FailureReason.READ_ONLY)) {
+            // The primary site decides on this bucket.
+            return Future.succeededFuture();
+          }
           throw KintsugiException.of(failure.code(), "bucket " + name + ": " + failure.text());
         });
   }

@@ -99,10 +99,7 @@ record VerticleSettingsFactory(
                 config -> new ObjectVerticle.Settings(config.clusterKeyFile(), spool(config))),
             new Wiring<>(
                 HealVerticle.class, config -> new HealVerticle.Settings(config.clusterKeyFile())),
-            new Wiring<>(
-                ImportVerticle.class,
-                config ->
-                    new ImportVerticle.Settings(config.clusterKeyFile(), s3(config).accessKey())),
+            new Wiring<>(ImportVerticle.class, config -> importer(config)),
             new Wiring<>(
                 TreeVerticle.class,
                 config -> new TreeVerticle.Settings(config.metadataCacheBytes(), spool(config))),
@@ -235,6 +232,13 @@ record VerticleSettingsFactory(
       NodeConfig config, ListenerShare share, List<String> hosts, int port) {
     var listener = share.settings(hosts, port, config.trustedProxies());
     return new ApiSettings(listener, config.mode() == NodeMode.DEV, Map.of());
+  }
+
+  private ImportVerticle.Settings importer(NodeConfig config) {
+    var tls = config.tls();
+    var selfSigned = tls != null && tls.selfSigned() ? tls.certificateFile() : null;
+    return new ImportVerticle.Settings(
+        config.clusterKeyFile(), s3(config).accessKey(), config.s3Protocol().region(), selfSigned);
   }
 
   private S3GatewaySettings s3(NodeConfig config) {

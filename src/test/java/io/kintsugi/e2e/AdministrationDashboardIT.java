@@ -230,6 +230,25 @@ class AdministrationDashboardIT extends DashboardFixture {
   }
 
   @Test
+  void invitationIsShownButNotAuditedAndReplicationCanBeStopped() {
+    open("replication");
+    browser.awaitText("#site", "No second site");
+    browser.click("Invite a replica");
+    browser.type("[name=endpoint]", node.s3Url());
+    click("//dialog//button[normalize-space()='Create invitation']");
+    browser.awaitText("#invitation", "shown only once");
+    browser.assertAccessible();
+    click("//dialog//button[@aria-label='Close']");
+    browser.awaitText("#site", "Not known yet");
+    browser.click("Stop replication");
+    submit("Stop replication");
+    browser.awaitText("#site", "No second site");
+
+    assertThat(admin("GET", "/api/v1/audit", null).encode())
+        .contains("/invite replication_change={endpoint=" + node.s3Url() + ", identities=false}\"");
+  }
+
+  @Test
   void dryRunOfChosenBucketsReportsConflicts() {
     var key = admin("POST", "/api/v1/keys", "{\"grants\": {\"*\": \"owner\"}}");
     open("import");

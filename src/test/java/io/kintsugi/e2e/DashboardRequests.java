@@ -36,6 +36,7 @@ final class DashboardRequests {
       all-buckets buckets
       audit audit?limit=50 users
       requests requests
+      replication replication replication/kept?limit=100
       integrations imports notifications/targets
       system /status/health /admin/logging /admin/verticles /admin/catalog gc cache nodes
       """;

@@ -29,6 +29,11 @@ final class NodeS3Client implements AutoCloseable {
   }
 
   NodeS3Client(String url, StaticCredentialsProvider credentials) {
+    this(url, credentials, UrlConnectionHttpClient.builder());
+  }
+
+  NodeS3Client(
+      String url, StaticCredentialsProvider credentials, UrlConnectionHttpClient.Builder http) {
     client =
         S3Client.builder()
             .endpointOverride(URI.create(url))
@@ -37,7 +42,7 @@ final class NodeS3Client implements AutoCloseable {
             .forcePathStyle(true)
             // The JDK discards the body of an error that is sent instead of 100 Continue.
             .serviceConfiguration(c -> c.expectContinueEnabled(false))
-            .httpClientBuilder(UrlConnectionHttpClient.builder())
+            .httpClientBuilder(http)
             .overrideConfiguration(o -> o.retryStrategy(DefaultRetryStrategy.doNotRetry()))
             .build();
   }

@@ -34,7 +34,7 @@ public final class AccessPolicy {
   /// Decides by name, so the result does not reveal whether the bucket exists. Policies are left to
   /// [BucketAccessRules], which must also be asked.
   public static boolean allows(Principal principal, GrantLevel level, String bucket) {
-    if (principal.unconfirmed()) {
+    if (principal.unconfirmed() || !principal.reaches(bucket, false)) {
       return false;
     }
     return principal.permissions().contains(Permission.ADMIN)

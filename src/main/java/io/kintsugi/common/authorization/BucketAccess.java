@@ -294,6 +294,10 @@ public final class BucketAccess {
 
   private KintsugiException toRefusal(RequestedAction action, AccessDecision decision) {
     var subject = action.action().policyName() + " in " + bucket + ".";
+    if (!principal.reaches(bucket, false)) {
+      return KintsugiException.forbidden(
+          "A replicated identity reaches only replicated buckets, and is denied " + subject);
+    }
     if (decision == AccessDecision.DENIED_BY_ACCESS_POLICY) {
       return KintsugiException.forbidden("An access policy denies " + subject);
     }

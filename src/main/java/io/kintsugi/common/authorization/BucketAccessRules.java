@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 import io.kintsugi.common.authorization.AccessControlList.AclPermission;
 import io.kintsugi.common.authorization.PolicyStatement.Match;
 import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.core.Pure;
@@ -36,14 +37,17 @@ public final class BucketAccessRules {
   private final ObjectOwnership ownership;
   private final PublicAccessBlock block;
   private final boolean isTree;
+  private final boolean namesPeers;
 
   private BucketAccessRules(
       BucketAcl bucketAcl,
       BucketPolicy policy,
       ObjectOwnership ownership,
       PublicAccessBlock block,
-      boolean isTree) {
+      boolean isTree,
+      boolean namesPeers) {
     this.isTree = isTree;
+    this.namesPeers = namesPeers;
     this.bucketAcl = bucketAcl;
     this.policy = policy;
     this.ownership = ownership;
@@ -61,16 +65,28 @@ public final class BucketAccessRules {
         requireNonNullElse(policy, BucketPolicy.EMPTY),
         requireNonNullElse(ownership, ObjectOwnership.OBJECT_WRITER),
         requireNonNullElse(block, PublicAccessBlock.NONE),
+        false,
         false);
   }
 
   /// Returns these rules for a tree, where a Deny also covers the aliases of a key.
   public BucketAccessRules forTree() {
-    return new BucketAccessRules(bucketAcl, policy, ownership, block, true);
+    return new BucketAccessRules(bucketAcl, policy, ownership, block, true, false);
+  }
+
+  /// If the rules came from another site, they allow nothing to this site's own users, who may have
+  /// the same names.
+  public BucketAccessRules withNamesOfPeers(boolean value) {
+    return new BucketAccessRules(bucketAcl, policy, ownership, block, isTree, value);
+  }
+
+  private boolean isUnknownToAuthor(Principal principal) {
+    return namesPeers && !principal.isAnonymous() && !principal.isReplicated();
   }
 
   public BucketAccessRules withoutPolicy() {
-    return new BucketAccessRules(bucketAcl, BucketPolicy.EMPTY, ownership, block, isTree);
+    return new BucketAccessRules(
+        bucketAcl, BucketPolicy.EMPTY, ownership, block, isTree, namesPeers);
   }
 
   public String owner() {
@@ -148,6 +164,14 @@ public final class BucketAccessRules {
     var principal = request.principal();
     request.evaluation().setDenial(null);
     boolean granted = AccessPolicy.allows(principal, request.action().level(), request.bucket());
+    if (principal.isSite()) {
+      return granted && !isTree && request.action().isNeededByReplica()
+          ? AccessDecision.ALLOWED_BY_GRANT
+          : AccessDecision.DENIED_BY_NARROWING;
+    }
+    if (!isWithinReach(request)) {
+      return AccessDecision.DENIED_BY_NARROWING;
+    }
     boolean ignoresPolicy = !hasPolicy() || (granted && managesPolicy(request.action()));
     if (granted && ignoresPolicy && !principal.hasPolicies()) {
       return AccessDecision.ALLOWED_BY_GRANT;
@@ -183,6 +207,14 @@ public final class BucketAccessRules {
     return allowed == Match.UNKNOWN && !byAcl.isAllowed()
         ? AccessDecision.DEPENDS_ON_OBJECT
         : byAcl;
+  }
+
+  /// Notification rules are a replica's own, and would let its primary use its targets.
+  private boolean isWithinReach(AccessRequest request) {
+    var reach = request.principal().reach();
+    return reach == null
+        || (reach.includes(request.bucket(), isTree)
+            && !(reach.following() && request.action() == S3Action.PUT_BUCKET_NOTIFICATION));
   }
 
   /// Returns whether the request's action could be allowed for some key of the bucket.
@@ -292,9 +324,10 @@ public final class BucketAccessRules {
   }
 
   private boolean isRestricted(AccessRequest request) {
-    return policy.isPublic()
-        && block.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
-        && !hasGrant(request);
+    return isUnknownToAuthor(request.principal())
+        || (policy.isPublic()
+            && block.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
+            && !hasGrant(request));
   }
 
   private static boolean hasGrant(AccessRequest request) {
@@ -304,7 +337,7 @@ public final class BucketAccessRules {
   private AccessDecision decideByAcl(
       AccessRequest request, @Nullable Map<String, String> attributes) {
     var required = requiredPermission(request.action().allowedWith());
-    if (required == null || !aclsEnabled()) {
+    if (required == null || !aclsEnabled() || isUnknownToAuthor(request.principal())) {
       return AccessDecision.DENIED_BY_DEFAULT;
     }
     boolean permitted;

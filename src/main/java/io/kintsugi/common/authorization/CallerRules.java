@@ -89,7 +89,9 @@ public record CallerRules(List<BucketPolicy> attached, List<BucketPolicy> narrow
 
   /// Internal buckets, whose names start with a dot, need a grant.
   private static boolean canBeAllowed(AccessRequest request) {
-    return !request.principal().unconfirmed() && !request.bucket().startsWith(".");
+    return !request.principal().unconfirmed()
+        && !request.bucket().startsWith(".")
+        && request.principal().reaches(request.bucket(), false);
   }
 
   boolean mayDenyUnder(AccessRequest request) {

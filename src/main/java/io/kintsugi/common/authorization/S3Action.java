@@ -140,6 +140,12 @@ public enum S3Action {
                 || this == LISTEN_BUCKET_NOTIFICATION));
   }
 
+  boolean isNeededByReplica() {
+    return scope == Scope.OBJECT
+        ? level == GrantLevel.READ && this != LIST_MULTIPART_UPLOAD_PARTS
+        : this == LIST_BUCKET || this == LIST_BUCKET_VERSIONS || this == GET_BUCKET_LOCATION;
+  }
+
   boolean changesTags() {
     return isSpellingOf(PUT_OBJECT_TAGGING) || isSpellingOf(DELETE_OBJECT_TAGGING);
   }

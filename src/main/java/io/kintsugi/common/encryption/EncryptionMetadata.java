@@ -20,7 +20,7 @@ public final class EncryptionMetadata {
   private static final String PARTS_HEADER = "x-kintsugi-cipher-parts";
 
   static final String SSE_S3_PREFIX = "s1.";
-  static final String SSE_C_PREFIX = "c1.";
+  public static final String SSE_C_PREFIX = "c1.";
 
   private EncryptionMetadata() {}
 

@@ -12,6 +12,9 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
+import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
+import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
+import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
 import io.kintsugi.contract.model.heal.OutageState;
 import io.kintsugi.contract.model.task.RunState;
 import io.kintsugi.contract.model.task.TaskState;
@@ -20,6 +23,8 @@ import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OutageContract.OriginOutage;
 import io.kintsugi.core.Pure;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -37,6 +42,7 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public final class SafetyAssessment {
   private static final int MAX_FINDINGS = 50;
+  private static final Duration MAX_REPLICA_LAG = Duration.ofMinutes(15);
   private static final String EMPTY = "No objects are stored yet";
 
   /// The severity of the worst finding, a headline, the losses that the objects survive, and the
@@ -164,7 +170,30 @@ public final class SafetyAssessment {
     add("buckets-underprotected", weak.map(Bucket::name).toList(), "");
   }
 
-  /// Adds alerts, after the pool. Acknowledged and silenced ones count: their cause remains.
+  /// Names a problem only by its code, since the other site may have written its message. A cut
+  /// line counts only once it has caused lag.
+  public void addReplication(SiteStatus status) {
+    var role = status.site().role();
+    if (role == SiteRole.NONE) {
+      return;
+    }
+    var subject = List.of("replication");
+    var problem = status.progress().problem();
+    if (role == SiteRole.DEMOTED || role == SiteRole.PROMOTING) {
+      add("site-switching", subject, "");
+    } else if (problem != null && problem.code() != SiteProblemCode.UNREACHABLE) {
+      add("replication-impeded", subject, problem.code().label());
+    }
+    var time = status.progress().completeUpTo();
+    if (time == null || status.lagMillis() > MAX_REPLICA_LAG.toMillis()) {
+      var code = time == null ? "replica-incomplete" : "replica-behind";
+      add(code, subject, time == null ? "" : time.truncatedTo(ChronoUnit.SECONDS));
+      explained.add("ReplicaBehind");
+    }
+  }
+
+  /// Adds alerts, after the pool and replication. Acknowledged and silenced ones count: their cause
+  /// remains.
   public void addAlerts(List<Alert> firing) {
     for (var severity : List.of(AlertSeverity.CRITICAL, AlertSeverity.WARNING)) {
       var open = firing.stream().filter(a -> a.severity() == severity && a.clearSince() == null);

@@ -39,12 +39,20 @@ public record S3ClientRequest(
     return of(HttpMethod.HEAD, key);
   }
 
+  public static S3ClientRequest post(String key) {
+    return of(HttpMethod.POST, key);
+  }
+
   public static S3ClientRequest completeUpload(
       String key, String uploadId, List<String> etags, List<String> checksums) {
-    return of(HttpMethod.POST, key)
+    return post(key)
         .withQuery("uploadId", uploadId)
         .withHeader("content-type", "application/xml")
         .withBody(S3ResponseParser.completeUploadXml(etags, checksums));
+  }
+
+  public S3ClientRequest withKeyPrefix(String prefix) {
+    return new S3ClientRequest(method, prefix + key, query, headers, body, payloadHash);
   }
 
   public S3ClientRequest withQuery(String param, String value) {

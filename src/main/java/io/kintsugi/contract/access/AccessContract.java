@@ -270,7 +270,9 @@ public final class AccessContract {
 
     /// Returns the caller without the policies of the user.
     public Principal toPrincipal() {
-      return new Principal(user, id, permissions, grants, expires).narrowedBy(policy);
+      return id.startsWith(AccessSyntax.SITE_KEY_PREFIX)
+          ? new Principal(Principal.SITE_USER, id, List.of(), grants, expires)
+          : new Principal(user, id, permissions, grants, expires).narrowedBy(policy);
     }
   }
 

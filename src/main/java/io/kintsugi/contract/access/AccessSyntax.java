@@ -17,6 +17,9 @@ public final class AccessSyntax {
   public static final String GRANTS_RULE =
       "must be bucket names, prefixes such as team-*, * or " + Principal.BLOCK_STORE;
 
+  /// Starts the access key of the [other site](Principal#isSite), and no chosen one.
+  public static final String SITE_KEY_PREFIX = "KSSITE_PEER_";
+
   private static final Pattern USER_NAME = Pattern.compile(Principal.USER_NAME_SYNTAX);
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._@+=-]{0,127}");
   private static final Pattern BUCKET_NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
@@ -51,7 +54,10 @@ public final class AccessSyntax {
 
   /// Returns whether a new key can have this id.
   public static boolean isAccessKey(String id) {
-    return id.length() >= MIN_ACCESS_KEY_LENGTH && isCredentialId(id) && !RESERVED_IDS.contains(id);
+    return id.length() >= MIN_ACCESS_KEY_LENGTH
+        && isCredentialId(id)
+        && !RESERVED_IDS.contains(id)
+        && !id.startsWith(SITE_KEY_PREFIX);
   }
 
   public static boolean isTemporaryAccessKey(String id) {

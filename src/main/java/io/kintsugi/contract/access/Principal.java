@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 /// @param unconfirmed whether the credential comes from a fenced database and may have been revoked
 /// @param policies null if no access policy applies
 /// @param spelling the access key that the user is named after, if it differs from the name
+/// @param reach null unless the identity is shared with another site
 public record Principal(
     String user,
     String credentialId,
@@ -23,7 +24,8 @@ public record Principal(
     @Nullable Instant expires,
     boolean unconfirmed,
     @Nullable CallerPolicies policies,
-    @Nullable String spelling) {
+    @Nullable String spelling,
+    @Nullable SiteReach reach) {
   /// The regular expression for the name of a user.
   public static final String USER_NAME_SYNTAX = "[a-z0-9][a-z0-9._@-]{0,63}";
 
@@ -34,6 +36,9 @@ public record Principal(
 
   /// The built-in user, who owns the configured and initial credentials.
   public static final String ADMIN_USER = "admin";
+
+  /// The other site of a replication, which may read the objects of its grants and the feed.
+  public static final String SITE_USER = "site:peer";
 
   /// The credential id of the token that a node prints while its catalog is fenced.
   public static final String TEMPORARY_TOKEN_ID = "temporary";
@@ -61,12 +66,12 @@ public record Principal(
       List<Permission> permissions,
       Map<String, GrantLevel> grants,
       @Nullable Instant expires) {
-    this(user, credentialId, permissions, grants, expires, false, null, null);
+    this(user, credentialId, permissions, grants, expires, false, null, null, null);
   }
 
   public Principal withUnconfirmed(boolean value) {
     return new Principal(
-        user, credentialId, permissions, grants, expires, value, policies, spelling);
+        user, credentialId, permissions, grants, expires, value, policies, spelling, reach);
   }
 
   public Principal withSpelling(@Nullable String value) {
@@ -78,7 +83,8 @@ public record Principal(
         expires,
         unconfirmed,
         policies,
-        user.equals(value) ? null : value);
+        user.equals(value) ? null : value,
+        reach);
   }
 
   /// Returns the value of `aws:username`: the name under which the user was created.
@@ -88,7 +94,7 @@ public record Principal(
 
   public Principal withPermissions(List<Permission> value) {
     return new Principal(
-        user, credentialId, value, grants, expires, unconfirmed, policies, spelling);
+        user, credentialId, value, grants, expires, unconfirmed, policies, spelling, reach);
   }
 
   /// Replaces the policies of the user and the user's groups.
@@ -112,7 +118,7 @@ public record Principal(
 
   private Principal withPolicies(CallerPolicies value) {
     return new Principal(
-        user, credentialId, permissions, grants, expires, unconfirmed, value, spelling);
+        user, credentialId, permissions, grants, expires, unconfirmed, value, spelling, reach);
   }
 
   public CallerPolicies policiesOrNone() {
@@ -125,7 +131,7 @@ public record Principal(
 
   public Principal withCredentialId(String value) {
     return new Principal(
-        user, value, permissions, grants, expires, unconfirmed, policies, spelling);
+        user, value, permissions, grants, expires, unconfirmed, policies, spelling, reach);
   }
 
   /// Returns the built-in user with all rights.
@@ -136,6 +142,25 @@ public record Principal(
   @JsonIgnore
   public boolean isAnonymous() {
     return user.isEmpty();
+  }
+
+  @JsonIgnore
+  public boolean isSite() {
+    return user.equals(SITE_USER);
+  }
+
+  @JsonIgnore
+  public boolean isReplicated() {
+    return reach != null;
+  }
+
+  public Principal withReach(@Nullable SiteReach value) {
+    return new Principal(
+        user, credentialId, permissions, grants, expires, unconfirmed, policies, spelling, value);
+  }
+
+  public boolean reaches(String bucket, boolean isTree) {
+    return reach == null || reach.includes(bucket, isTree);
   }
 
   public boolean hasExpiredAt(Instant now) {

@@ -73,10 +73,12 @@ public final class CatalogAttributeContract {
   ///
   /// @param documents the texts that are short or were asked for
   /// @param digests those of the lifecycle rules and of the documents over [#MAX_SHORT_BYTES]
+  /// @param namesPeers true if the policy and the ACLs name the users of another site
   public record StoredBucketDocuments(
       String owner,
       Map<BucketDocumentKind, String> documents,
-      Map<BucketDocumentKind, DocumentDigest> digests) {
+      Map<BucketDocumentKind, DocumentDigest> digests,
+      @Nullable Boolean namesPeers) {
     public StoredBucketDocuments {
       documents = Map.copyOf(documents);
       digests = Map.copyOf(digests);

@@ -9,6 +9,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for imports. A request with an `epoch` fails with CONFLICT (`what=lease`) if
@@ -160,6 +161,7 @@ public final class CatalogImportContract {
   /// @param importedId null unless the version was imported
   /// @param state the digest of the current tags and lock
   /// @param locked whether Object Lock protects it
+  /// @param visible null from a node of an earlier release
   public record LocalVersion(
       String key,
       String versionId,
@@ -170,11 +172,26 @@ public final class CatalogImportContract {
       @Nullable String source,
       String importedState,
       String state,
-      boolean locked) {
+      boolean locked,
+      @Nullable VisibleVersion visible) {
+    /// Returns the version as if it had been imported from a source, and not changed since.
+    public LocalVersion asCopyFrom(String sourceId) {
+      var id = Objects.requireNonNull(visible).id();
+      return new LocalVersion(
+          key, versionId, sizeBytes, etag, modified, id, sourceId, state, state, locked, visible);
+    }
+
     public boolean isChangedByClient() {
       return !state.equals(importedState);
     }
   }
+
+  /// What clients see of a version, and so what another site's copy of it has.
+  ///
+  /// @param attributesDigest covers [SiteFeedContract#COPIED_ATTRIBUTES]
+  /// @param customerKey whether it is encrypted with SSE-C
+  public record VisibleVersion(
+      String id, @Nullable String etag, String attributesDigest, boolean customerKey) {}
 
   /// Adds a delete marker with [ImportAttributes]. Fails like the commit of an imported version.
   public record ImportDeleteMarker(String bucket, String key, Map<String, String> attributes) {

@@ -179,6 +179,16 @@ public enum CrashPoint {
   KEYS_STORED,
   /// An origin has the next version of the key ring in its spare file, but not in its marker.
   KEYS_SPARE_WRITTEN,
+  /// A replica has caught up and stored its handover request, but not sent it.
+  SITE_PROMOTING,
+  /// A demoted site has become a replica; the response to the handover is not sent.
+  SITE_ACCEPTED,
+  /// A promoting site has the response to its handover, but is not the primary yet.
+  SITE_HANDED_OVER,
+  /// A replica has stored a page of its primary's changes, but copied none of them.
+  SITE_FEED_STORED,
+  /// A replica has copied a key, which is still in its backlog.
+  SITE_KEY_COPIED,
   /// A tree file is flushed on all target origins but not visible.
   TREE_SEALED,
   /// A tree write intent is recorded; no replica has its final name.

@@ -61,6 +61,7 @@ public final class RestAccessControl {
           "undo_command",
           "outcomes",
           "soft_delete_change",
+          "replication_change",
           "deleted_id",
           "before",
           "purged_versions",

@@ -25,6 +25,7 @@ import io.kintsugi.gateway.rest.resource.bucket.BucketResource;
 import io.kintsugi.gateway.rest.resource.bucket.BucketSettingsResource;
 import io.kintsugi.gateway.rest.resource.bucket.CapacityResource;
 import io.kintsugi.gateway.rest.resource.bucket.ImportResource;
+import io.kintsugi.gateway.rest.resource.bucket.ReplicationResource;
 import io.kintsugi.gateway.rest.resource.maintenance.GcResource;
 import io.kintsugi.gateway.rest.resource.maintenance.HealResource;
 import io.kintsugi.gateway.rest.resource.maintenance.PolicyResource;
@@ -138,6 +139,7 @@ public final class RestVerticle extends FeatureVerticle<RestVerticle.Settings> {
     routes.addAll(new BucketRestoreResource(env).routes());
     routes.addAll(new RetentionResource(env).routes());
     routes.addAll(new ImportResource(env).routes());
+    routes.addAll(new ReplicationResource(env.bus()).routes());
     routes.addAll(new MetricsResource(vertx, env).routes());
     routes.addAll(new BucketResource(env).routes());
     routes.addAll(new BucketSettingsResource(env).routes());

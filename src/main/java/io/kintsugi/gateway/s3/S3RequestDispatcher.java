@@ -114,6 +114,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
   private final TenantScheduler scheduler;
   private final StsHandler sts;
   private final MinioAdminHandler minioAdmin;
+  private final SiteFeedHandler siteFeed;
   private final HttpServerRegistry servers;
 
   S3RequestDispatcher(
@@ -178,6 +179,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     scheduler = TenantScheduler.of(vertx);
     sts = new StsHandler(env, authenticator);
     minioAdmin = new MinioAdminHandler(vertx, env, authenticator);
+    siteFeed = new SiteFeedHandler(env, authenticator);
     servers = HttpServerRegistry.of(vertx);
   }
 
@@ -259,6 +261,9 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
                     object
                         ? authenticateAndRoute(exchange, head, null)
                         : minioAdmin.handle(exchange, head));
+          }
+          if (hostBucket == null && SiteFeedHandler.accepts(head)) {
+            return siteFeed.handle(exchange, head);
           }
           if (StsHandler.accepts(head, hostBucket)) {
             return sts.handle(exchange, head);

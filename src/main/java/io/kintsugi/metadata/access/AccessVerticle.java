@@ -19,10 +19,12 @@ import io.kintsugi.contract.access.OidcSettings;
 import io.kintsugi.contract.access.ShareLinkContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.importer.ReplicationContract;
 import io.kintsugi.contract.metadata.BackupContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.task.TaskKind;
 import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.Secret;
 import io.kintsugi.core.bus.MessageBus;
@@ -84,7 +86,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
     var bus = env.bus();
     var users = new UserRepository(db);
     var credentials = new CredentialRepository(db);
-    var identities = new IdentityRepository(db);
+    var identities = new IdentityRepository(db, new SiteReachResolver(env, db));
     var audit = new AuditRepository(db);
     var issuer = new CredentialIssuer(keys, env.clock());
     issuer.setConfiguredKey(settings().s3AccessKey());
@@ -191,6 +193,9 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
               IdentityContract.DECLARE_USERS.at(env.node()),
               request -> declare(request, declared, journal, index, env));
           handleIdentities(bus, journal, handler, identities, keyWriter);
+          var shared = new SharedIdentityRepository(env, issuer, lineage);
+          new SiteAccessHandler(env, db, issuer, shared, new KeyedSerialExecutor())
+              .register(journal, handler, index);
           var limiter = new AuditLimiter(env, audit::replace);
           bus.handle(AccessContract.ADMIT_AUDIT_ENTRY, limiter::admit);
           bus.handle(AccessContract.RECORD_AUDIT_ENTRY, entry -> limiter.record(entry, audit));
@@ -211,6 +216,9 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
                   .start();
           bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> refresh.runNow());
           bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> index.refresh());
+          bus.subscribe(
+              ReplicationContract.SITE_ROLE_CHANGED,
+              _ -> bus.publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged()));
           bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> index.refresh());
           onReload(next -> {
             resolver.setConfiguredToken(next.adminToken());

@@ -9,6 +9,7 @@ import io.kintsugi.contract.access.AccessContract.ChosenKey;
 import io.kintsugi.contract.access.AccessContract.CreateCredential;
 import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.IssuedCredential;
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.Permission;
@@ -94,6 +95,10 @@ final class CredentialIssuer {
 
   String newTemporaryAccessKey() {
     return LoginContract.TEMPORARY_KEY_PREFIX + randomText(UPPER_CASE, 18);
+  }
+
+  String newSiteAccessKey() {
+    return AccessSyntax.SITE_KEY_PREFIX + randomText(UPPER_CASE, 12);
   }
 
   String newSecret() {

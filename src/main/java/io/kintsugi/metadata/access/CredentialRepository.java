@@ -39,7 +39,7 @@ final class CredentialRepository {
   /// grants come as an array.
   static final String LIST_COLUMNS =
       "c.id, kind, user_name, description, secret, permissions, created, expires, policy, c.disabled,"
-          + " lineage, ARRAY(SELECT value || ' ' || key FROM jsonb_each_text(grants)) AS grants";
+          + " c.shared, lineage, ARRAY(SELECT value || ' ' || key FROM jsonb_each_text(grants)) AS grants";
 
   /// What a client presents: the hash of a token, or an access key.
   private static final String NAME = "CASE kind WHEN 'token' THEN secret ELSE id END";
@@ -232,12 +232,12 @@ final class CredentialRepository {
             : "No S3 key has this access key");
   }
 
-  private static Optional<StoredCredential> first(RowSet<Row> rows) {
+  static Optional<StoredCredential> first(RowSet<Row> rows) {
     return rows.stream().findFirst().map(CredentialRepository::toStored);
   }
 
   static StoredCredential toStored(Row row) {
-    return new StoredCredential(toCredential(row), row.getString("secret"));
+    return new StoredCredential(toCredential(row), row.getString("secret"), SharingState.read(row));
   }
 
   private static Credential toCredential(Row row) {

@@ -2,7 +2,6 @@ package io.kintsugi.metadata.access;
 
 import io.kintsugi.common.authorization.RefusedCredential;
 import io.kintsugi.common.checksum.Digests;
-import io.kintsugi.contract.access.AccessContract.Credential;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
 import io.kintsugi.contract.access.AccessContract.FindToken;
 import io.kintsugi.contract.access.AccessContract.S3Key;
@@ -95,7 +94,7 @@ final class CredentialResolver {
       lookup = lookup.timeout(INITIAL_TOKEN_LOOKUP_SECONDS, TimeUnit.SECONDS).otherwise(initial);
     }
     return lookup
-        .compose(found -> toPrincipal(found.orElseThrow(CredentialResolver::unknown).credential()))
+        .compose(found -> toPrincipal(found.orElseThrow(CredentialResolver::unknown)))
         .map(fencedAccess::restrictStoredToken);
   }
 
@@ -103,14 +102,14 @@ final class CredentialResolver {
     fencedAccess.requireS3KeysUsable();
     return findIndexed(request.accessKey(), id -> repository.find(CredentialKind.S3_KEY, id))
         .map(found -> found.orElseThrow(CredentialResolver::unknown))
-        .compose(stored ->
-            toPrincipal(stored.credential()).map(caller -> new S3Key(caller, decrypt(stored))));
+        .compose(stored -> toPrincipal(stored).map(caller -> new S3Key(caller, decrypt(stored))));
   }
 
   /// Adds the current policies of the user. A disabled credential or user counts as unknown.
-  private Future<Principal> toPrincipal(Credential credential) {
+  private Future<Principal> toPrincipal(StoredCredential stored) {
+    var credential = stored.credential();
     return identities
-        .rightsOf(credential.user(), List.of())
+        .rightsOf(credential.user(), List.of(), stored.sharing())
         .map(rights -> {
           if (credential.disabled() || !rights.maySignIn()) {
             var state = (credential.disabled() ? "The key" : "The user") + " is disabled.";

@@ -26,14 +26,16 @@ import java.util.ArrayList;
 import java.util.List;
 
 /// Stores groups and access policies, and resolves the rights that they give to a user.
-record IdentityRepository(FeatureDatabase db) {
+record IdentityRepository(FeatureDatabase db, SiteReachResolver reach) {
   /// One statement, so that it sees either all of a change or nothing.
   private static final String SELECT_RIGHTS =
       """
       WITH account AS (SELECT * FROM app_user LEFT JOIN identity_user USING (name) WHERE name = $1),
            named AS (SELECT unnest(groups) AS name FROM account),
            joined AS (SELECT * FROM identity_group
-                       WHERE name = ANY (ARRAY(SELECT name FROM named) || $2::text[])),
+                       WHERE name = ANY (ARRAY(SELECT name FROM named) || $2::text[])
+                         AND CASE WHEN shared = 'received' AND name = ANY ($2) THEN NOT is_replica_site()
+                                  ELSE true END),
            active AS (SELECT * FROM joined WHERE NOT disabled),
            attached AS (SELECT unnest(policies) AS name FROM account
                         UNION SELECT unnest(policies) FROM active),
@@ -41,6 +43,9 @@ record IdentityRepository(FeatureDatabase db) {
                          EXCEPT SELECT name FROM attached)
       SELECT EXISTS (SELECT FROM account) AS found,
              (SELECT %s FROM account) AS spelling,
+             CASE WHEN 'received' IN (SELECT shared FROM joined UNION ALL
+                                      SELECT shared FROM attached JOIN identity_policy USING (name))
+                  THEN 'received' ELSE (SELECT shared FROM account) END AS shared,
              EXISTS (SELECT FROM account WHERE disabled) AS disabled,
              EXISTS (SELECT FROM named LEFT JOIN identity_group g USING (name)
                       WHERE g.disabled IS NULL) AS lacks_group,
@@ -88,13 +93,19 @@ record IdentityRepository(FeatureDatabase db) {
   /// A group or policy that the user's row names can be missing after a partial restore. It may
   /// have held a Deny, so the user is then denied all data.
   ///
-  /// @param furtherGroups count as the user's; those that do not exist are ignored
+  /// @param furtherGroups count as the user's; those that do not exist, or that a replica has
+  ///   received, are ignored
   Future<UserRights> rightsOf(String user, List<String> furtherGroups) {
+    return rightsOf(user, furtherGroups, SharingState.LOCAL);
+  }
+
+  Future<UserRights> rightsOf(String user, List<String> furtherGroups, SharingState key) {
     if (user.equals(Principal.ADMIN_USER)) {
-      return Future.succeededFuture(UserRights.ADMINISTRATOR);
+      return reach.confine(UserRights.ADMINISTRATOR, SharingState.LOCAL, key);
     }
     return db.query(SELECT_RIGHTS, user, IdentityTransaction.toArray(furtherGroups))
-        .map(rows -> toRights(rows.iterator().next()));
+        .map(rows -> rows.iterator().next())
+        .compose(row -> reach.confine(toRights(row), SharingState.read(row), key));
   }
 
   private static UserRights toRights(Row row) {
@@ -111,7 +122,8 @@ record IdentityRepository(FeatureDatabase db) {
         readDocuments(row, "suspended_names", "suspended_documents").stream()
             .flatMap(document -> BucketPolicyParser.keepDenyStatements(document).stream())
             .toList(),
-        row.getString("spelling"));
+        row.getString("spelling"),
+        null);
   }
 
   private static List<String> readDocuments(Row row, String namesColumn, String documentsColumn) {
@@ -167,7 +179,7 @@ record IdentityRepository(FeatureDatabase db) {
                 }));
   }
 
-  private static Future<?> remove(IdentityTransaction tx, String kind, String name) {
+  static Future<?> remove(IdentityTransaction tx, String kind, String name) {
     return tx.query(
         "WITH removed AS (DELETE FROM identity_"
             + kind

@@ -6,7 +6,6 @@ import static java.util.Objects.requireNonNull;
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.sql.FeatureDatabase;
 import io.kintsugi.contract.access.AccessContract.Credential;
-import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.core.format.KeyRing;
 import io.kintsugi.core.format.SecretCipher;
 import io.vertx.core.Future;
@@ -66,12 +65,15 @@ record PasswordRepository(FeatureDatabase db, KeyRing keys, CredentialIssuer iss
         .map(this::first);
   }
 
-  /// Adds the secret's digest to the id, so that sessions end when the secret changes.
+  /// Adds the secret's digest to the id, so that sessions end when the secret changes. On a
+  /// replica, a secret that the primary knows is no password.
   private Future<Optional<StoredPassword>> resolveKey(String user, StoredPassword row) {
-    return new CredentialRepository(db)
-        .find(CredentialKind.S3_KEY, requireNonNull(row.accessKey()))
-        .map(found ->
-            found
+    return db.query(
+            "SELECT * FROM credential WHERE id = $1 AND kind = 's3-key'"
+                + " AND (shared IS NULL OR NOT is_replica_site())",
+            requireNonNull(row.accessKey()))
+        .map(rows ->
+            CredentialRepository.first(rows)
                 .filter(key -> hasAllRightsOf(user, key.credential()))
                 .map(issuer::decryptS3Secret)
                 .map(secret ->

@@ -2,6 +2,7 @@ package io.kintsugi.metadata.access;
 
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.SiteReach;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -20,9 +21,16 @@ record UserRights(
     List<String> policies,
     List<String> policyNames,
     List<String> denials,
-    @Nullable String spelling) {
+    @Nullable String spelling,
+    @Nullable SiteReach reach) {
   static final UserRights ADMINISTRATOR =
-      new UserRights(true, false, List.of(Permission.ADMIN), List.of(), List.of(), List.of(), null);
+      new UserRights(
+          true, false, List.of(Permission.ADMIN), List.of(), List.of(), List.of(), null, null);
+
+  UserRights withReach(SiteReach value) {
+    return new UserRights(
+        exists, disabled, permissions, policies, policyNames, denials, spelling, value);
+  }
 
   boolean maySignIn() {
     return exists && !disabled;
@@ -39,6 +47,7 @@ record UserRights(
                 .toList();
     return principal
         .withPermissions(kept)
+        .withReach(kept.contains(Permission.ADMIN) ? null : reach)
         .withSpelling(spelling)
         .withAttachedPolicies(
             Stream.concat(policies.stream(), denials.stream()).toList(),

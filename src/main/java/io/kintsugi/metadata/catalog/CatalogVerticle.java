@@ -281,6 +281,8 @@ public final class CatalogVerticle extends FeatureVerticle<CatalogVerticle.Setti
     CatalogRetentionHandlers.register(dispatcher, databases);
     new BucketRestoreRepository(databases.general(), env, cap).register(dispatcher);
     ImportTaskRepository.register(dispatcher, db);
+    SiteBacklogRepository.register(dispatcher, db);
+    SiteRepository.register(dispatcher, db);
     KeyRepository.register(dispatcher, db);
     CatalogHealHandlers.register(dispatcher, databases, counters);
     CatalogScanHandlers.register(dispatcher, databases);

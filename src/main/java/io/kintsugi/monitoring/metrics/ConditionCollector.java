@@ -19,6 +19,10 @@ import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.ListNodeRows;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRows;
+import io.kintsugi.contract.importer.ReplicationContract;
+import io.kintsugi.contract.importer.ReplicationContract.GetSite;
+import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
+import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.contract.maintenance.HealContract;
 import io.kintsugi.contract.maintenance.HealContract.ListHeals;
@@ -140,6 +144,8 @@ final class ConditionCollector {
 
   private @Nullable VerificationStatus verification;
   private @Nullable Long abandonedBytes;
+  private @Nullable SiteStatus site;
+  private boolean siteRoleChanged;
   private double healsCompleted = Double.NaN;
   private Instant lastHealProgress = Instant.EPOCH;
 
@@ -197,6 +203,8 @@ final class ConditionCollector {
                     pool = result.succeeded() ? new PoolCapacity(result.result()) : null));
     poll("heal-history", this::pollHealRequests);
     poll(this::pollTransfers);
+    bus.subscribe(ReplicationContract.SITE_ROLE_CHANGED, _ -> siteRoleChanged = true);
+    poll(this::pollSite);
     if (env.bus().isClustered()) {
       poll(() ->
           request(ClusterContract.ASSESS_MACHINE_LOSS, new AssessMachineLoss())
@@ -207,6 +215,27 @@ final class ConditionCollector {
     poll("unconfigured-origins", this::pollUnconfiguredOrigins);
     poll("file-origins", this::pollFileOrigins);
     bus.subscribe(OriginFileReadContract.FILE_ORIGIN_CHANGED, _ -> pollFileOrigins());
+  }
+
+  /// A single node that does not replicate asks only once.
+  private Future<?> pollSite() {
+    boolean unused = site != null && site.site().role() == SiteRole.NONE && !siteRoleChanged;
+    if (unused && !env.bus().isClustered()) {
+      return Future.succeededFuture();
+    }
+    return request(ReplicationContract.GET_SITE_STATUS, new GetSite())
+        .onSuccess(status -> site = status);
+  }
+
+  /// The lag keeps growing while the import service does not respond.
+  private void collectSite(GaugeSink sink) {
+    if (site != null) {
+      double lagSeconds = ageSeconds(site.now().minusMillis(site.lagMillis()));
+      boolean linked = site.site().role() != SiteRole.NONE;
+      double backlog = (double) site.progress().backlog();
+      sink.accept(ConditionGauge.REPLICATION_LAG_SECONDS, Map.of(), linked ? lagSeconds : 0);
+      sink.accept(ConditionGauge.REPLICATION_BACKLOG_CHANGES, Map.of(), backlog);
+    }
   }
 
   private Future<?> pollFileOrigins() {
@@ -474,6 +503,7 @@ final class ConditionCollector {
     collectHealProgress(sink);
     jobs.collect(sink);
     notifications.collect(sink);
+    collectSite(sink);
     if (verification != null) {
       sink.accept(ConditionGauge.VERIFICATION_AGE_RATIO, Map.of(), verification.ageRatio());
       sink.accept(

@@ -49,6 +49,8 @@ enum ConditionGauge {
   NOTIFICATION_DELIVERED_EVENTS("Bucket events that the target has accepted"),
   NOTIFICATION_DROPPED_EVENTS("Bucket events that the target refused or had no room for"),
   NOTIFICATION_DROP_AGE_SECONDS("Time since events for the target were dropped, or since 1970"),
+  REPLICATION_LAG_SECONDS("Age of the time up to which the second site is complete"),
+  REPLICATION_BACKLOG_CHANGES("Known changes that the second site has not copied"),
   CLUSTER_KEY_COPY_CONFIRMED("1 if an operator has confirmed a copy of the cluster key"),
   HEALING_STOPPED("1 if the system is stopped or automatic healing is disabled"),
   CATALOG_FENCED("1 if the catalog is fenced and serves no objects"),

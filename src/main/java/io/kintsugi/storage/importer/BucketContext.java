@@ -1,9 +1,12 @@
 package io.kintsugi.storage.importer;
 
+import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.UntrustedText;
 import io.vertx.core.Future;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -11,17 +14,23 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param encrypts whether the bucket here encrypts by default
 /// @param locks whether the bucket here has Object Lock
+/// @param issues receives the issues instead of the tally, unless it is null
 record BucketContext(
     PassContext pass,
     String name,
     SourceBucket source,
     DeletionGuard guard,
     boolean encrypts,
-    boolean locks) {
+    boolean locks,
+    @Nullable Consumer<ImportIssue> issues) {
 
   void report(
       ImportIssueCode code, @Nullable String key, @Nullable String versionId, String message) {
-    pass.tally().report(code, name, key, versionId, message);
+    if (issues == null) {
+      pass.tally().report(code, name, key, versionId, message);
+    } else {
+      issues.accept(new ImportIssue(code, name, key, versionId, UntrustedText.sanitize(message)));
+    }
   }
 
   /// Runs an operation on one version, with retries. Returns the issue that it ended with, after
@@ -37,7 +46,9 @@ record BucketContext(
           }
           // The version is to blame only if the source still works.
           Future<?> working =
-              code == ImportIssueCode.UNREADABLE ? source.probe() : Future.succeededFuture();
+              code == ImportIssueCode.UNREADABLE && !pass.isReplica()
+                  ? source.probe()
+                  : Future.succeededFuture();
           return working.map(_ -> {
             report(code, key, versionId, failure.text());
             return Optional.of(code);

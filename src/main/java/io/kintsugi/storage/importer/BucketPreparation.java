@@ -117,7 +117,8 @@ final class BucketPreparation {
                   source,
                   guard,
                   has(BucketDocumentKind.ENCRYPTION),
-                  has(BucketDocumentKind.OBJECT_LOCK));
+                  has(BucketDocumentKind.OBJECT_LOCK),
+                  null);
           if (reports) {
             issues.forEach(issue -> context.report(issue.getKey(), null, null, issue.getValue()));
           }

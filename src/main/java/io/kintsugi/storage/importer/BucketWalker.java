@@ -212,7 +212,7 @@ final class BucketWalker {
     Future<?> visited =
         switch (pass.kind()) {
           case COPY -> bucket.guard().synchronize(bucket, key, source, local, plan == 1);
-          case DRY_RUN -> new KeySynchronizer(bucket, key, source, local, Set.of()).run();
+          case DRY_RUN -> new KeySynchronizer(bucket, key, source, local, Set.of(), null).run();
           default -> new KeyVerifier(bucket, key, source, local).run();
         };
     return visited

@@ -151,7 +151,8 @@ final class DeletionGuard {
     var comparison = KeyComparison.of(source, local, pass.sourceId());
     var losses = comparison.losses();
     Supplier<Future<Void>> follow =
-        () -> new KeySynchronizer(bucket, key, source, local, losses.keySet()).run().mapEmpty();
+        () ->
+            new KeySynchronizer(bucket, key, source, local, losses.keySet(), null).run().mapEmpty();
     if (isSurveying()) {
       return (losses.containsValue(Loss.OVERWRITTEN)
               ? readIdentity()
@@ -295,7 +296,7 @@ final class DeletionGuard {
             copy ->
                 bucket
                     .source()
-                    .isDeleted(copy.key(), Objects.requireNonNull(copy.importedId()))
+                    .isDeleted(copy.key(), Objects.requireNonNull(SourceVersion.idOf(copy)))
                     .otherwise(true)
                     .onSuccess(missing -> gone[0] += missing ? 1 : 0))
         .compose(_ -> {

@@ -102,7 +102,7 @@ final class ImportRequestHandler {
         });
   }
 
-  private static void requireValid(ImportPace pace) {
+  static void requireValid(ImportPace pace) {
     var errors = new ValidationErrors();
     errors.check(
         pace.bytesPerSecond() == 0 || pace.bytesPerSecond() >= MIN_BYTES_PER_SECOND,

@@ -3,23 +3,39 @@ package io.kintsugi.storage.importer;
 import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.importer.ImportContract;
+import io.kintsugi.contract.importer.ReplicationContract.SiteAddress;
 import io.vertx.core.Future;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Runs imports on one node of the cluster.
+/// Runs imports and site replication on one node of the cluster.
 public final class ImportVerticle extends FeatureVerticle<ImportVerticle.Settings> {
   /// The settings of imports.
   ///
   /// @param keyFile holds the cluster key, which encrypts the credentials of the sources
   /// @param accessKey the node's configured S3 key, or empty
+  /// @param region the only one that this node accepts, or null for any
+  /// @param selfSignedFile the node's certificate; null unless it has generated that
   /// @param sourceTimeoutMillis how long a source may stall
   /// @param retryMillis the delay after the first interruption of a pass, which then doubles
   public record Settings(
-      Path keyFile, String accessKey, long sourceTimeoutMillis, long retryMillis) {
-    public Settings(Path keyFile, String accessKey) {
-      this(keyFile, accessKey, /* sourceTimeoutMillis= */ 30_000, /* retryMillis= */ 5_000);
+      Path keyFile,
+      String accessKey,
+      @Nullable String region,
+      @Nullable Path selfSignedFile,
+      long sourceTimeoutMillis,
+      long retryMillis) {
+    public Settings(
+        Path keyFile, String accessKey, @Nullable String region, @Nullable Path selfSignedFile) {
+      this(
+          keyFile,
+          accessKey,
+          region,
+          selfSignedFile,
+          /* sourceTimeoutMillis= */ 30_000,
+          /* retryMillis= */ 5_000);
     }
   }
 
@@ -30,6 +46,7 @@ public final class ImportVerticle extends FeatureVerticle<ImportVerticle.Setting
     var env = createEnvironment();
     var timeout = Duration.ofMillis(settings().sourceTimeoutMillis());
     var retryDelay = Duration.ofMillis(settings().retryMillis());
+    var region = Objects.requireNonNullElse(settings().region(), "us-east-1");
     return loadKeys(settings().keyFile())
         .compose(keys -> {
           var connector = new SourceConnector(context, env.clock(), keys, timeout);
@@ -42,11 +59,22 @@ public final class ImportVerticle extends FeatureVerticle<ImportVerticle.Setting
                         new ImportScheduler(term, connector, retryDelay, settings().accessKey());
                     new ImportRequestHandler(term, connector, scheduler).register();
                     scheduler.start();
+                    new SiteCoordinator(term, connector, keys, region, this::withOwnCertificate)
+                        .start();
                     return Future.succeededFuture();
                   });
           return runner.start();
         })
         .compose(_ -> env.bus().registered());
+  }
+
+  private Future<SiteAddress> withOwnCertificate(SiteAddress address) {
+    var file = settings().selfSignedFile();
+    if (file == null || address.caCertificates() != null) {
+      return Future.succeededFuture(address);
+    }
+    var read = vertx.fileSystem().readFile(file.toString());
+    return read.map(pem -> new SiteAddress(address.endpoint(), pem.toString()));
   }
 
   @Override

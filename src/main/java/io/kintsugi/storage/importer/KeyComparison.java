@@ -21,10 +21,11 @@ import org.jspecify.annotations.Nullable;
 
 /// Compares the versions of a key at the source with those here. All lists are oldest first.
 ///
-/// @param copies the local copy of each source version that has one, by the source's id
+/// @param copies the local copy of each source version that has one, by the source's id. It is the
+///   original if the source has copied it from here.
 /// @param obsolete the versions that were imported from this source but match none of its versions
 /// @param kept those that would be obsolete, had an operator not decided to keep them
-/// @param foreign the versions that clients wrote here, or that came from another source
+/// @param foreign the other versions that clients wrote here, or that came from another source
 /// @param firstMisplaced the index of the oldest source version whose copy is out of order, or the
 ///   number of source versions
 @Pure
@@ -59,7 +60,7 @@ record KeyComparison(
     var foreign = new ArrayList<LocalVersion>();
     var order = new ArrayList<Integer>();
     for (var version : local) {
-      var index = indexes.get(version.importedId());
+      var index = indexes.get(SourceVersion.idOf(version));
       var mark = Objects.requireNonNullElse(version.source(), "");
       if (index != null && source.get(index).matches(version)) {
         copies.put(source.get(index).id(), version);

@@ -7,10 +7,16 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.KeptVersionContract;
+import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
+import io.kintsugi.contract.importer.KeptVersionContract.KeepVersion;
+import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
+import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.model.object.WritePrecondition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -21,12 +27,13 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Brings the versions of one key up to date with the source. In a dry run it only counts the
 /// changes. It sends no request for an unchanged key, and leaves tags and locks to [KeyVerifier].
 ///
 /// It changes only versions that were imported from this source and that no client has changed
-/// since, and adds nothing to a key that a client has written.
+/// since, and adds nothing to a key that a client has written. For a replica, see [ReplicatedKey].
 final class KeySynchronizer {
   private final BucketContext bucket;
   private final PassContext pass;
@@ -41,10 +48,17 @@ final class KeySynchronizer {
 
   private final Set<String> listedIds;
 
+  /// Null for an import.
+  private final @Nullable AbsenceRule mode;
+
+  /// The copies that a replica keeps until they are in order again, by the source's id.
+  private final Map<String, LocalVersion> displaced = new HashMap<>();
+
   /// False once a copy could not be compared with its original, which may then be gone.
   private boolean originalsAvailable = true;
 
   private boolean blocked;
+  private boolean appendFailed;
   private int copyFrom;
 
   /// @param spared obsolete versions that must be neither deleted nor replaced
@@ -53,7 +67,9 @@ final class KeySynchronizer {
       String key,
       List<SourceVersion> source,
       List<LocalVersion> local,
-      Set<LocalVersion> spared) {
+      Set<LocalVersion> spared,
+      @Nullable AbsenceRule mode) {
+    this.mode = mode;
     this.bucket = bucket;
     this.key = key;
     pass = bucket.pass();
@@ -117,7 +133,15 @@ final class KeySynchronizer {
   }
 
   private Future<?> requireIntact(SourceVersion version) {
+    requireCopyable(version);
     return pass.writes() ? new VersionTransfer(bucket, version).requireIntact() : inspect(version);
+  }
+
+  private static void requireCopyable(SourceVersion version) {
+    if (version.customerKey()) {
+      throw ImportFailures.issue(
+          ImportIssueCode.CUSTOMER_KEY, "It is encrypted with SSE-C, and cannot be replicated.");
+    }
   }
 
   private Future<?> inspect(SourceVersion version) {
@@ -141,10 +165,8 @@ final class KeySynchronizer {
             .map(comparison::copyOf)
             .filter(Objects::nonNull)
             .toList();
-    if (later.isEmpty()
-        || (originalsAvailable
-            && later.stream().noneMatch(copy -> copy.locked() || copy.isChangedByClient()))) {
-      return SequentialFutures.forEach(later, this::delete);
+    if (later.isEmpty() || (originalsAvailable && later.stream().allMatch(this::isMovable))) {
+      return SequentialFutures.forEach(later, mode == null ? this::delete : this::displace);
     }
     bucket.report(
         ImportIssueCode.CONFLICT,
@@ -153,6 +175,25 @@ final class KeySynchronizer {
         "It belongs before versions that are locked or were changed, and cannot be inserted.");
     copyFrom = comparison.appendFrom();
     return Future.succeededFuture();
+  }
+
+  private boolean isMovable(LocalVersion copy) {
+    return copy.importedId() != null
+        && !copy.isChangedByClient()
+        && (!copy.locked() || mode == AbsenceRule.KEEP_LOCKED);
+  }
+
+  /// The primary may be lost before the version has been copied again.
+  private Future<?> displace(LocalVersion copy) {
+    return keep(copy).onSuccess(_ -> displaced.put(requireNonNull(copy.importedId()), copy));
+  }
+
+  private Future<?> discardDisplaced(SourceVersion version) {
+    var old = displaced.remove(version.id());
+    return old == null
+        ? Future.succeededFuture()
+        : pass.request(
+            KeptVersionContract.DISCARD_KEPT, new DiscardKept(bucket.name(), old.versionId(), 0));
   }
 
   private Future<?> append(SourceVersion version) {
@@ -164,21 +205,25 @@ final class KeySynchronizer {
         .onSuccess(issue -> {
           if (issue.isEmpty()) {
             pass.tally().countCopied(bucket.name(), version);
-          } else if (bucket.locks() && issue.get() != ImportIssueCode.CUSTOMER_KEY) {
+          } else if (issue.get() != ImportIssueCode.CUSTOMER_KEY) {
+            appendFailed = true;
             // Later versions may be locked, and the gap before them could then never be filled.
-            blocked = issue.get() != ImportIssueCode.CHANGED;
+            blocked = bucket.locks() && issue.get() != ImportIssueCode.CHANGED;
           }
-        });
+        })
+        .compose(issue ->
+            issue.isEmpty() ? discardDisplaced(version).mapEmpty() : Future.succeededFuture());
   }
 
   /// The commit itself replaces a null version, except under Object Lock.
   private Future<?> replaceOrAppend(SourceVersion version) {
+    requireCopyable(version);
     var old = obsolete.get(version.id());
     if (old == null) {
       return copy(version);
     }
     requireUnchanged(old);
-    if (version.id().equals(SourceVersion.NULL_ID) && !bucket.locks()) {
+    if (version.id().equals(SourceVersion.NULL_ID) && !bucket.locks() && !mustKeep(old)) {
       return copy(version).onSuccess(_ -> forget(old));
     }
     return requireIntact(version)
@@ -195,11 +240,15 @@ final class KeySynchronizer {
         .onSuccess(localIds::add);
   }
 
-  /// A listing may be incomplete, so the source must confirm each deletion.
+  /// A listing may be incomplete, so the source must confirm each deletion. A primary's history is
+  /// complete, but its replica waits until it has the versions that remain.
   private Future<?> deleteIfGone(LocalVersion version) {
     var id = requireNonNull(version.importedId());
-    if (blocked || listedIds.contains(id)) {
+    if (blocked || listedIds.contains(id) || (mode != null && appendFailed)) {
       return Future.succeededFuture();
+    }
+    if (mode != null) {
+      return bucket.attempt(key, id, () -> delete(version));
     }
     return bucket.attempt(
         key,
@@ -229,14 +278,32 @@ final class KeySynchronizer {
     }
   }
 
+  /// No other site has a copy of a version with SSE-C.
+  private boolean mustKeep(LocalVersion version) {
+    return mode == AbsenceRule.KEEP
+        || mode == AbsenceRule.KEEP_LOCKED
+        || (mode != null && requireNonNull(version.visible()).customerKey());
+  }
+
+  private Future<?> keep(LocalVersion version) {
+    var request =
+        new KeepVersion(bucket.name(), key, version.versionId(), mode == AbsenceRule.KEEP_LOCKED);
+    return pass.request(KeptVersionContract.KEEP_VERSION, request).onSuccess(_ -> forget(version));
+  }
+
   /// Bypasses a governance retention, as whoever deleted the original must have.
   private Future<?> delete(LocalVersion version) {
     if (!pass.writes()) {
       return Future.succeededFuture();
     }
+    // The primary may have lifted a legal hold and deleted the version between two visits.
+    if (mustKeep(version) || (mode != null && version.locked())) {
+      return keep(version);
+    }
     var entry = new DeleteKey(key, version.versionId(), WritePrecondition.NONE, true);
-    return pass.request(
-            CatalogContract.DELETE_OBJECTS, new DeleteObjects(bucket.name(), List.of(entry)))
+    var method =
+        mode == null ? CatalogContract.DELETE_OBJECTS : SiteBucketContract.DELETE_REPLICA_OBJECTS;
+    return pass.request(method, new DeleteObjects(bucket.name(), List.of(entry)))
         .map(result -> {
           if (result.keys().getFirst().failedCode() != null) {
             throw conflict("It is gone from the source, but Object Lock protects it here.");

@@ -91,6 +91,11 @@ final class KeyVerifier {
 
   private Future<?> updateAttributes(LocalVersion copy, SourceMetadata metadata) {
     var state = ImportAttributes.stateOf(metadata.attributes());
+    if (copy.importedId() == null) {
+      return state.equals(copy.state())
+          ? Future.succeededFuture()
+          : Future.failedFuture(different("It was written here, and its tags or lock differ."));
+    }
     if (copy.isChangedByClient() && !state.equals(copy.state())) {
       throw different("Its tags, retention or legal hold were changed here.");
     }

@@ -6,8 +6,12 @@ import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
 import io.kintsugi.contract.importer.CatalogImportContract.SaveImportProgress;
+import io.kintsugi.contract.importer.ImportContract.ImportPace;
+import io.kintsugi.contract.importer.ImportContract.ImportSource;
+import io.kintsugi.contract.importer.ImportContract.ImportState;
 import io.kintsugi.contract.importer.ImportContract.ImportStep;
 import io.kintsugi.contract.importer.ImportContract.PassReport;
+import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -28,7 +32,7 @@ final class PassContext {
   /// Each holds a stream window and the write path's buffers.
   private static final int LARGE_TRANSFERS = 6;
 
-  private static final long LARGE_BYTES = 1 << 20;
+  static final long LARGE_BYTES = 1 << 20;
 
   private final LeaseTerm term;
   private final ImportRow row;
@@ -49,11 +53,36 @@ final class PassContext {
     this.row = row;
     this.onProgress = onProgress;
     kind = row.steps().getFirst();
-    sourceId = Digests.sha256Hex(row.source().endpoint()).substring(0, 12);
+    sourceId =
+        row.id().equals(ImportAttributes.SITE_SOURCE)
+            ? row.id()
+            : Digests.sha256Hex(row.source().endpoint()).substring(0, 12);
     tally = new PassTally(row, saved, term.clock().instant(), term.nanos());
     bytesPerSecond = row.pace().bytesPerSecond();
     bandwidth = new ByteRateLimiter(term, () -> bytesPerSecond);
     savedNanos = term.nanos();
+  }
+
+  /// Returns the context of a replica's transfers: a copy pass that never ends and is not stored.
+  static PassContext ofReplica(LeaseTerm term, ImportSource source, long bytesPerSecond) {
+    var row =
+        new ImportRow(
+            ImportAttributes.SITE_SOURCE,
+            source,
+            new ImportPace(bytesPerSecond, 0),
+            null,
+            null,
+            ImportState.RUNNING,
+            List.of(ImportStep.COPY),
+            1,
+            null,
+            term.clock().instant(),
+            null);
+    return new PassContext(term, row, null, () -> {});
+  }
+
+  boolean isReplica() {
+    return sourceId.equals(ImportAttributes.SITE_SOURCE);
   }
 
   LeaseTerm env() {

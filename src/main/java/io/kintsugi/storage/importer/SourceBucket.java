@@ -296,6 +296,9 @@ final class SourceBucket {
   /// @param countsTags whether the response would show that there are tags
   Future<SourceMetadata> describe(
       SourceVersion version, S3ClientResponse response, boolean countsTags) {
+    if (version.attributes() != null) {
+      return Future.succeededFuture(SourceMetadata.of(response, version.attributes()));
+    }
     var attributes = new HashMap<String, String>();
     var tagCount = response.header("x-amz-tagging-count");
     boolean untagged =

@@ -31,15 +31,23 @@ final class SourceClient {
 
   private final S3HttpClient http;
   private final S3DriverSettings settings;
+  private String keyPrefix = "";
 
   SourceClient(S3HttpClient http, S3DriverSettings settings) {
     this.http = http;
     this.settings = settings;
   }
 
+  /// Returns a client for the objects of a bucket that shares this server client's connections.
+  SourceClient within(String bucket) {
+    var client = new SourceClient(http, settings);
+    client.keyPrefix = bucket + "/";
+    return client;
+  }
+
   /// Succeeds with any response except one that rejects the credentials.
   Future<S3ClientResponse> send(S3ClientRequest request, int maxBytes) {
-    return http.send(request, maxBytes, settings.timeout())
+    return http.send(request.withKeyPrefix(keyPrefix), maxBytes, settings.timeout())
         .recover(this::failTransport)
         .map(response -> {
           if (!response.isSuccess() && BAD_CREDENTIALS.contains(errorCode(response))) {
@@ -50,7 +58,7 @@ final class SourceClient {
   }
 
   Future<S3HttpClient.PulledResponse> pull(S3ClientRequest request) {
-    return http.pull(request).recover(this::failTransport);
+    return http.pull(request.withKeyPrefix(keyPrefix)).recover(this::failTransport);
   }
 
   <T> Future<T> failTransport(Throwable cause) {
@@ -89,6 +97,10 @@ final class SourceClient {
             ? ImportFailures.retryable(ImportIssueCode.UNREADABLE, text)
             : ImportFailures.issue(ImportIssueCode.UNREADABLE, text);
     return failure.withDetails(Map.of(STATUS, Integer.toString(status)));
+  }
+
+  String sanitize(String text) {
+    return settings.sanitize(text);
   }
 
   void close() {

@@ -143,7 +143,7 @@ final class SourceConnector {
   }
 
   /// Errors do not quote the text, because it may contain credentials.
-  private static URI parseEndpoint(String text) {
+  static URI parseEndpoint(String text) {
     URI uri;
     try {
       uri = URI.create(text);

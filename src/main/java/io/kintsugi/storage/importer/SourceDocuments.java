@@ -25,7 +25,7 @@ final class SourceDocuments {
   private static final int MAX_KEY_CHARS = 4_096;
   private static final int MAX_ID_CHARS = 255;
   private static final int MAX_PATH_CHARS = 128;
-  private static final Instant MAX_TIME = Instant.parse("2200-01-01T00:00:00Z");
+  static final Instant MAX_TIME = Instant.parse("2200-01-01T00:00:00Z");
   private static final Set<String> ENTRIES = Set.of("Version", "DeleteMarker", "Contents");
 
   /// One page of ListObjectVersions or ListObjectsV2, in the order of the document.

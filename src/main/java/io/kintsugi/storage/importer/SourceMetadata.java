@@ -38,6 +38,9 @@ record SourceMetadata(
 
   private static final String METADATA_PREFIX = "x-amz-meta-";
 
+  /// What the source has received for an original that has no content type here.
+  private static final String DEFAULT_TYPE = "binary/octet-stream";
+
   /// Other classes name a tier or a layout of the source.
   private static final Set<String> STORAGE_CLASSES =
       Set.of(
@@ -86,7 +89,8 @@ record SourceMetadata(
 
   /// Returns whether a copy has this content type, these headers and this user metadata.
   boolean describes(ObjectInfo copy) {
-    return Objects.equals(contentType, copy.contentType())
+    return (Objects.equals(contentType, copy.contentType())
+            || (copy.contentType() == null && DEFAULT_TYPE.equals(contentType)))
         && metadata.equals(copy.metadata())
         && STORED_HEADERS.stream()
             .allMatch(name -> Objects.equals(headers.get(name), copy.headers().get(name)));

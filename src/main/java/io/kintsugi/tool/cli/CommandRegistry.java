@@ -8,6 +8,7 @@ import io.kintsugi.tool.cli.command.access.TokensCommand;
 import io.kintsugi.tool.cli.command.access.UsersCommand;
 import io.kintsugi.tool.cli.command.bucket.BucketsCommand;
 import io.kintsugi.tool.cli.command.bucket.ImportCommand;
+import io.kintsugi.tool.cli.command.bucket.ReplicationCommand;
 import io.kintsugi.tool.cli.command.bucket.TreesCommand;
 import io.kintsugi.tool.cli.command.maintenance.ExpiryCommand;
 import io.kintsugi.tool.cli.command.maintenance.GcCommand;
@@ -58,7 +59,7 @@ final class CommandRegistry {
         alerts      Shows what needs attention, and sets who is notified.
 
       More commands, by task:
-        Data:       import, trees, mount, unmount, expiry
+        Data:       import, replication, trees, mount, unmount, expiry
         Health:     durability, heal, policy, metrics, trace, system
         Growth:     pool, gc, cluster, nodes
         Access:     users, tokens
@@ -104,6 +105,7 @@ final class CommandRegistry {
           ClusterKeyCommand.class,
           ExtractCommand.class,
           ImportCommand.class,
+          ReplicationCommand.class,
           BackupCommand.class,
           ProfilesCommand.class,
           CompletionCommand.class,

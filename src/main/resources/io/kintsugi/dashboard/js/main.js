@@ -18,6 +18,7 @@ import { OriginsPage } from './pages/origins.js';
 import { OverviewPage } from './pages/overview.js';
 import { PoliciesPage } from './pages/policies.js';
 import { ExpiryPage } from './pages/expiry.js';
+import { ReplicationPage } from './pages/replication.js';
 import { SystemPage } from './pages/system.js';
 import { TasksPage } from './pages/tasks.js';
 import { UsersPage } from './pages/users.js';
@@ -43,6 +44,7 @@ const PAGES = [
   { section: 'Administration', name: 'keys', title: 'Access keys', icon: 'key', component: KeysPage, permission: 'admin' },
   { section: 'Administration', name: 'users', title: 'Users', icon: 'people', component: UsersPage, permission: 'admin' },
   { section: 'Administration', name: 'import', title: 'Import', icon: 'box-arrow-in-down', component: ImportPage, permission: 'admin' },
+  { section: 'Administration', name: 'replication', title: 'Replication', icon: 'arrow-repeat', component: ReplicationPage, permission: 'admin' },
   { section: 'Administration', name: 'integrations', title: 'Integrations', icon: 'plug', component: IntegrationsPage, permission: 'admin' },
   { section: 'Administration', name: 'audit', title: 'Audit log', icon: 'journal-text', component: AuditPage, permission: 'admin' },
   { section: 'Administration', name: 'system', title: 'System', icon: 'gear', component: SystemPage },

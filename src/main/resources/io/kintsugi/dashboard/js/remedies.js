@@ -30,6 +30,7 @@ const REMEDIES = {
   plan: () => link('#/origins?tab=plan', 'Plan capacity'),
   policies: () => link('#/policies', 'Scan policy'),
   pool: () => adminLink('#/origins?tab=pool', 'Rebalance'),
+  replication: () => adminLink('#/replication', 'Show replication'),
   rules: () => link('#/alerts?tab=rules', 'Show rules'),
   scan: () => html`<${ScanButton} style="btn-sm btn-default" />`,
   system: () => link('#/system', 'Open System'),

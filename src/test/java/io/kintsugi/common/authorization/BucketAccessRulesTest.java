@@ -13,6 +13,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.SiteReach;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -71,6 +72,17 @@ class BucketAccessRulesTest {
         assertThat(decide(rules, stranger, action)).isEqualTo(DENIED_BY_DEFAULT);
       }
     }
+  }
+
+  @Test
+  void rulesOfAnotherSiteAllowNothingToLocalUserOfTheSameName() {
+    var forBob = PUBLIC_READ.replace("'Principal':'*'", "'Principal':{'AWS':'bob'}");
+    var rules = rules("ann;bob=WRITE", forBob).withNamesOfPeers(true);
+    for (var action : List.of(GET_OBJECT, PUT_OBJECT)) {
+      assertThat(decide(rules, BOB, action)).isEqualTo(DENIED_BY_DEFAULT);
+      assertThat(decide(rules, BOB.withReach(SiteReach.UNCONFINED), action).isAllowed()).isTrue();
+    }
+    assertThat(decide(rules, BOB_READER, GET_OBJECT)).isEqualTo(ALLOWED_BY_GRANT);
   }
 
   @Test

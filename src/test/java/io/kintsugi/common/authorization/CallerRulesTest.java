@@ -16,6 +16,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.SiteReach;
 import io.kintsugi.core.KintsugiException;
 import java.util.List;
 import java.util.Map;
@@ -54,6 +55,31 @@ class CallerRulesTest {
 
   private static AccessDecision read(BucketAccessRules rules, Principal caller, String resource) {
     return rules.decide(request(caller, GET_OBJECT, resource), Map.of());
+  }
+
+  @Test
+  void siteKeyOnlyReadsItsScopeWhateverBucketPoliciesSay() {
+    var grants = Map.of("bucket", GrantLevel.OWNER);
+    var site = new Principal(Principal.SITE_USER, "KEY", List.of(), grants, null);
+    assertThat(read(bucketPolicy("Deny"), site, "bucket/k").isAllowed()).isTrue();
+    assertThat(read(bucketPolicy("Allow"), site, "other/k").isAllowed()).isFalse();
+    assertThat(read(DEFAULT.forTree(), site, "bucket/k").isAllowed()).isFalse();
+    assertThat(S3Action.values())
+        .filteredOn(
+            each -> bucketPolicy("Allow").decide(request(site, each, "bucket/k"), null).isAllowed())
+        .allMatch(each -> each.level() == GrantLevel.READ);
+  }
+
+  @Test
+  void noRightExtendsTheReachOfAReplicatedIdentity() {
+    var caller = with(OWNER.withReach(new SiteReach(true, true, true, List.of("own"))), ALLOW_ALL);
+    assertThat(read(DEFAULT, caller, "bucket/k").isAllowed()).isTrue();
+    assertThat(read(bucketPolicy("Allow"), caller, "own/k").isAllowed()).isFalse();
+    assertThat(read(DEFAULT.forTree(), caller, "tree/k").isAllowed()).isFalse();
+    assertThat(BucketAccessRules.isListed(request(caller, S3Action.LIST_ALL_BUCKETS, "own")))
+        .isFalse();
+    var notify = request(caller, S3Action.PUT_BUCKET_NOTIFICATION, "bucket");
+    assertThat(DEFAULT.decide(notify, null).isAllowed()).isFalse();
   }
 
   @Test

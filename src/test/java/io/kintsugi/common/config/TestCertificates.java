@@ -9,6 +9,7 @@ import java.security.cert.CertificateFactory;
 import java.time.Instant;
 import java.util.List;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 
 /// Generates certificates for loopback, and client contexts that trust them.
@@ -26,6 +27,13 @@ public final class TestCertificates {
 
   public static SSLContext trusting(Path certificateFile)
       throws IOException, GeneralSecurityException {
+    var context = SSLContext.getInstance("TLS");
+    context.init(null, trustManagers(certificateFile), null);
+    return context;
+  }
+
+  public static TrustManager[] trustManagers(Path certificateFile)
+      throws IOException, GeneralSecurityException {
     var store = KeyStore.getInstance("PKCS12");
     store.load(null, null);
     try (var in = Files.newInputStream(certificateFile)) {
@@ -34,8 +42,6 @@ public final class TestCertificates {
     }
     var trust = TrustManagerFactory.getInstance("PKIX");
     trust.init(store);
-    var context = SSLContext.getInstance("TLS");
-    context.init(null, trust.getTrustManagers(), null);
-    return context;
+    return trust.getTrustManagers();
   }
 }

@@ -12,6 +12,13 @@ import io.kintsugi.contract.catalog.CatalogContract.AwaitingUpload;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
+import io.kintsugi.contract.importer.ReplicationContract.SiteOptions;
+import io.kintsugi.contract.importer.ReplicationContract.SiteProblem;
+import io.kintsugi.contract.importer.ReplicationContract.SiteProblemCode;
+import io.kintsugi.contract.importer.ReplicationContract.SiteProgress;
+import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
+import io.kintsugi.contract.importer.ReplicationContract.SiteRow;
+import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
 import io.kintsugi.contract.model.heal.OutageState;
 import io.kintsugi.contract.model.shard.ErasureLayout;
 import io.kintsugi.contract.model.task.RunState;
@@ -55,6 +62,19 @@ public class SafetyAssessmentTest {
     var layout = new ErasureLayout(4, 2);
     return new BucketDurability(
         name, layout, 9, 9, spare, counts, AT, true, List.of(), nodes, null, uploads);
+  }
+
+  /// Returns the status of a site. Its lag is null during the first copy.
+  public static SiteStatus site(
+      SiteRole role, @Nullable Integer lagSeconds, @Nullable SiteProblemCode code) {
+    var row =
+        new SiteRow(
+            "a", role, List.of(), SiteOptions.DEFAULT, "b", null, AT, false, false, List.of());
+    var problem = code == null ? null : new SiteProblem(code, "text of the peer");
+    var completeUpTo = lagSeconds == null ? null : AT;
+    var progress = new SiteProgress(completeUpTo, 3, problem, AT, false, List.of(), Map.of());
+    long lagMillis = lagSeconds == null ? 0 : lagSeconds * 1_000L;
+    return new SiteStatus(row, null, progress, AT.plusMillis(lagMillis), lagMillis);
   }
 
   private void store(BucketDurability... buckets) {
@@ -157,6 +177,25 @@ public class SafetyAssessmentTest {
             "component-degraded",
             "tasks-paused",
             "database-unchecked");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "NONE, , , ''",
+    "PRIMARY, 60, UNREACHABLE, ''",
+    "PRIMARY, 901, UNREACHABLE, replica-behind",
+    "REPLICA, , , replica-incomplete",
+    "REPLICA, 1, WRONG_PEER, replication-impeded",
+    "DEMOTED, 1, , site-switching"
+  })
+  void replicationIsJudgedByRoleLagAndProblem(
+      SiteRole role,
+      @Nullable Integer lagSeconds,
+      @Nullable SiteProblemCode code,
+      String expected) {
+    assessment.addReplication(site(role, lagSeconds, code));
+    assertThat(String.join(" ", codes())).isEqualTo(expected);
+    assertThat(assessment.toVerdict().toString()).doesNotContain("text of the peer");
   }
 
   @Test

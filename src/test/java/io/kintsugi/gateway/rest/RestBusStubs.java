@@ -31,6 +31,8 @@ import io.kintsugi.contract.catalog.CatalogWorkloadContract.Measurement;
 import io.kintsugi.contract.catalog.CatalogWorkloadContract.PoolWorkload;
 import io.kintsugi.contract.catalog.CatalogWorkloadContract.ShardVolume;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.importer.ReplicationContract;
+import io.kintsugi.contract.importer.ReplicationContract.StoredSite;
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.contract.maintenance.GcContract.CompactionStats;
 import io.kintsugi.contract.maintenance.GcContract.GcReport;
@@ -638,6 +640,7 @@ public final class RestBusStubs {
     stub(
         CatalogContract.GET_DURABILITY,
         _ -> new DurabilityReport(List.of(durability), 10, 1_000, AT));
+    stub(ReplicationContract.GET_SITE_ROW, _ -> new StoredSite(null, null));
     stub(OutageContract.GET_OUTAGES, _ -> OUTAGES);
     stub(OutageContract.SET_LOST, _ -> OUTAGES);
     stub(OriginContract.LIST_ORIGINS, _ -> new Origins(List.of(DISK)));

@@ -44,6 +44,7 @@ import io.kintsugi.contract.access.AccessContract.RemoveCredential;
 import io.kintsugi.contract.access.AccessContract.RemoveUser;
 import io.kintsugi.contract.access.AccessContract.S3Key;
 import io.kintsugi.contract.access.AccessContract.SetGrants;
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.AuditKind;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.GrantLevel;
@@ -77,7 +78,19 @@ import io.kintsugi.contract.access.LoginContract.TemporaryKeyScope;
 import io.kintsugi.contract.access.LoginFailure;
 import io.kintsugi.contract.access.Permission;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.SiteAccessContract;
+import io.kintsugi.contract.access.SiteAccessContract.ExportIdentities;
+import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
+import io.kintsugi.contract.access.SiteAccessContract.IssueSiteKey;
+import io.kintsugi.contract.access.SiteAccessContract.RevokeSiteKey;
+import io.kintsugi.contract.access.SiteAccessContract.SharedIdentity;
+import io.kintsugi.contract.access.SiteAccessContract.SharedKey;
+import io.kintsugi.contract.access.SiteAccessContract.SharedUser;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.SetUserQuota;
+import io.kintsugi.contract.catalog.CatalogContract.UserQuotaList;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Secret;
@@ -95,14 +108,17 @@ import java.security.SecureRandom;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -993,6 +1009,140 @@ class AccessVerticleIT {
     assertThat(statusOf(id).state()).isEqualTo(CredentialState.DISABLED);
     query(database, "UPDATE access.credential SET expires = created");
     assertThat(statusOf(id).state()).isEqualTo(CredentialState.EXPIRED);
+  }
+
+  @Test
+  void siteKeyEndsWithItsSuccessorOrItsRevocation() {
+    var first = client.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(List.of()));
+    var key = client.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(List.of("abc")));
+    var grants = Map.of("abc", GrantLevel.READ);
+    var site = new Principal(Principal.SITE_USER, key.accessKey(), List.of(), grants, null);
+    assertThat(findKey(key.accessKey())).isEqualTo(new S3Key(site, key.secretKey()));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(first.accessKey()));
+    client.request(SiteAccessContract.REVOKE_SITE_KEY, new RevokeSiteKey());
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(key.accessKey()));
+  }
+
+  @Test
+  void siteReceivesConfinedIdentitiesAndKeepsItsOwn() throws SQLException {
+    var quotas = recordQuotas();
+    becomeReplica();
+    createUser("local");
+    var own = issue(S3_KEY, "local", null);
+    var all = BuiltInPolicies.DOCUMENTS.get("readwrite");
+    var set =
+        List.of(
+            sharedKey("ANN", "ann", GRANTS),
+            sharedUser("ann", "group/team"),
+            new SharedIdentity("group/team", false, List.of("policy/all"), null, null, null),
+            new SharedIdentity("policy/all", false, List.of(), all, null, null));
+    var hostile = new ArrayList<>(set);
+    hostile.add(sharedUser("admin"));
+    hostile.add(sharedUser("local"));
+    hostile.add(sharedKey("INTRUDER", "local", GRANTS));
+    hostile.add(sharedKey(own.credential().id(), "ann", GRANTS));
+    assertThat(applyIdentities(hostile)).hasSize(4);
+    assertThat(quotas).containsExactly(new SetUserQuota("ann", 5L, 0L));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("INTRUDER"));
+    assertThat(findKey(own.credential().id()).secretKey()).isEqualTo(own.secret());
+    assertThat(findKey("ANN").principal().policiesOrNone().attached()).containsExactly(all);
+    assertThat(reachOf("ANN")).containsExactly("backups");
+
+    for (var malformed :
+        List.of(
+            sharedKey("ROOT", "admin", Map.of("*", GrantLevel.OWNER)),
+            sharedKey(AccessSyntax.SITE_KEY_PREFIX + "X", "admin", GRANTS),
+            sharedUser(Principal.SITE_USER),
+            new SharedIdentity("policy/readonly", false, List.of(), all, null, null),
+            new SharedIdentity("key/EMPTY", false, List.of(), null, null, null))) {
+      assertFails(FailureCode.INVALID_REQUEST, () -> applyIdentities(List.of(malformed)));
+    }
+    assertThat(applyIdentities(set)).isEmpty();
+    assertThat(query(database, "SELECT count(*) FROM access.audit_entry")).isEqualTo("4");
+
+    applyIdentities(List.of());
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("ANN"));
+    assertThat(query(database, "SELECT count(*) FROM access.identity_policy")).isEqualTo("0");
+    applyIdentities(set);
+    query(database, "UPDATE site SET role = 'primary'");
+    await().until(() -> reachOf("ANN").equals(List.of("backups", "new")));
+  }
+
+  @Test
+  void siteSendsNoAdministratorAndFollowsChangesAfterASwitch() throws SQLException {
+    recordQuotas();
+    createInitial();
+    createUser("boss", ADMIN);
+    issue(S3_KEY, "boss", null);
+    client.request(SiteAccessContract.ISSUE_SITE_KEY, new IssueSiteKey(List.of()));
+    var app = issue(S3_KEY, "admin", null).credential().id();
+    var login = new ChosenKey("Ann", "first-secret");
+    client.request(IdentityContract.PUT_KEY_USER, new PutKeyUser(login, false, false, null));
+    issue(TOKEN, "ann", null);
+    assertThat(exportIdentities("other")).hasSize(2);
+    var sent = exportIdentities("backups");
+    assertThat(sent)
+        .extracting(SharedIdentity::id)
+        .containsExactlyInAnyOrder("user/ann", "key/Ann", "key/" + app);
+    assertThat(reachOf(app)).hasSize(3);
+
+    becomeReplica();
+    assertThat(applyIdentities(sent)).isEmpty();
+    assertThat(reachOf(app)).containsExactly("backups");
+    assertThat(query(database, "SELECT min(shared) FROM access.credential")).isEqualTo("sent");
+
+    applyIdentities(List.of(sharedUser("ann"), sharedKey("Ann", "ann", GRANTS)));
+    assertThat(statusOf(app).state()).isEqualTo(CredentialState.DISABLED);
+    assertThat(findKey("Ann").secretKey()).isEqualTo("shared-secret");
+    assertThat(query(database, "SELECT count(*) FROM access.user_password")).isEqualTo("0");
+  }
+
+  private void becomeReplica() throws SQLException {
+    query(
+        database,
+        """
+        INSERT INTO site (id, role) VALUES ('b', 'replica');
+        INSERT INTO site_bucket (name) VALUES ('backups');
+        INSERT INTO bucket (name, k, m, class, strategy) VALUES ('own', 2, 1, 'standard', '')
+        """);
+  }
+
+  private List<SetUserQuota> recordQuotas() {
+    return client.create(() -> {
+      var changes = new CopyOnWriteArrayList<SetUserQuota>();
+      var bus = client.env().bus();
+      bus.handle(
+          CatalogContract.LIST_USER_QUOTAS,
+          _ -> Future.succeededFuture(new UserQuotaList(Map.of())));
+      bus.handle(
+          CatalogContract.SET_USER_QUOTA,
+          change -> Future.succeededFuture(changes.add(change)).map(new EmptyResponse()));
+      return changes;
+    });
+  }
+
+  private List<String> reachOf(String accessKey) {
+    var caller = findKey(accessKey).principal();
+    return Stream.of("backups", "own", "new").filter(name -> caller.reaches(name, false)).toList();
+  }
+
+  private List<SharedIdentity> exportIdentities(String bucket) {
+    var request = new ExportIdentities(List.of(bucket));
+    return client.request(SiteAccessContract.EXPORT_IDENTITIES, request).identities();
+  }
+
+  private List<String> applyIdentities(List<SharedIdentity> identities) {
+    return client.request(SiteAccessContract.APPLY_IDENTITIES, new IdentitySet(identities)).notes();
+  }
+
+  private static SharedIdentity sharedUser(String name, String... uses) {
+    var user = new SharedUser(name, 5L, null);
+    return new SharedIdentity("user/" + name, false, List.of(uses), null, user, null);
+  }
+
+  private static SharedIdentity sharedKey(String id, String user, Map<String, GrantLevel> grants) {
+    var key = new SharedKey("shared-secret", "", grants, FAR_EXPIRY);
+    return new SharedIdentity("key/" + id, false, List.of("user/" + user), null, null, key);
   }
 
   private CredentialStatus statusOf(String id) {

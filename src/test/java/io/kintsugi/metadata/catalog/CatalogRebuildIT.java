@@ -83,6 +83,9 @@ import io.kintsugi.contract.catalog.CatalogRetainedContract.PurgeRetained;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.SharedVersion;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.importer.KeptVersionContract;
+import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
+import io.kintsugi.contract.importer.KeptVersionContract.KeepVersion;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.JournalSynced;
 import io.kintsugi.contract.model.checksum.BodyChecksum;
@@ -271,6 +274,8 @@ class CatalogRebuildIT {
               UPDATE_BUCKET, UpdateBucket.ofSoftDelete("photos", softDelete ? 600 : 0, true));
         } else if (step == 70 || step == 95) {
           RetainedVersionIT.setVersioning(catalog, "photos", step == 70 ? "Enabled" : "Suspended");
+        } else if (softDelete && step % 20 == 7) {
+          keep(/* discard= */ step % 40 == 27);
         } else if (step % 15 == 0) {
           long seq = catalog.sql("SELECT avg(deleted_seq)::bigint FROM retained_version");
           catalog.call(
@@ -278,6 +283,14 @@ class CatalogRebuildIT {
         } else if (step % 2 == 0) {
           share();
         }
+      }
+    }
+
+    private void keep(boolean discard) {
+      var id = catalog.put(session(), "photos", "kept").versionId();
+      RetainedVersionIT.keep(catalog, new KeepVersion("photos", "kept", id, false));
+      if (discard) {
+        catalog.call(KeptVersionContract.DISCARD_KEPT, new DiscardKept("photos", id, 0));
       }
     }
 

@@ -20,6 +20,8 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.importer.SiteFeedContract;
+import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteChanges;
 import io.kintsugi.contract.metadata.JournalContract;
 import io.kintsugi.contract.metadata.JournalContract.JournalSynced;
 import io.kintsugi.contract.model.object.WritePrecondition;
@@ -158,6 +160,18 @@ class DatabaseRollbackIT {
         .allMatch(failure -> failure.is(FailureReason.LEASE));
     assertThat(seq()).isEqualTo(restoredSeq);
     assertThat(catalog.call(BEGIN_REBUILD, new BeginRebuild(true, 8)).seq()).isZero();
+  }
+
+  @Test
+  void rebuildMakesTheCursorOfAReplicaDivergeEvenIfTheLogIsTheSame() {
+    var method = SiteFeedContract.READ_SITE_CHANGES;
+    var cursor = catalog.call(method, new ReadSiteChanges(null, List.of())).next();
+    catalog.call(SET_FENCE, new SetFence(FenceCode.BEHIND, "a backup was restored", null));
+    catalog.call(BEGIN_REBUILD, new BeginRebuild(false));
+    catalog.call(FINISH_REBUILD, new FinishRebuild());
+    catalog.call(SET_FENCE, UNFENCE);
+    assertThat(catalog.call(method, new ReadSiteChanges(cursor, List.of())).state())
+        .isEqualTo(SiteFeedContract.CursorState.DIVERGED);
   }
 
   @Test

@@ -11,6 +11,7 @@ import static io.kintsugi.contract.catalog.CatalogLeaseContract.GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogRetainedContract.PURGE_RETAINED;
 import static io.kintsugi.contract.catalog.CatalogRetainedContract.SHARE_VERSIONS;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.common.journal.StoredPolicyCodec;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
@@ -42,6 +43,12 @@ import io.kintsugi.contract.catalog.CatalogScanSelectionContract;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.ListRange;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SegmentSource;
 import io.kintsugi.contract.catalog.CatalogScanSelectionContract.SplitSegments;
+import io.kintsugi.contract.importer.KeptVersionContract;
+import io.kintsugi.contract.importer.KeptVersionContract.DiscardKept;
+import io.kintsugi.contract.importer.KeptVersionContract.KeepVersion;
+import io.kintsugi.contract.importer.KeptVersionContract.KeptDiscarded;
+import io.kintsugi.contract.importer.KeptVersionContract.KeptPage;
+import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
 import io.kintsugi.contract.model.bucket.BucketUsage;
 import io.kintsugi.contract.model.bucket.ObjectLockConfiguration;
 import io.kintsugi.contract.model.bucket.ObjectLockConfiguration.DefaultRetention;
@@ -354,6 +361,89 @@ class RetainedVersionIT {
     var restored = Objects.requireNonNull(share(sharing("k", source, null, true)).committed());
 
     assertThat(ObjectRetention.fromAttributes(restored.info().attributes())).isNull();
+  }
+
+  /// Keeps a version while the site is a replica.
+  static void keep(CatalogFixture on, KeepVersion request) {
+    on.sql("INSERT INTO site_bucket (name) VALUES ('%s')".formatted(request.bucket()));
+    on.sql("INSERT INTO site (id, role) VALUES ('here', 'replica')");
+    try {
+      on.call(KeptVersionContract.KEEP_VERSION, request);
+    } finally {
+      on.sql("DELETE FROM site");
+      on.sql("DELETE FROM site_bucket");
+    }
+  }
+
+  private static KeptPage listKept(String name, long after) {
+    return catalog.call(KeptVersionContract.LIST_KEPT, new ListKept(name, after, 1));
+  }
+
+  private KeptDiscarded discard(@Nullable String id) {
+    return catalog.call(KeptVersionContract.DISCARD_KEPT, new DiscardKept(bucket, id, 0));
+  }
+
+  @Test
+  void keptVersionIsReadableAndOutlastsPurgesUntilItIsDiscarded() {
+    var id = put("k");
+    keep(catalog, new KeepVersion(bucket, "k", id, false));
+    keep(catalog, new KeepVersion(bucket, "other", put("other"), false));
+    var byId = new FindObject(bucket, "k", id);
+
+    assertThat(purge().versions()).isZero();
+    assertThatThrownBy(this::current).hasMessageContaining("does not exist");
+    var page = listKept(bucket, 0);
+    assertThat(page.versions().getFirst().versionId()).isEqualTo(id);
+    assertThat(listKept(bucket, Objects.requireNonNull(page.next())).versions().getFirst().key())
+        .isEqualTo("other");
+    assertThat(catalog.call(CatalogContract.FIND_OBJECT, byId).segments()).isNotEmpty();
+
+    assertThat(discard(id)).isEqualTo(new KeptDiscarded(1, 0, null));
+    assertThatThrownBy(() -> catalog.call(CatalogContract.FIND_OBJECT, byId))
+        .hasMessageContaining("does not exist");
+    assertThat(purge().versions()).isOne();
+    assertThat(isLive(id)).isFalse();
+  }
+
+  @Test
+  void keptVersionOutlastsSoftDeleteAndItsBucket() {
+    var id = put("k");
+    var source = current();
+    keep(catalog, new KeepVersion(bucket, "k", id, false));
+    setPeriod(0);
+    var copy = idOf(share(copying(source, WritePrecondition.NONE)));
+    assertThatThrownBy(() -> keep(catalog, new KeepVersion(bucket, "k", copy, false)))
+        .hasMessageContaining("soft delete");
+    delete("k", null);
+    catalog.call(DELETE_BUCKET, new DeleteBucket(bucket));
+    runForTwoHours();
+
+    assertThat(isLive(id)).isTrue();
+    long seq = catalog.sql("SELECT max(deleted_seq) FROM bucket");
+    assertThat(listKept(bucket + "~" + seq, 0).versions()).hasSize(1);
+  }
+
+  @Test
+  void lockedVersionIsKeptOnlyOnRequestAndCannotBeDiscarded() {
+    setVersioning(catalog, bucket, "Enabled");
+    var lock =
+        new ObjectLockConfiguration(new DefaultRetention(ObjectRetention.Mode.COMPLIANCE, 1, 0));
+    catalog.call(
+        CatalogAttributeContract.SET_BUCKET_DOCUMENT,
+        new SetBucketDocument(
+            bucket, BucketDocumentKind.OBJECT_LOCK, StoredPolicyCodec.encode(lock)));
+    var shared = put("k");
+    var older = put("k");
+    var newest = put("k");
+
+    assertThatThrownBy(() -> keep(catalog, new KeepVersion(bucket, "k", older, false)))
+        .hasMessageContaining("Object Lock");
+    keep(catalog, new KeepVersion(bucket, "k", older, true));
+    keep(catalog, new KeepVersion(bucket, "k", newest, true));
+
+    assertThat(current().versionId()).isEqualTo(shared);
+    assertThat(discard(null)).isEqualTo(new KeptDiscarded(0, 2, null));
+    assertThat(discard(older).locked()).isOne();
   }
 
   @Test

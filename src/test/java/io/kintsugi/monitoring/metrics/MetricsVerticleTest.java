@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.kintsugi.common.config.ClusterCertificates;
+import io.kintsugi.common.health.SafetyAssessmentTest;
 import io.kintsugi.contract.alert.Alert;
 import io.kintsugi.contract.alert.AlertState;
 import io.kintsugi.contract.analytics.Aggregation;
@@ -18,6 +19,9 @@ import io.kintsugi.contract.catalog.CatalogNodeContract;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRow;
 import io.kintsugi.contract.catalog.CatalogNodeContract.NodeRows;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.importer.ReplicationContract;
+import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
+import io.kintsugi.contract.importer.ReplicationContract.SiteStatus;
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.contract.maintenance.GcContract.CompactionStats;
 import io.kintsugi.contract.maintenance.GcContract.GcReport;
@@ -596,6 +600,22 @@ class MetricsVerticleTest {
         "HttpsCertificateExpiring",
         "The HTTPS certificate of node node-1 expires in 29 days",
         () -> expires.set(Instant.now().plus(Duration.ofDays(824))));
+  }
+
+  @Test
+  void replicaLagFiresAnAlertThatEndsWithReplication() {
+    var role = new AtomicReference<>(SiteRole.PRIMARY);
+    bus.handle(
+        ReplicationContract.GET_SITE_STATUS,
+        _ -> {
+          var status = SafetyAssessmentTest.site(role.get(), null, null);
+          return Future.succeededFuture(
+              new SiteStatus(status.site(), null, status.progress(), Instant.now(), 12_000_000));
+        });
+    deploy();
+
+    assertFiresAndResolves(
+        "ReplicaBehind", "The replica is 3 hours behind", () -> role.set(SiteRole.NONE));
   }
 
   /// Evaluates a built-in rule on the verticle's series, with a clock that advances at each poll.

@@ -4,7 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
+import io.kintsugi.contract.importer.CatalogImportContract.VisibleVersion;
 import io.kintsugi.contract.importer.ImportContract.LossSurvey;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteVersion;
+import io.kintsugi.contract.model.object.ObjectRetention;
 import io.kintsugi.storage.importer.DeletionPolicy.HoldReason;
 import io.vertx.core.buffer.Buffer;
 import java.time.Instant;
@@ -23,11 +27,59 @@ class ImportDecisionsTest {
 
   private static LocalVersion copyOf(SourceVersion v, String source) {
     return new LocalVersion(
-        v.key(), "x" + v.id(), 0, v.etag(), v.modified(), v.id(), source, "", "", false);
+        v.key(), "x" + v.id(), 0, v.etag(), v.modified(), v.id(), source, "", "", false, null);
   }
 
   private static List<String> oldestFirst(SourceVersion... listed) {
     return HistoryAssembler.oldestFirst(List.of(listed)).stream().map(SourceVersion::id).toList();
+  }
+
+  private static LocalVersion originalOf(SourceVersion v) {
+    var visible = new VisibleVersion(v.id(), v.etag(), "", false);
+    return new LocalVersion(
+        v.key(), v.id(), 0, v.etag(), v.modified(), null, null, "", "", false, visible);
+  }
+
+  @Test
+  void importSharesHistoryWithOriginalsButNeverLosesThem() {
+    var shared = version("k", "null", 1, false);
+    var local = List.of(originalOf(shared));
+    var back = KeyComparison.of(List.of(shared, version("k", "v2", 2, true)), local, "s");
+    assertThat(back.foreign()).isEmpty();
+    assertThat(back.appendFrom()).isOne();
+
+    var rewritten = KeyComparison.of(List.of(version("k", "null", 2, true)), local, "s");
+    assertThat(rewritten.foreign()).isEqualTo(local);
+    assertThat(rewritten.losses()).isEmpty();
+  }
+
+  private static ReplicatedKey replicated(Map<String, String> attributes, SourceVersion... local) {
+    var version = new SiteVersion("v1", 0, "etag", Instant.ofEpochSecond(1), attributes, false);
+    return new ReplicatedKey(
+        new SiteHistory("k", List.of(version), false),
+        Stream.of(local).map(ImportDecisionsTest::originalOf).toList());
+  }
+
+  @Test
+  void formerPrimaryDiffersOnlyByItsOwnWritesAndAttributes() {
+    var shared = version("k", "v1", 1, false);
+    assertThat(replicated(Map.of(), shared).differs()).isFalse();
+    assertThat(replicated(Map.of("acl", "ann;ann=READ"), shared).differs()).isTrue();
+    assertThat(replicated(Map.of(), shared, version("k", "v2", 2, true)).comparison().losses())
+        .containsValue(KeyComparison.Loss.DELETED)
+        .hasSize(1);
+  }
+
+  @Test
+  void primaryCanOnlyExtendAComplianceLock() {
+    var now = Instant.EPOCH;
+    var lock = new ObjectRetention(ObjectRetention.Mode.COMPLIANCE, now.plusSeconds(5));
+    var present = lock.toAttributes();
+    var longer = new ObjectRetention(lock.mode(), now.plusSeconds(9)).toAttributes();
+    assertThat(ReplicatedKey.withBindingLock(Map.of(), present, now)).isEqualTo(present);
+    assertThat(ReplicatedKey.withBindingLock(longer, present, now)).isEqualTo(longer);
+    assertThat(ReplicatedKey.withBindingLock(present, longer, now)).isEqualTo(longer);
+    assertThat(ReplicatedKey.withBindingLock(Map.of(), present, lock.until())).isEmpty();
   }
 
   @Test

@@ -49,7 +49,8 @@ class ImportVerticleTest {
     var keyFile = Files.writeString(directory.resolve("key"), CLUSTER_KEY);
     var settings =
         TestVerticles.override(
-            new ImportVerticle.Settings(keyFile, ""), JsonObject.of("sourceTimeoutMillis", 2_000));
+            new ImportVerticle.Settings(keyFile, "", null, null),
+            JsonObject.of("sourceTimeoutMillis", 2_000));
     vertx.deployVerticle(new ImportVerticle().configure(TestVerticles.PROCESS, settings)).await();
   }
 

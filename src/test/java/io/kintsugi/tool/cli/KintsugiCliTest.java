@@ -742,6 +742,26 @@ class KintsugiCliTest {
     assertThat(runWithData(view.formatted(3), "gc").out()).contains("--release-orphans");
   }
 
+  @ParameterizedTest
+  @CsvSource({"00.400, 1", "00.500, 0"})
+  void replicationWaitsForAllWritesBeforeTheCall(String seconds, int exitCode) throws Exception {
+    var site =
+        """
+        {"role": "replica", "now": "2030-01-01T10:00:00.500Z", "held_buckets": {"photos": 140},
+         "complete_up_to": "2030-01-01T10:00:%sZ"}\
+        """
+            .formatted(seconds);
+    var result = runWithData(site, "replication", "status", "--wait", "--timeout", "0s");
+    assertThat(result.code()).isEqualTo(exitCode);
+    assertThat(result.out()).contains("Complete up to: 2030-01-01T10:00:00Z", "photos:140");
+  }
+
+  @Test
+  void inviteWritesOnlyTheInvitationToStdout() throws Exception {
+    var result = runWithData("{\"invitation\":\"x\"}", "replication", "invite", "--endpoint=e");
+    assertThat(result.out()).isEqualTo("x\n");
+  }
+
   @Test
   void tasksTellsAnUnknownTaskFromOneThatCannotBeCancelled() throws Exception {
     var tasks = "{\"tasks\":[{\"id\":\"gc\"}]}";

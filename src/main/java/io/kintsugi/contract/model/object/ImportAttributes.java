@@ -20,11 +20,17 @@ public final class ImportAttributes {
   /// marks a version that an operator has kept after the source lost it.
   public static final String SOURCE = PREFIX + "source";
 
+  /// The [#SOURCE] of what site replication writes. That of an import never starts with it.
+  public static final String SITE_SOURCE = "site";
+
   /// The [#stateOf] the version as it was last imported. It shows whether a client has changed it.
   public static final String STATE = PREFIX + "state";
 
   /// The ETag at the source, if that is not known to be a digest of the content.
   public static final String ETAG = PREFIX + "etag";
+
+  /// Exempts a deleted version from purges, because the other site may never have had it.
+  public static final String KEPT = PREFIX + "kept";
 
   /// For the commit only: the modification time.
   public static final String MODIFIED = PREFIX + "modified";
@@ -55,7 +61,11 @@ public final class ImportAttributes {
 
   /// Returns a digest of the tags and the lock, which is empty if there are none.
   public static String stateOf(Map<String, String> attributes) {
-    var mutable = new TreeMap<>(VersionAttributes.select(attributes, MUTABLE));
+    return digestOf(attributes, MUTABLE);
+  }
+
+  public static String digestOf(Map<String, String> attributes, List<String> prefixes) {
+    var mutable = new TreeMap<>(VersionAttributes.select(attributes, prefixes));
     if (mutable.isEmpty()) {
       return "";
     }

@@ -303,7 +303,7 @@ public final class S3Exchange {
     }
   }
 
-  /// Keeps a health probe out of the rates of S3 requests and errors.
+  /// Keeps a health probe or a long poll out of the rates and latencies of S3 requests.
   public void excludeFromMetrics() {
     measured = false;
   }

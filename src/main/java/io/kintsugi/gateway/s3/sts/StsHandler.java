@@ -81,6 +81,9 @@ public final class StsHandler {
         .authenticateSts(exchange.loginAttempt(), head, sha256)
         .compose(parent -> {
           var owner = parent.owner();
+          if (owner.isSite()) {
+            throw S3GatewayException.accessDenied("This key can only replicate.");
+          }
           var expires = expiryOf(request);
           var limit = requireNonNullElse(owner.expires(), expires);
           var scope =

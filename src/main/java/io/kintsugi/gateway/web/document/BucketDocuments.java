@@ -41,7 +41,8 @@ public final class BucketDocuments {
     var texts = new HashMap<>(stored.documents());
     texts.keySet().removeAll(stored.digests().keySet());
     this.bucket = bucket;
-    this.stored = new StoredBucketDocuments(stored.owner(), texts, stored.digests());
+    this.stored =
+        new StoredBucketDocuments(stored.owner(), texts, stored.digests(), stored.namesPeers());
     this.cache = cache;
     this.failure = failure;
   }
@@ -51,7 +52,7 @@ public final class BucketDocuments {
   }
 
   private static BucketDocuments withoutBucket(@Nullable KintsugiException failure) {
-    var empty = new StoredBucketDocuments("", Map.of(), Map.of());
+    var empty = new StoredBucketDocuments("", Map.of(), Map.of(), null);
     return new BucketDocuments("", empty, CompiledDocumentCache.SHARED, failure);
   }
 
@@ -109,12 +110,14 @@ public final class BucketDocuments {
       var block = text(BucketDocumentKind.PUBLIC_ACCESS_BLOCK);
       accessRules =
           BucketAccessRules.of(
-              compiled(DocumentFormat.ACL),
-              stored.digests().containsKey(BucketDocumentKind.POLICY)
-                  ? BucketPolicy.referringTo(() -> requireNonNull(compiled(DocumentFormat.POLICY)))
-                  : compiled(DocumentFormat.POLICY),
-              ObjectOwnership.fromWireName(text(BucketDocumentKind.OWNERSHIP)),
-              block == null ? null : PublicAccessBlock.decode(block));
+                  compiled(DocumentFormat.ACL),
+                  stored.digests().containsKey(BucketDocumentKind.POLICY)
+                      ? BucketPolicy.referringTo(
+                          () -> requireNonNull(compiled(DocumentFormat.POLICY)))
+                      : compiled(DocumentFormat.POLICY),
+                  ObjectOwnership.fromWireName(text(BucketDocumentKind.OWNERSHIP)),
+                  block == null ? null : PublicAccessBlock.decode(block))
+              .withNamesOfPeers(Boolean.TRUE.equals(stored.namesPeers()));
     }
     return accessRules;
   }

@@ -50,7 +50,9 @@ public final class BucketDocumentRepository {
   /// PostgreSQL knows the length of a text without reading it.
   private static final String FIND =
       """
-      SELECT n.name, found.* FROM unnest($1::text[]) n (name), LATERAL (
+      SELECT n.name, found.*,
+             (SELECT true FROM site_bucket s WHERE s.name = n.name AND names_peers) AS names_peers
+        FROM unnest($1::text[]) n (name), LATERAL (
         WITH owner AS (
           SELECT true AS regular FROM bucket WHERE name = n.name
           UNION ALL SELECT false FROM tree WHERE name = n.name)
@@ -129,7 +131,8 @@ public final class BucketDocumentRepository {
         owner = Objects.requireNonNullElse(row.getString("owner_name"), owner);
       }
     }
-    return new StoredBucketDocuments(owner, texts, digests);
+    return new StoredBucketDocuments(
+        owner, texts, digests, rows.getFirst().getBoolean("names_peers"));
   }
 
   private Future<List<List<Row>>> findAll(List<String> names, List<BucketDocumentKind> kinds) {
@@ -239,14 +242,27 @@ public final class BucketDocumentRepository {
           if (bucket == null && trees.result().size() == 0) {
             throw CatalogErrors.bucketNotFound(name);
           }
+          if (bucket != null) {
+            bucket.fence().require(name, /* byReplication= */ false);
+          }
           if (kind == BucketDocumentKind.OBJECT_LOCK
               && (bucket == null || bucket.versioning() != VersioningMode.ENABLED)) {
             throw KintsugiException.conflict(
                 "Cannot enable Object Lock on bucket " + name + ": enable versioning first",
                 FailureReason.BUCKET_STATE);
           }
-          return Future.succeededFuture();
+          return kind == BucketDocumentKind.POLICY
+              ? adoptNames(tx, name)
+              : Future.succeededFuture();
         });
+  }
+
+  /// From now on, the policy and the ACLs of a former replica bucket name this site's users.
+  static Future<Void> adoptNames(SqlConnection tx, String bucket) {
+    var sql =
+        "UPDATE site_bucket SET names_peers = false"
+            + " WHERE name = $1 AND names_peers AND NOT is_replica_bucket(name)";
+    return Database.run(tx, sql, bucket).mapEmpty();
   }
 
   /// Fails if the bucket has Object Lock. The caller holds the bucket's exclusive lock.

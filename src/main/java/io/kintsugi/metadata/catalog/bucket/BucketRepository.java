@@ -39,6 +39,7 @@ import io.kintsugi.metadata.catalog.db.RollbackGuard;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.object.MultipartUploadRepository;
+import io.kintsugi.metadata.catalog.object.SiteWriteFence;
 import io.kintsugi.metadata.catalog.object.VersioningMode;
 import io.kintsugi.metadata.catalog.quota.DocumentQuota;
 import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
@@ -61,7 +62,7 @@ public final class BucketRepository {
   private static final String SETTINGS =
       "k, m, class, strategy, created, version, versioning,"
           + " settings::text, owner, soft_delete_seconds, retained_since, deleted_seq, deleted_at, ";
-  private static final String COLUMNS = LABEL + ", " + SETTINGS + BucketUsageCounters.COLUMNS;
+  static final String COLUMNS = LABEL + ", " + SETTINGS + BucketUsageCounters.COLUMNS;
 
   private static final String FIND_TREE = "SELECT FROM tree WHERE name = $1";
   private static final String DELETE = "SELECT delete_bucket($1, seq, now()) FROM change_sequence";
@@ -89,15 +90,17 @@ public final class BucketRepository {
     this.defaultSoftDeleteSeconds = defaultSoftDeleteSeconds;
   }
 
-  public Future<Bucket> create(CreateBucket request) {
+  public Future<Bucket> create(CreateBucket request, boolean byReplication) {
     BucketValidator.requireName(request.name());
     SqlIds.requireText("region", request.region());
     var bucketClass = request.bucketClass() == null ? "standard" : request.bucketClass();
     BucketValidator.requireClass(bucketClass);
     request.documents().forEach(BucketDocumentRepository::requireValid);
     return request.layout() != null
-        ? create(request, request.layout(), bucketClass)
-        : listOrigins().compose(origins -> create(request, clusterLayout(origins), bucketClass));
+        ? create(request, request.layout(), bucketClass, byReplication)
+        : listOrigins()
+            .compose(
+                origins -> create(request, clusterLayout(origins), bucketClass, byReplication));
   }
 
   /// Returns null if the origins are independent local origins of a single node.
@@ -116,7 +119,10 @@ public final class BucketRepository {
   }
 
   private Future<Bucket> create(
-      CreateBucket request, @Nullable ErasureLayout given, String bucketClass) {
+      CreateBucket request,
+      @Nullable ErasureLayout given,
+      String bucketClass,
+      boolean byReplication) {
     var documents =
         request.documents().entrySet().stream()
             .collect(Collectors.toMap(entry -> entry.getKey().storedName(), Map.Entry::getValue));
@@ -126,6 +132,8 @@ public final class BucketRepository {
             .compose(_ -> chooseLayout(tx, given))
             .compose(layout -> insert(tx, request, layout, bucketClass))
             .map(rows -> requireInserted(rows, request.name()))
+            .compose(row -> SiteWriteFence.pass(tx, request.name(), byReplication).map(row))
+            .compose(row -> BucketDocumentRepository.adoptNames(tx, request.name()).map(row))
             .compose(row ->
                 row.getValue("soft_delete_seconds") == null
                     ? Future.succeededFuture(row)
@@ -256,7 +264,13 @@ public final class BucketRepository {
     var where = whereNamed(softDelete == null ? layout != null : softDelete.seconds() > 0);
     return db.inTransaction(tx -> {
       AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
+      // The other settings are each site's own.
+      Future<Void> passed =
+          quota == null && request.versioning() == null && request.bucketClass() == null
+              ? Future.succeededFuture()
+              : SiteWriteFence.pass(tx, request.name(), /* byReplication= */ false);
       return Database.run(tx, "SELECT " + COLUMNS + " FROM bucket" + where + lock, request.name())
+          .compose(rows -> passed.map(rows))
           .compose(rows ->
               rows.size() == 0 && (quota != null || softDelete != null)
                   ? rejectTree(tx, request).map(rows)
@@ -323,18 +337,21 @@ public final class BucketRepository {
 
   /// Deletes an empty bucket. The row lock waits for running commits, so the emptiness check cannot
   /// race with them.
-  public Future<EmptyResponse> delete(DeleteBucket request) {
+  public Future<EmptyResponse> delete(DeleteBucket request, boolean byReplication) {
     var name = requireStorableName(request.name());
     return SequentialFutures.repeat(
             () -> db.inTransaction(tx -> MultipartUploadRepository.abortExcess(tx, name)))
-        .compose(_ -> db.inTransaction(tx -> lockAndDelete(tx, name)));
+        .compose(_ -> db.inTransaction(tx -> lockAndDelete(tx, name, byReplication)));
   }
 
-  private static Future<EmptyResponse> lockAndDelete(SqlConnection tx, String name) {
+  private static Future<EmptyResponse> lockAndDelete(
+      SqlConnection tx, String name, boolean byReplication) {
     lockName(tx, name);
     AdvisoryLocks.lockExclusive(tx, name);
+    var passed = SiteWriteFence.pass(tx, name, byReplication);
     return Database.run(tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", name)
-        .compose(rows -> deleteIfEmpty(tx, requireRow(rows, name).getInteger(0), name));
+        .compose(rows -> passed.map(requireRow(rows, name)))
+        .compose(row -> deleteIfEmpty(tx, row.getInteger(0), name));
   }
 
   /// Open multipart uploads do not prevent deletion; they are aborted. The usage counters still
@@ -388,7 +405,7 @@ public final class BucketRepository {
     return BucketSettings.parse(row.getString("settings"));
   }
 
-  private static Future<Row> logChange(
+  static Future<Row> logChange(
       SqlConnection tx, Row row, ChangeKind kind, Map<String, String> documents) {
     var bucket = toBucket(row);
     var quota = bucket.quota();
@@ -420,7 +437,7 @@ public final class BucketRepository {
     return rows.iterator().next();
   }
 
-  private static Row requireRow(RowSet<Row> rows, String name) {
+  static Row requireRow(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
       throw CatalogErrors.bucketNotFound(name);
     }

@@ -32,6 +32,7 @@ public final class CatalogBucketHandlers {
       RetentionCap cap,
       boolean publicAcls) {
     registerBuckets(dispatcher, buckets);
+    new SiteBucketRepository(dispatcher, databases.general(), buckets).register();
     var userQuotas = new UserQuotaRepository(databases.general());
     dispatcher.handle(CatalogContract.SET_USER_QUOTA, JOURNAL_SYNC, userQuotas::set);
     dispatcher.handle(CatalogContract.LIST_USER_QUOTAS, IGNORE_FENCE, userQuotas::list);
@@ -48,7 +49,7 @@ public final class CatalogBucketHandlers {
     dispatcher.handle(CatalogContract.GET_BUCKET, CHECK_FENCE, buckets::get);
     dispatcher.handle(CatalogContract.LIST_BUCKETS, CHECK_FENCE, buckets::list);
     var rate = dispatcher.metadataRate();
-    var create = rate.byUser(CreateBucket::owner, buckets::create);
+    var create = rate.byUser(CreateBucket::owner, request -> buckets.create(request, false));
     // A change of the quota is how an administrator ends the throttling. Nor may a tenant keep
     // soft delete from being turned on.
     var update =
@@ -75,7 +76,7 @@ public final class CatalogBucketHandlers {
     dispatcher.handle(
         CatalogContract.DELETE_BUCKET,
         JOURNAL_SYNC,
-        request -> dispatcher.invalidateDocuments(request.name(), buckets.delete(request)));
+        request -> dispatcher.invalidateDocuments(request.name(), buckets.delete(request, false)));
   }
 
   private static void registerDocuments(
@@ -110,6 +111,7 @@ public final class CatalogBucketHandlers {
   private static StoredBucketDocuments withInitialBlock(StoredBucketDocuments stored) {
     var documents = new HashMap<>(stored.documents());
     documents.putIfAbsent(BucketDocumentKind.PUBLIC_ACCESS_BLOCK, PublicAccessBlock.INITIAL);
-    return new StoredBucketDocuments(stored.owner(), documents, stored.digests());
+    return new StoredBucketDocuments(
+        stored.owner(), documents, stored.digests(), stored.namesPeers());
   }
 }

@@ -48,9 +48,11 @@ public final class BucketUsageCounters {
   /// Selects what [#toQuotas] reads.
   public static final String QUOTAS = "name, owner, " + COLUMNS + ", " + OWNER_QUOTA;
 
+  /// A replica must hold what its primary has accepted, so its quotas wait for a promotion.
   public static final String HAS_QUOTA =
       "coalesce(quota_bytes, quota_objects,"
-          + " (SELECT max_bytes FROM user_quota q WHERE q.name = bucket.owner)) IS NOT NULL";
+          + " (SELECT max_bytes FROM user_quota q WHERE q.name = bucket.owner)) IS NOT NULL"
+          + " AND NOT is_replica_bucket(bucket.name)";
 
   /// Subtracts the versions `$1` and adds `$2` to `$11`. Returns the buckets with a quota that
   /// changed. The subqueries of [#QUOTAS] do not see the update, so they yield the previous usage.

@@ -124,7 +124,7 @@ public final class ChangeLogRepository {
   private Future<Void> appendPendingRows() {
     fence.requireUnfenced();
     CrashPoint.ROWS_QUEUED.hit();
-    return JournaledTables.appendPending(db);
+    return JournaledTables.appendPending(db).onSuccess(_ -> announceEvents());
   }
 
   private Future<ChangePage> readPage(ReadChanges request) {

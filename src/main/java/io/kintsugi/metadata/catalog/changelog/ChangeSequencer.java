@@ -65,10 +65,11 @@ public final class ChangeSequencer {
         UPDATE version v SET deleted_seq = r.seq, noncurrent = false, retained = (
                  SELECT soft_delete_seconds FROM bucket b WHERE b.bucket_id = v.bucket_id) IS NOT NULL
           FROM removed r WHERE v.version_id = r.id AND v.deleted_seq IS NULL
-        RETURNING version_id, bucket_id, key, v.seq, deleted_seq, r.at, retained
+        RETURNING version_id, bucket_id, key, v.seq, deleted_seq, r.at, retained, attributes
       ), kept AS (
         INSERT INTO retained_version
-        SELECT version_id, bucket_id, key, seq, deleted_seq, at FROM marked WHERE retained
+        SELECT version_id, bucket_id, key, seq, deleted_seq, at, attributes ->> 'import:kept' IS NOT NULL
+          FROM marked WHERE retained
       )
       """;
 

@@ -16,7 +16,7 @@ public final class RollbackGuard {
           if (!ended) {
             throw KintsugiException.of(
                 FailureCode.CONFLICT,
-                "Cannot use soft delete or restore while a node runs 1.0.0-rc.2. Upgrade or remove it.");
+                "Cannot use replication, soft delete or restore while a node runs 1.0.0-rc.2. Upgrade or remove it.");
           }
           return null;
         });

@@ -4,6 +4,7 @@ import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_ASYNC;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 
+import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -14,9 +15,13 @@ import io.kintsugi.contract.catalog.CatalogRetainedContract;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareResults;
 import io.kintsugi.contract.catalog.CatalogRetainedContract.ShareVersions;
 import io.kintsugi.contract.importer.CatalogImportContract;
+import io.kintsugi.contract.importer.KeptVersionContract;
+import io.kintsugi.contract.importer.SiteBucketContract;
+import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.maintenance.GcContract;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.metadata.catalog.changelog.SiteChangeQuery;
 import io.kintsugi.metadata.catalog.db.CatalogDatabases;
 import io.kintsugi.metadata.catalog.db.CatalogIntegrityMonitor;
 import io.kintsugi.metadata.catalog.db.RequestBatcher;
@@ -50,6 +55,17 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(CatalogImportContract.GET_KEY_HISTORIES, CHECK_FENCE, imported::getHistories);
     dispatcher.handle(
         CatalogImportContract.IMPORT_DELETE_MARKER, JOURNAL_SYNC, imported::addMarker);
+    var histories = new SiteHistoryQuery(databases.general(), dispatcher.env());
+    dispatcher.handle(SiteFeedContract.READ_SITE_HISTORIES, CHECK_FENCE, histories::read);
+    var logReads = new TaskLimiter(1);
+    dispatcher.handle(
+        SiteFeedContract.READ_SITE_CHANGES,
+        CHECK_FENCE,
+        request -> logReads.run(() -> SiteChangeQuery.read(databases.general(), request)));
+    var kept = new KeptVersionRepository(databases.general(), dispatcher.env());
+    dispatcher.handle(KeptVersionContract.KEEP_VERSION, JOURNAL_SYNC, kept::keep);
+    dispatcher.handle(KeptVersionContract.LIST_KEPT, CHECK_FENCE, kept::list);
+    dispatcher.handle(KeptVersionContract.DISCARD_KEPT, JOURNAL_SYNC, kept::discard);
   }
 
   private static void registerWrites(
@@ -146,6 +162,7 @@ public final class CatalogObjectHandlers {
         CatalogContract.LIST_VERSIONS,
         CHECK_FENCE,
         new VersionListQuery(databases.general())::list);
+    var updater = new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap);
     dispatcher.handle(
         CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES,
         JOURNAL_SYNC,
@@ -153,8 +170,16 @@ public final class CatalogObjectHandlers {
             .metadataRate()
             .byBucket(
                 UpdateVersionAttributes::bucket,
-                new VersionAttributeUpdater(databases.general(), dispatcher.env(), retentionCap)
-                    ::update));
+                request -> updater.update(request, /* byReplication= */ false)));
+    dispatcher.handle(
+        SiteBucketContract.UPDATE_REPLICA_ATTRIBUTES,
+        JOURNAL_SYNC,
+        request -> updater.update(request, /* byReplication= */ true));
+    dispatcher.handle(
+        SiteBucketContract.DELETE_REPLICA_OBJECTS,
+        JOURNAL_SYNC,
+        new ObjectDeleter(databases.general(), dispatcher.env(), /* byReplication= */ true)
+            ::delete);
   }
 
   private static void registerUploads(

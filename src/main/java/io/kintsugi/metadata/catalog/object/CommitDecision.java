@@ -82,6 +82,9 @@ public sealed interface CommitDecision {
     if (bucket == null || bucket.wasCreatedWithin(request.ageMillis())) {
       return new Rejected(CatalogErrors.bucketNotFound(request.bucket()));
     }
+    if (!bucket.fence().admits(SiteWriteFence.isReplicated(request.info().attributes()))) {
+      return new Rejected(bucket.fence().refusal(request.bucket()));
+    }
     var lockFailure = ObjectLockDecision.checkSupported(bucket, request.info().attributes());
     if (lockFailure != null) {
       return new Rejected(lockFailure);

@@ -103,6 +103,7 @@ public final class DeletePlan {
 
   /// Returns the effect of a write, which may be an import, or throws why it cannot be committed.
   VersionTransition admit(String key, ObjectInfo info, WritePrecondition condition) {
+    bucket.fence().require(bucketName, SiteWriteFence.isReplicated(info.attributes()));
     var state = stateOf(key);
     requireCondition(key, condition);
     var failure = ImportedVersionRules.check(bucket, info, state.head, state.noncurrentNull);

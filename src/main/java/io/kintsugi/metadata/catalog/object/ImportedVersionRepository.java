@@ -8,6 +8,8 @@ import io.kintsugi.contract.importer.CatalogImportContract.KeyHistories;
 import io.kintsugi.contract.importer.CatalogImportContract.KeyPage;
 import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
+import io.kintsugi.contract.importer.CatalogImportContract.VisibleVersion;
+import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectInfo;
 import io.kintsugi.contract.model.object.WritePrecondition;
@@ -26,6 +28,7 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -45,6 +48,7 @@ final class ImportedVersionRepository {
       """
       SELECT * FROM (
       SELECT v.key, v.version_id, v.size_bytes, v.etag, v.marker, v.created, v.attributes, v.seq,
+             v.null_version, (v.headers ->> 'x-kintsugi-data-key' ^@ 'c1.') IS TRUE AS customer_key,
              octet_length(v.key) + coalesce(octet_length(v.attributes::text), 0) AS row_bytes,
              sum(octet_length(v.key) + coalesce(octet_length(v.attributes::text), 0))
                OVER (ROWS UNBOUNDED PRECEDING) AS total_bytes
@@ -114,12 +118,17 @@ final class ImportedVersionRepository {
         row.getBoolean("marker")
             ? null
             : attributes.getOrDefault(ImportAttributes.ETAG, row.getString("etag")),
-        row.getOffsetDateTime("created").toInstant(),
+        row.getOffsetDateTime("created").toInstant().truncatedTo(ChronoUnit.MILLIS),
         attributes.get(ImportAttributes.ID),
         attributes.get(ImportAttributes.SOURCE),
         attributes.getOrDefault(ImportAttributes.STATE, ""),
         ImportAttributes.stateOf(attributes),
-        ObjectLockDecision.preventsDeletion(attributes, now, false));
+        ObjectLockDecision.preventsDeletion(attributes, now, false),
+        new VisibleVersion(
+            ObjectRowMapper.formatId(row),
+            ObjectRowMapper.toVersionRef(row).etag(),
+            ImportAttributes.digestOf(attributes, SiteFeedContract.COPIED_ATTRIBUTES),
+            row.getBoolean("customer_key")));
   }
 
   Future<ImportedMarker> addMarker(ImportDeleteMarker request) {

@@ -54,6 +54,7 @@ public final class KeyRepository {
           "notification_target", "secrets",
           "origin_secret", "wrapped",
           "recorded_origin", "wrapped",
+          "site", "invitation",
           "tls_identity", "wrapped");
 
   private static final String SWAP =

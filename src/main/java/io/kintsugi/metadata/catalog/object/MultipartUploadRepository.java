@@ -137,7 +137,8 @@ public final class MultipartUploadRepository {
             env.clock().millis() << 16 | env.random().nextInt(0x10000), env.random().nextLong());
     return db.inTransaction(tx -> {
       var sequencer = new ChangeSequencer();
-      return ObjectRowMapper.lockExistingBucket(tx, request.bucket())
+      boolean replicated = SiteWriteFence.isReplicated(info.attributes());
+      return ObjectRowMapper.lockWritableBucket(tx, request.bucket(), replicated)
           .compose(bucket -> {
             ObjectLockDecision.requireSupported(bucket, info.attributes());
             retentionCap.requireNewVersion(bucket, info.attributes());
@@ -260,6 +261,7 @@ public final class MultipartUploadRepository {
     return db.<Part>inTransaction(
             tx -> {
               var sessions = WriteSessionRepository.lock(tx, request.sessionId());
+              var fence = Database.run(tx, "SELECT site_write_fence($1)", request.bucket());
               var uploads =
                   Database.run(
                       tx, FIND + " FOR SHARE OF u", uploadId, request.bucket(), request.key());
@@ -270,7 +272,7 @@ public final class MultipartUploadRepository {
                       tx,
                       request.segments().stream().flatMap(segment -> segment.locations().stream()));
               var refused = WriteSessionRepository.findRefused(tx, request.segments().stream());
-              return Future.all(sessions, uploads, existing, markedForDeletion, refused)
+              return Future.all(sessions, fence, uploads, existing, markedForDeletion, refused)
                   .compose(_ -> {
                     for (var row : existing.result()) {
                       return Future.succeededFuture(
@@ -293,6 +295,9 @@ public final class MultipartUploadRepository {
                     if (!markedForDeletion.result().isEmpty()) {
                       throw PackDeletionFence.packMarkedForDeletion();
                     }
+                    var attributes = toUpload(upload).info().attributes();
+                    SiteWriteFence.valueOf(fence.result().iterator().next().getString(0))
+                        .require(request.bucket(), SiteWriteFence.isReplicated(attributes));
                     return writePart(tx, request, uploadId, partId, upload);
                   });
             })

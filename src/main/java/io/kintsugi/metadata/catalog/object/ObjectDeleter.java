@@ -106,6 +106,7 @@ public final class ObjectDeleter {
 
   private final Database db;
   private final RuntimeEnvironment env;
+  private final boolean byReplication;
   private final ObjectLockClock lockClock;
   private final MetadataRateLimiter markerRate;
   private final RequestBatcher<QueuedKey, DeletedKey> batcher =
@@ -116,6 +117,11 @@ public final class ObjectDeleter {
   private final KeyedSerialExecutor keyQueues = new KeyedSerialExecutor();
 
   public ObjectDeleter(Database db, RuntimeEnvironment env) {
+    this(db, env, /* byReplication= */ false);
+  }
+
+  ObjectDeleter(Database db, RuntimeEnvironment env, boolean byReplication) {
+    this.byReplication = byReplication;
     this.db = db;
     this.env = env;
     lockClock = new ObjectLockClock(env.clock(), env::nanos);
@@ -159,7 +165,7 @@ public final class ObjectDeleter {
   private Future<DeleteResult> runTransaction(DeleteObjects request, long receivedNanos) {
     // A retry after an in-doubt commit could delete an object written since.
     return db.inTransactionAtMostOnce(tx ->
-            ObjectRowMapper.lockExistingBucket(tx, request.bucket())
+            ObjectRowMapper.lockWritableBucket(tx, request.bucket(), byReplication)
                 .compose(bucket ->
                     plan(tx, bucket, request, /* expiry= */ false)
                         .compose(plan ->

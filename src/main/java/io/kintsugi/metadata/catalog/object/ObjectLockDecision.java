@@ -47,7 +47,7 @@ public final class ObjectLockDecision {
     }
   }
 
-  private static @Nullable ObjectRetention bindingRetention(
+  static @Nullable ObjectRetention bindingRetention(
       Map<String, String> attributes, Instant now, boolean bypassGovernance) {
     var retention = ObjectRetention.fromAttributes(attributes);
     if (retention == null || !now.isBefore(retention.until())) {

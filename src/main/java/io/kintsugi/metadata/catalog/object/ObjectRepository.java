@@ -50,6 +50,10 @@ public final class ObjectRepository {
   private static final String FIND_OWNER =
       FIND_BY_ID.replace("v.deleted_seq IS NULL", "holds_data(v)");
 
+  private static final String FIND_KEPT =
+      FIND_BY_ID.replace(
+          "v.deleted_seq IS NULL", "v.retained AND v.attributes ->> 'import:kept' IS NOT NULL");
+
   private static final String FIND_NULL_VERSION =
       "SELECT b.bucket_id, b.versioning, "
           + ObjectRowMapper.VERSION_COLUMNS
@@ -183,8 +187,14 @@ public final class ObjectRepository {
   }
 
   private Future<Row> findVersion(String bucket, String key, @Nullable String versionId) {
+    var keptId = versionId == null ? null : SqlIds.uuidOrNull(versionId);
     // See CurrentVersionQuery for how a lookup can return another key.
     return findVersion(db::query, bucket, key, versionId)
+        .recover(cause ->
+            keptId != null && KintsugiException.from(cause).is(FailureReason.VERSION)
+                ? db.query(FIND_KEPT, bucket, key, keptId)
+                    .map(rows -> requireVersion(rows, bucket, key, versionId))
+                : Future.failedFuture(cause))
         .compose(row ->
             key.equals(row.getString("key"))
                 ? Future.succeededFuture(row)

@@ -101,7 +101,7 @@ public final class ObjectRowMapper {
   private static final String LOCK_BUCKETS =
       "SELECT name, bucket_id, versioning, (SELECT content FROM bucket_document d"
           + " WHERE d.bucket = b.name AND d.kind = 'object-lock'), now(), created,"
-          + " soft_delete_seconds IS NOT NULL FROM bucket b"
+          + " soft_delete_seconds IS NOT NULL, site_write_fence(name) FROM bucket b"
           + " WHERE name = ANY($1::text[]) ORDER BY name FOR KEY SHARE OF b";
 
   /// Marks versions as noncurrent.
@@ -121,7 +121,8 @@ public final class ObjectRowMapper {
       @Nullable ObjectLockConfiguration objectLock,
       Instant databaseTime,
       Instant created,
-      boolean softDelete) {
+      boolean softDelete,
+      SiteWriteFence fence) {
     /// A creation time in the future does not count, so that a database clock that was set back
     /// does not block all writes.
     boolean wasCreatedWithin(long millis) {
@@ -145,7 +146,8 @@ public final class ObjectRowMapper {
                           : StoredPolicyCodec.decodeObjectLock(row.getString(3)),
                       row.getOffsetDateTime(4).toInstant(),
                       row.getOffsetDateTime(5).toInstant(),
-                      row.getBoolean(6))));
+                      row.getBoolean(6),
+                      SiteWriteFence.valueOf(row.getString(7)))));
           return buckets;
         });
   }
@@ -162,6 +164,15 @@ public final class ObjectRowMapper {
     return lockBucket(tx, name)
         .map(buckets -> Optional.ofNullable(buckets.get(name)))
         .map(bucket -> bucket.orElseThrow(() -> CatalogErrors.bucketNotFound(name)));
+  }
+
+  /// Like [#lockExistingBucket], but fails with FORBIDDEN unless the writer passes its fence.
+  static Future<LockedBucket> lockWritableBucket(SqlClient tx, String name, boolean byReplication) {
+    return lockExistingBucket(tx, name)
+        .map(bucket -> {
+          bucket.fence().require(name, byReplication);
+          return bucket;
+        });
   }
 
   public static VersionRef toVersionRef(Row row) {

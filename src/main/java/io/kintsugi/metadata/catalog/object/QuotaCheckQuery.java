@@ -30,7 +30,7 @@ public final class QuotaCheckQuery {
       """
       SELECT %s, %s, replaced.* FROM bucket
         LEFT JOIN LATERAL (%s) replaced ON bucket.versioning IS DISTINCT FROM 'Enabled'
-       WHERE name = $1
+       WHERE name = $1 AND NOT is_replica_bucket(name)
       """
           .formatted(BucketUsageCounters.QUOTAS, GarbageQuota.IS_EXCEEDED, findNullVersion("$2"));
 
@@ -39,7 +39,7 @@ public final class QuotaCheckQuery {
       SELECT %s, %s,
              (SELECT size_bytes FROM part WHERE upload_id = $2 AND number = $3) AS size_bytes,
              coalesce((SELECT %s FROM upload u WHERE upload_id = $2), 0) AS extra_entries
-        FROM bucket WHERE name = $1
+        FROM bucket WHERE name = $1 AND NOT is_replica_bucket(name)
       """
           .formatted(
               BucketUsageCounters.QUOTAS,

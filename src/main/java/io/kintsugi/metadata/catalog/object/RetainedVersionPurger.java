@@ -44,7 +44,7 @@ public final class RetainedVersionPurger {
          WHERE run_millis <= (SELECT max(run_millis) FROM run_clock) - coalesce(soft_delete_seconds, 0) * 1000
          ORDER BY run_millis DESC LIMIT 1) due
        WHERE ($1::int IS NULL OR bucket_id = $1) AND (deleted_seq <= through_seq OR through_seq >= (
-         SELECT min(deleted_seq) FROM retained_version r WHERE r.bucket_id = b.bucket_id))
+         SELECT min(deleted_seq) FROM retained_version r WHERE r.bucket_id = b.bucket_id AND NOT kept))
          AND bucket_id NOT IN (SELECT bucket_id FROM restoring_bucket)
        ORDER BY random()
       """;
@@ -65,7 +65,7 @@ public final class RetainedVersionPurger {
       SELECT version_id, entries FROM (
         SELECT *, sum(segments) OVER (ORDER BY deleted_seq) - segments AS preceding_segments FROM (
           SELECT version_id, deleted_seq FROM retained_version
-           WHERE bucket_id = $1 AND deleted_seq <= $2 AND (deleted_at >= $3) IS NOT TRUE
+           WHERE bucket_id = $1 AND deleted_seq <= $2 AND (deleted_at >= $3) IS NOT TRUE AND NOT kept
            ORDER BY deleted_seq LIMIT 1000) r, LATERAL (
           SELECT segments, %s AS entries FROM version v WHERE version_id = r.version_id AND retained OFFSET 0) v) page
        WHERE preceding_segments < 20000 ORDER BY deleted_seq

@@ -55,7 +55,8 @@ public final class ShareTransaction {
           SELECT * FROM version d
            WHERE d.version_id = coalesce(v.data_id, v.version_id) AND holds_data(d) OFFSET 0) o
        WHERE b.name = $2 AND v.version_id = ANY($1::uuid[]) AND v.bucket_id = b.bucket_id
-         AND (v.deleted_seq IS NULL OR o.live_references > 0 OR (v.retained AND $3))
+         AND (v.deleted_seq IS NULL OR o.live_references > 0
+              OR (v.retained AND ($3 OR v.attributes ->> 'import:kept' IS NOT NULL)))
       """
           .formatted(ObjectRowMapper.COLUMNS_WITHOUT_PARTS);
 
@@ -96,6 +97,9 @@ public final class ShareTransaction {
     return Future.all(List.of(existing, supported, heads, noncurrentNulls, locked, found, repeated))
         .compose(_ -> {
           var bucket = withEffectiveMode(existing.result());
+          if (!request.restore() || bucket.fence() != SiteWriteFence.PAUSED) {
+            bucket.fence().require(request.bucket(), /* byReplication= */ false);
+          }
           found.result().forEach(row -> sources.put(SqlIds.hex(row.getUUID(0)), row));
           for (var row : repeated.result()) {
             committedCopies.put(row.getString("key"), ObjectRowMapper.toCommitResult(row));
@@ -126,7 +130,8 @@ public final class ShareTransaction {
         bucket.objectLock(),
         bucket.databaseTime(),
         bucket.created(),
-        false);
+        false,
+        bucket.fence());
   }
 
   private static LongFunction<ShareResult> only(ShareOutcome outcome) {

@@ -48,12 +48,12 @@ public final class VersionAttributeUpdater {
     lockClock = new ObjectLockClock(env.clock(), env::nanos);
   }
 
-  public Future<ObjectHead> update(UpdateVersionAttributes request) {
+  public Future<ObjectHead> update(UpdateVersionAttributes request, boolean byReplication) {
     SqlIds.requireText("bucket", request.bucket());
     SqlIds.requireText("key", request.key());
     // A retry after an in-doubt commit could change a version written since.
     return db.inTransactionAtMostOnce(tx ->
-        ObjectRowMapper.lockExistingBucket(tx, request.bucket())
+        ObjectRowMapper.lockWritableBucket(tx, request.bucket(), byReplication)
             .compose(bucket ->
                 lockVersion(tx, request).compose(row -> update(tx, bucket, request, row))));
   }

@@ -12,10 +12,11 @@ final class QuotaLimits {
   static final String FIND =
       """
       SELECT 'bucket ' || name AS holder, quota_bytes, quota_objects, NULL AS owner FROM bucket
-       WHERE name = $1 AND quota_bytes IS NOT NULL
+       WHERE name = $1 AND quota_bytes IS NOT NULL AND NOT is_replica_bucket(name)
       UNION ALL
       SELECT 'user ' || name, max_bytes, NULL, name FROM user_quota
        WHERE name = coalesce($2, (SELECT owner FROM bucket WHERE name = $1)) AND max_bytes IS NOT NULL
+         AND NOT is_replica_bucket($1)
       """;
 
   private QuotaLimits() {}

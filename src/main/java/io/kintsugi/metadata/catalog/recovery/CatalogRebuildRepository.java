@@ -339,7 +339,9 @@ public final class CatalogRebuildRepository {
                         Database.run(tx, TRUNCATE_BEFORE_GAP),
                         Database.run(tx, REBASE_SAFE_MODE),
                         Database.run(tx, RecordedOriginRepository.MARK_RECOVERED),
+                        Database.run(tx, "UPDATE change_sequence SET lineage = DEFAULT"),
                         Database.run(tx, "DELETE FROM rebuild"),
+                        Database.run(tx, "DELETE FROM site_position"),
                         MissingRowQuery.acceptCurrent(tx))))
         .compose(_ -> countContents());
   }

@@ -249,7 +249,7 @@ public final class ChangeReplayer {
     return run(
         "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, version = $6, versioning = $7,"
             + " quota_bytes = $8, quota_objects = $9, settings = $10::text::jsonb,"
-            + " soft_delete_seconds = $11, retained_since = $12"
+            + " soft_delete_seconds = $11, retained_since = $12, owner = coalesce($13, owner)"
             + BucketRepository.whereNamed(bucket.name().contains("~")),
         bucket.name(),
         bucket.layout().k(),
@@ -262,7 +262,8 @@ public final class ChangeReplayer {
         quota.maxObjects(),
         ChangeSequencer.toSortedJson(bucket.settings()),
         bucket.softDeleteSeconds(),
-        bucket.retainedSince() == null ? null : toUtc(bucket.retainedSince()));
+        bucket.retainedSince() == null ? null : toUtc(bucket.retainedSince()),
+        bucket.owner());
   }
 
   private Future<?> createUpload(UploadCreated upload) {

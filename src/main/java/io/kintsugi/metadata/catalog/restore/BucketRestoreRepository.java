@@ -33,6 +33,7 @@ import io.kintsugi.metadata.catalog.db.SqlRows;
 import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
 import io.kintsugi.metadata.catalog.object.RetentionCap;
 import io.kintsugi.metadata.catalog.object.ShareTransaction;
+import io.kintsugi.metadata.catalog.object.SiteWriteFence;
 import io.kintsugi.metadata.catalog.retention.ObjectExpirer;
 import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
 import io.vertx.core.Future;
@@ -61,7 +62,8 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
       """
       SELECT count(*), min(id) FILTER (WHERE bucket = $1 AND NOT dry_run),
              EXISTS (SELECT FROM version v WHERE version_id = $2 AND bucket_id = $3
-                        AND ARRAY[key] = $4::text[] AND NOT marker AND (deleted_seq IS NULL OR retained))
+                        AND ARRAY[key] = $4::text[] AND NOT marker AND (deleted_seq IS NULL OR retained)),
+             site_write_fence($1)
         FROM bucket_restore WHERE state = 'running'
       """;
 
@@ -197,6 +199,15 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
           "The bucket is being restored. Wait, or run 'kintsugi tasks cancel restore/%s'."
               .formatted(obstacles.getString(1)));
     }
+    var fence = SiteWriteFence.valueOf(obstacles.getString(3));
+    if (!request.scope().dryRun() && fence == SiteWriteFence.REPLICA) {
+      throw KintsugiException.conflict(
+          "The bucket is a replica. Run 'kintsugi replication pause --bucket %s' first."
+              .formatted(targetName(request)));
+    }
+    if (!request.scope().dryRun() && fence == SiteWriteFence.DEMOTED) {
+      throw fence.refusal(targetName(request));
+    }
     // The import would take restored versions for a client's writes, and stop following their keys.
     if (!request.scope().dryRun() && bucket.getBoolean("importing")) {
       throw KintsugiException.conflict(
@@ -221,6 +232,7 @@ public record BucketRestoreRepository(Database db, RuntimeEnvironment env, Reten
         .onSuccess(_ -> CrashPoint.RESTORE_PAGE_COMMITTED.hit())
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.INVALID_REQUEST)
+                    || KintsugiException.from(cause).is(FailureCode.FORBIDDEN)
                 ? end(id, KintsugiException.from(cause).text())
                 : Future.failedFuture(cause));
   }

@@ -22,6 +22,7 @@ import io.kintsugi.metadata.catalog.object.ObjectLockClock;
 import io.kintsugi.metadata.catalog.object.ObjectLockDecision;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.metadata.catalog.object.SiteWriteFence;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
@@ -57,6 +58,8 @@ public final class ObjectExpirer {
               loadRules(tx, request)
                   .compose(rules ->
                       rules.isEmpty()
+                              || (bucket.fence() != SiteWriteFence.OPEN
+                                  && request.dryRunRules() == null)
                           ? Future.succeededFuture(new ExpiredPage(0, List.of(), null))
                           : expire(tx, bucket, request, rules)));
     });

@@ -17,6 +17,7 @@ import io.kintsugi.metadata.catalog.db.CatalogErrors;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlIds;
 import io.kintsugi.metadata.catalog.object.ObjectRowMapper;
+import io.kintsugi.metadata.catalog.object.SiteWriteFence;
 import io.kintsugi.metadata.catalog.quota.DocumentQuota;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -86,7 +87,12 @@ public final class RetentionPolicyRepository {
   public Future<RetentionPolicy> change(ChangeRetentionPolicy change) {
     return db.inTransactionAtMostOnce(tx -> {
       AdvisoryLocks.lockExclusive(tx, LOCK);
-      return lockBucketAndLoad(tx, change.bucket())
+      Future<Void> passed =
+          change.bucket() == null
+              ? Future.succeededFuture()
+              : SiteWriteFence.pass(tx, change.bucket(), /* byReplication= */ false);
+      return passed
+          .compose(_ -> lockBucketAndLoad(tx, change.bucket()))
           .compose(current -> env.compute(() -> apply(current, change)))
           .compose(next -> save(tx, change.bucket(), next).map(next));
     });
@@ -116,6 +122,21 @@ public final class RetentionPolicyRepository {
                     .formatted(MAX_BYTES_PER_OWNER));
           }
           return rows;
+        });
+  }
+
+  /// Stores the policy of a replica bucket, which no sweep reads. The caller journals the row.
+  public static Future<?> replace(
+      RuntimeEnvironment env, SqlConnection tx, String bucket, @Nullable String json) {
+    if (json == null) {
+      return Database.run(tx, "DELETE FROM policy WHERE name = $1", rowName(bucket));
+    }
+    return env.compute(
+            () -> RetentionValidator.requireValid(StoredPolicyCodec.decodeRetentionPolicy(json)))
+        .compose(policy -> {
+          SqlIds.requireText("lifecycle", String.valueOf(policy.document()));
+          var encoded = StoredPolicyCodec.encode(policy);
+          return Database.run(tx, SAVE, rowName(bucket), encoded, policy.version());
         });
   }
 

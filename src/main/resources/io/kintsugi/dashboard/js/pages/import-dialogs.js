@@ -10,9 +10,9 @@ export const importLink = (id) => url`#/import?id=${id}`;
 
 export const intervalLabel = (interval) => INTERVALS.find(([value]) => value === interval)?.[1] ?? `Every ${interval}`;
 
-const limitText = (job) => (job?.bytes_per_second ? format.bytes(job.bytes_per_second) : '');
+export const limitText = (job) => (job?.bytes_per_second ? format.bytes(job.bytes_per_second) : '');
 
-const parseLimit = (text) => (text ? format.parseBytes(text.replace(/\/s$/, '')) : 0);
+export const parseLimit = (text) => (text ? format.parseBytes(text.replace(/\/s$/, '')) : 0);
 
 function PaceFields({ job }) {
   const interval = job?.interval ?? 'off';

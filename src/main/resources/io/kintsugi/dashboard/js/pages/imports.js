@@ -116,7 +116,7 @@ function PassStats({ pass }) {
     </div>`;
 }
 
-const ISSUE_COLUMNS = [
+export const ISSUE_COLUMNS = [
   ['Object', ({ bucket, key, version_id: version }) => html`
     <span class="name">${key == null ? bucket || 'All buckets' : `${bucket}/${key}`}</span><${Detail}>${version && version !== 'null' && `Version ${version}`}<//>`, 'subject', (issue) => `${issue.bucket}/${issue.key ?? ''}`],
   ['Kind', ({ code, error }) => html`<${Status} tone=${error ? 'danger' : 'secondary'}>${ISSUE_NAMES[code] ?? format.words(code)}<//>`, '', 'code'],
@@ -152,15 +152,16 @@ function Space({ space: { layout, free_bytes: free, buckets } }) {
     <//>`;
 }
 
-function HeldDeletions({ id, bucket, versions }) {
-  const decide = (field, value = bucket) => () => request('POST', url`/api/v1/imports/${id}/actions`, { action: 'sync', [field]: value });
+/** @param children what becomes of the copies if they are kept */
+export function HeldDeletions({ bucket, versions, onDecision, children }) {
+  const decide = (field, value = bucket) => () => onDecision({ [field]: value });
   const count = format.plural(versions, 'version');
   return html`
     <div class="alert alert-danger" role="status">
       <p>The source has lost ${count} of <strong>${bucket}</strong>, and this store may have the last copy. The errors below have the details.</p>
       <div class="actions">
         <${ConfirmButton} style="btn-default" label="Keep the copies" title="Keep the copies in ${bucket}?" action=${decide('keep_copies')} done="Keeping the copies in ${bucket}">
-          They stay until you delete them here, or the source writes their keys again. Later changes at the source are followed again.
+          ${children} Later changes at the source are followed again.
         <//>
         <${ConfirmButton} style="btn-default" label="Confirm the deletions" title="Delete the copies in ${bucket}?" confirmName=${bucket}
           action=${decide('confirm_deletions', `${bucket}:${versions}`)} done="Confirmed the deletions in ${bucket}">
@@ -173,9 +174,13 @@ function HeldDeletions({ id, bucket, versions }) {
 function ImportReport({ job }) {
   const [tone, conclusion] = conclusionOf(job) ?? [];
   const next = job.steps.slice(1).map((step) => ACTIVITIES[step].toLowerCase());
+  const decide = (decision) => request('POST', url`/api/v1/imports/${job.id}/actions`, { action: 'sync', ...decision });
   return html`
     ${conclusion && html`<div class="alert alert-${tone}" id="conclusion" role="status">${conclusion}</div>`}
-    ${!hasEnded(job) && Object.entries(job.pass?.held_buckets ?? {}).map(([bucket, versions]) => html`<${HeldDeletions} key=${bucket} id=${job.id} bucket=${bucket} versions=${versions} />`)}
+    ${!hasEnded(job) && Object.entries(job.pass?.held_buckets ?? {}).map(([bucket, versions]) => html`
+      <${HeldDeletions} key=${bucket} bucket=${bucket} versions=${versions} onDecision=${decide}>
+        They stay until you delete them here, or the source writes their keys again.
+      <//>`)}
     <${Card} id="import">
       <${Facts} items=${[
         ['State', html`<${State} job=${job} /><${Detail}>${next.length > 0 && `Then ${next.join(', ')}`}<//>`],

@@ -46,7 +46,8 @@ class BucketDocumentCacheTest {
   }
 
   private static Future<StoredBucketDocuments> policy(String text) {
-    return Future.succeededFuture(new StoredBucketDocuments("ann", Map.of(POLICY, text), Map.of()));
+    return Future.succeededFuture(
+        new StoredBucketDocuments("ann", Map.of(POLICY, text), Map.of(), null));
   }
 
   private BucketDocuments get() {

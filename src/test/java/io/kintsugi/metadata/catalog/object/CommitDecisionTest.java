@@ -37,7 +37,8 @@ class CommitDecisionTest {
   private static final VersionRef HEAD =
       new VersionRef(new UUID(1, 2), "e1", true, 0, Instant.EPOCH);
   private static final LockedBucket BUCKET =
-      new LockedBucket(7, VersioningMode.NEVER, null, Instant.EPOCH, Instant.EPOCH, false);
+      new LockedBucket(
+          7, VersioningMode.NEVER, null, Instant.EPOCH, Instant.EPOCH, false, SiteWriteFence.OPEN);
 
   private static String id(long counter) {
     return SESSION + "%016x".formatted(counter);
@@ -149,17 +150,28 @@ class CommitDecisionTest {
   @Test
   void bucketIsNewerThanAWriteUnlessTheClockWasSetBack() {
     var now = Instant.EPOCH;
-    var recent = new LockedBucket(7, VersioningMode.NEVER, null, now, now.minusMillis(10), false);
+    var recent =
+        new LockedBucket(
+            7, VersioningMode.NEVER, null, now, now.minusMillis(10), false, SiteWriteFence.OPEN);
     assertThat(recent.wasCreatedWithin(11)).isTrue();
     assertThat(recent.wasCreatedWithin(10)).isFalse();
-    var future = new LockedBucket(7, VersioningMode.NEVER, null, now, now.plusSeconds(60), false);
+    var future =
+        new LockedBucket(
+            7, VersioningMode.NEVER, null, now, now.plusSeconds(60), false, SiteWriteFence.OPEN);
     assertThat(future.wasCreatedWithin(11)).isFalse();
   }
 
   @Test
   void preconditionsTreatDeleteMarkerAsAbsent() {
     var enabled =
-        new LockedBucket(7, VersioningMode.ENABLED, null, Instant.EPOCH, Instant.EPOCH, false);
+        new LockedBucket(
+            7,
+            VersioningMode.ENABLED,
+            null,
+            Instant.EPOCH,
+            Instant.EPOCH,
+            false,
+            SiteWriteFence.OPEN);
     var marker = new VersionRef(new UUID(4, 4), null, false, 0, Instant.EPOCH);
     var state = new LockedState(null, 0L, enabled, marker, null);
     assertThat(CommitDecision.decide(request(new WritePrecondition(null, "*"), segment()), state))

@@ -68,7 +68,7 @@ public record ImportResource(RuntimeEnvironment env) {
                 readDecision(body))));
   }
 
-  private static @Nullable HoldDecision readDecision(JsonFieldReader body) {
+  static @Nullable HoldDecision readDecision(JsonFieldReader body) {
     var confirmed = body.text("confirm_deletions");
     var kept = body.text("keep_copies");
     if (confirmed == null) {
@@ -80,7 +80,7 @@ public record ImportResource(RuntimeEnvironment env) {
     var parts = confirmed.split(":", -1);
     if (parts.length != 2) {
       throw KintsugiException.invalid(
-          "Add the number of held versions from the import's status, as in " + confirmed + ":140.");
+          "Add the number of held versions from the status, as in " + confirmed + ":140.");
     }
     return new HoldDecision(parts[0], true, Long.parseLong(parts[1]));
   }
@@ -244,7 +244,7 @@ public record ImportResource(RuntimeEnvironment env) {
         "layout", space.layout().toString(), "free_bytes", space.freeBytes(), "buckets", buckets);
   }
 
-  private static JsonObject toJson(ImportIssue issue) {
+  static JsonObject toJson(ImportIssue issue) {
     return new JsonObject()
         .put("code", issue.code().label())
         .put("error", issue.code().isError())

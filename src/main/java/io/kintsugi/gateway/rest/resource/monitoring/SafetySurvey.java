@@ -16,6 +16,11 @@ import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
+import io.kintsugi.contract.importer.KeptVersionContract;
+import io.kintsugi.contract.importer.KeptVersionContract.KeptVersion;
+import io.kintsugi.contract.importer.KeptVersionContract.ListKept;
+import io.kintsugi.contract.importer.ReplicationContract;
+import io.kintsugi.contract.importer.ReplicationContract.GetSite;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
 import io.kintsugi.contract.origin.OutageContract;
@@ -64,7 +69,8 @@ final class SafetySurvey {
     var pool = Future.all(space, layouts).map(_ -> new PoolCapacity(space.result()));
     var alerts = request(AlertContract.LIST_ALERTS, FIRING);
     var tasks = limit(new TaskCollector(env).collectScansAndJobs());
-    return Future.join(List.of(health, report, trees, queue, down, pool, alerts, tasks))
+    var site = limit(fetchReplication());
+    return Future.join(List.of(health, report, trees, queue, down, pool, alerts, tasks, site))
         .otherwiseEmpty()
         .map(_ -> {
           var snapshot = health.result();
@@ -76,11 +82,32 @@ final class SafetySurvey {
           assessment.addOrigins(snapshot.origins(), requireNonNullElse(down.result(), List.of()));
           assessment.addHealth(snapshot);
           use("free space", pool, found -> assessment.addPool(found, layouts.result().buckets()));
+          use("replication", site, Runnable::run);
           use("alerts", alerts, page -> assessment.addAlerts(page.alerts()));
           use("tasks", tasks, assessment::addTasks);
           use("outages", down, _ -> {});
           assessment.add("input-missing", missing, "");
           return assessment.toVerdict();
+        });
+  }
+
+  /// Returns the rule to apply. Asks the catalog first, so that the verdict of a store that has
+  /// never replicated does not depend on the optional import service.
+  private Future<Runnable> fetchReplication() {
+    return request(ReplicationContract.GET_SITE_ROW, new GetSite())
+        .compose(stored -> {
+          if (stored.row() == null) {
+            return Future.<Runnable>succeededFuture(() -> {});
+          }
+          var status = request(ReplicationContract.GET_SITE_STATUS, new GetSite());
+          var kept = request(KeptVersionContract.LIST_KEPT, new ListKept(null, 0, 1));
+          Runnable rule =
+              () -> {
+                assessment.addReplication(status.result());
+                var buckets = kept.result().versions().stream().map(KeptVersion::bucket);
+                assessment.add("versions-kept", buckets.toList(), "");
+              };
+          return Future.all(status, kept).map(rule);
         });
   }
 

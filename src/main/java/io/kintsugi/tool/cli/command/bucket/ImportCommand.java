@@ -12,6 +12,7 @@ import io.kintsugi.tool.cli.output.TextTable;
 import io.kintsugi.tool.cli.output.UnitFormat;
 import io.kintsugi.tool.cli.support.CliException;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -85,6 +86,27 @@ public final class ImportCommand extends Subcommand {
       var body = AdminApiClient.object();
       putIfPresent(body, "bytes_per_second", limit);
       putIfPresent(body, "interval", interval);
+      return body;
+    }
+  }
+
+  static final class HoldOptions {
+    @Option(
+        names = "--confirm-deletions",
+        paramLabel = "BUCKET:VERSIONS",
+        description = "Carries out the held deletions, if they are still about this many.")
+    @Nullable String confirmed;
+
+    @Option(
+        names = "--keep-copies",
+        paramLabel = "BUCKET",
+        description = "Keeps the versions whose deletion is held in this bucket.")
+    @Nullable String kept;
+
+    ObjectNode toBody() {
+      var body = AdminApiClient.object();
+      putIfPresent(body, "confirm_deletions", confirmed);
+      putIfPresent(body, "keep_copies", kept);
       return body;
     }
   }
@@ -172,22 +194,10 @@ public final class ImportCommand extends Subcommand {
   @Command(description = "Catches up with the changes and deletions at the source.")
   int sync(
       @Parameters(paramLabel = "ID") String id,
-      @Option(
-              names = "--confirm-deletions",
-              paramLabel = "BUCKET:VERSIONS",
-              description = "Carries out the held deletions, if they are still about this many.")
-          @Nullable String confirmed,
-      @Option(
-              names = "--keep-copies",
-              paramLabel = "BUCKET",
-              description = "Keeps the versions whose deletion is held in this bucket.")
-          @Nullable String kept,
+      @Mixin HoldOptions hold,
       @Mixin FollowOption follow,
       @Mixin DetachOption detach) {
-    var body = AdminApiClient.object().put("action", "sync");
-    putIfPresent(body, "confirm_deletions", confirmed);
-    putIfPresent(body, "keep_copies", kept);
-    var task = api().post(path(id) + "/actions", body);
+    var task = api().post(path(id) + "/actions", hold.toBody().put("action", "sync"));
     if (follow.enabled && task.path("interval").asText().equals("off")) {
       task = api().patch(path(id), AdminApiClient.object().put("interval", FOLLOW_INTERVAL));
     }
@@ -384,8 +394,15 @@ public final class ImportCommand extends Subcommand {
             describe(pass),
             UnitFormat.count(errors, "error"),
             UnitFormat.count(notes, "note"));
+    printIssues(out(), pass.path("issues"));
+    if (errors + notes > pass.path("issues").size()) {
+      println("The node's log lists the others as \"Import issue\".");
+    }
+  }
+
+  static void printIssues(PrintStream out, JsonNode issues) {
     var table = new TextTable("", "CODE", "WHERE", "MESSAGE");
-    for (var issue : pass.path("issues")) {
+    for (var issue : issues) {
       var version = issue.path("version_id").asText("null");
       table.row(
           issue.path("error").asBoolean() ? "error" : "note",
@@ -396,10 +413,7 @@ public final class ImportCommand extends Subcommand {
           issue.path("message").asText());
     }
     if (!table.isEmpty()) {
-      table.print(out(), "");
-    }
-    if (errors + notes > pass.path("issues").size()) {
-      println("The node's log lists the others as \"Import issue\".");
+      table.print(out, "");
     }
   }
 

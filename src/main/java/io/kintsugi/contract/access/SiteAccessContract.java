@@ -1,0 +1,104 @@
+package io.kintsugi.contract.access;
+
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.bus.RpcMethod;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Bus API for the key of a replica site, and for the identities that two sites share. An empty
+/// list of buckets stands for all.
+public final class SiteAccessContract {
+  /// The largest [IdentitySet], as JSON.
+  public static final int MAX_IDENTITY_BYTES = 8 * 1024 * 1024;
+
+  /// Issues the key of the [site user](Principal#isSite), and revokes the earlier one.
+  public static final RpcMethod<IssueSiteKey, SiteKey> ISSUE_SITE_KEY =
+      new RpcMethod<>("access.call.issue-site-key.v1", IssueSiteKey.class, SiteKey.class);
+
+  public static final RpcMethod<RevokeSiteKey, EmptyResponse> REVOKE_SITE_KEY =
+      new RpcMethod<>("access.call.revoke-site-key.v1", RevokeSiteKey.class, EmptyResponse.class);
+
+  /// Returns all identities but those of administrators, and records that the peer has them.
+  public static final RpcMethod<ExportIdentities, IdentitySet> EXPORT_IDENTITIES =
+      new RpcMethod<>(
+          "access.call.export-identities.v1", ExportIdentities.class, IdentitySet.class);
+
+  /// Makes the shared identities equal to the primary's, in one transaction. Fails with
+  /// INVALID_REQUEST and changes nothing if one of them is malformed.
+  public static final RpcMethod<IdentitySet, SkippedIdentities> APPLY_IDENTITIES =
+      new RpcMethod<>(
+          "access.call.apply-identities.v1", IdentitySet.class, SkippedIdentities.class, 300_000);
+
+  public record IssueSiteKey(List<String> buckets) {
+    public IssueSiteKey {
+      buckets = List.copyOf(buckets);
+    }
+  }
+
+  public record SiteKey(String accessKey, String secretKey) {
+    @Override
+    public String toString() {
+      return "SiteKey[" + accessKey + "]";
+    }
+  }
+
+  public record RevokeSiteKey() {}
+
+  public record ExportIdentities(List<String> buckets) {
+    public ExportIdentities {
+      buckets = List.copyOf(buckets);
+    }
+  }
+
+  public record IdentitySet(List<SharedIdentity> identities) {
+    public IdentitySet {
+      identities = List.copyOf(identities);
+    }
+  }
+
+  /// A policy, group, user or S3 key.
+  ///
+  /// @param id `policy/NAME`, `group/NAME`, `user/NAME` or `key/ACCESS_KEY`
+  /// @param uses the ids of its policies and groups, or of a key's user
+  /// @param document that of a policy, or the policy that narrows a key
+  public record SharedIdentity(
+      String id,
+      boolean disabled,
+      List<String> uses,
+      @Nullable String document,
+      @Nullable SharedUser user,
+      @Nullable SharedKey key) {
+    public SharedIdentity {
+      uses = List.copyOf(uses);
+    }
+  }
+
+  /// A user's value of `aws:username` and quota. A null limit is none.
+  public record SharedUser(String spelling, @Nullable Long maxBytes, @Nullable Long maxBuckets) {}
+
+  public record SharedKey(
+      String secret,
+      String description,
+      Map<String, GrantLevel> grants,
+      @Nullable Instant expires) {
+    public SharedKey {
+      grants = Map.copyOf(grants);
+    }
+
+    @Override
+    public String toString() {
+      return "SharedKey[]";
+    }
+  }
+
+  /// Explains the first few identities that were not copied.
+  public record SkippedIdentities(List<String> notes) {
+    public SkippedIdentities {
+      notes = List.copyOf(notes);
+    }
+  }
+
+  private SiteAccessContract() {}
+}

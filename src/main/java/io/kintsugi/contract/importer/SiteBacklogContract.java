@@ -1,0 +1,147 @@
+package io.kintsugi.contract.importer;
+
+import io.kintsugi.contract.importer.CatalogImportContract.KeyPage;
+import io.kintsugi.contract.importer.ImportContract.ImportIssue;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.bus.RpcMethod;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Catalog RPCs for a replica's position in its primary's log, and for the work that it has yet to
+/// do. A request with an `epoch` fails if another node has taken over.
+public final class SiteBacklogContract {
+  public static final RpcMethod<ResetBacklog, EmptyResponse> RESET_BACKLOG =
+      new RpcMethod<>("catalog.call.reset-backlog.v1", ResetBacklog.class, EmptyResponse.class);
+
+  /// Returns the added keys whose entries have a rule other than [AbsenceRule#SPARE].
+  public static final RpcMethod<AddBacklog, KeyPage> ADD_BACKLOG =
+      new RpcMethod<>("catalog.call.add-backlog.v1", AddBacklog.class, KeyPage.class);
+
+  public static final RpcMethod<TakeBacklog, BacklogEntries> TAKE_BACKLOG =
+      new RpcMethod<>("catalog.call.take-backlog.v1", TakeBacklog.class, BacklogEntries.class);
+  public static final RpcMethod<GetBacklog, BacklogSummary> GET_BACKLOG =
+      new RpcMethod<>("catalog.call.get-backlog.v1", GetBacklog.class, BacklogSummary.class);
+
+  /// The entries of one lane never wait for those of another.
+  public enum BacklogLane implements LabeledEnum {
+    /// The settings of a bucket. Without a name, the identities and the list of trees.
+    SETTINGS,
+    /// A key that the feed has named.
+    CHANGED,
+    /// Such a key, once it has turned out to need a long transfer.
+    LARGE,
+    /// A key that a comparison has found, or that keeps failing.
+    FOUND,
+    COMPARISON
+  }
+
+  /// What happens to versions that the primary lacks. Of two rules, the later one applies. The
+  /// ordinals are stored.
+  public enum AbsenceRule implements LabeledEnum {
+    /// They stay until a comparison has counted them.
+    SPARE,
+    DELETE,
+    /// They become kept versions, unless they are locked.
+    KEEP,
+    /// Like [#KEEP], also for locked versions. Only an operator chooses this, or a primary could
+    /// hide what is locked.
+    KEEP_LOCKED
+  }
+
+  /// Something that may differ between the sites.
+  ///
+  /// @param key empty for settings and comparisons
+  /// @param since it lacks no earlier write; the epoch if that is unknown
+  /// @param scan the state of a comparison, as JSON; null at its start
+  public record BacklogItem(
+      BacklogLane lane,
+      String bucket,
+      String key,
+      Instant since,
+      AbsenceRule absence,
+      @Nullable String scan) {
+    public static BacklogItem ofBucket(
+        BacklogLane lane, String bucket, Instant since, AbsenceRule absence) {
+      return new BacklogItem(lane, bucket, "", since, absence, null);
+    }
+  }
+
+  public record BacklogEntry(
+      long id, long revision, BacklogItem item, int attempts, @Nullable ImportIssue issue) {}
+
+  /// Empties the backlog and sets the position.
+  public record ResetBacklog(String position, long epoch) {}
+
+  /// Merges items into the backlog. A comparison that is added again starts over.
+  ///
+  /// @param paused the buckets whose new entries wait for [TakeBacklog#retry]
+  /// @param expected the stored position, or the request fails with UNAVAILABLE
+  /// @param position is stored in the same transaction, unless it is null
+  public record AddBacklog(
+      List<BacklogItem> items,
+      List<String> paused,
+      @Nullable String expected,
+      @Nullable String position,
+      long epoch) {
+    public AddBacklog {
+      items = List.copyOf(items);
+      paused = List.copyOf(paused);
+    }
+  }
+
+  /// The result of work on an entry. One that was added again meanwhile is due at once.
+  ///
+  /// @param delayMillis until the next attempt; null if the work is done
+  public record BacklogOutcome(BacklogEntry entry, @Nullable Long delayMillis) {}
+
+  /// Stores outcomes, and returns entries that are due. A key has at least the rule of its bucket's
+  /// comparison. Comparisons wait while many of the keys that they have found are due.
+  ///
+  /// @param busy the ids of the entries in progress
+  /// @param retry whether to end all delays first
+  public record TakeBacklog(
+      List<BacklogOutcome> outcomes,
+      Map<BacklogLane, Integer> limits,
+      List<Long> busy,
+      List<String> paused,
+      boolean retry,
+      long epoch) {
+    public TakeBacklog {
+      outcomes = List.copyOf(outcomes);
+      limits = Map.copyOf(limits);
+      busy = List.copyOf(busy);
+      paused = List.copyOf(paused);
+    }
+  }
+
+  public record BacklogEntries(List<BacklogEntry> entries) {
+    public BacklogEntries {
+      entries = List.copyOf(entries);
+    }
+  }
+
+  public record GetBacklog() {}
+
+  /// The position and the backlog at one moment.
+  ///
+  /// @param position null if a rebuild has lost it
+  /// @param crowded the buckets that must get no further keys
+  /// @param skipped the first of the entries that have an issue, comparisons first
+  public record BacklogSummary(
+      @Nullable String position,
+      long entries,
+      @Nullable Instant oldest,
+      boolean comparing,
+      List<String> crowded,
+      List<BacklogEntry> skipped) {
+    public BacklogSummary {
+      crowded = List.copyOf(crowded);
+      skipped = List.copyOf(skipped);
+    }
+  }
+
+  private SiteBacklogContract() {}
+}

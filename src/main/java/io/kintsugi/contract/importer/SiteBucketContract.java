@@ -1,0 +1,113 @@
+package io.kintsugi.contract.importer;
+
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.core.bus.RpcMethod;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Catalog RPCs for replicated buckets. Those that write are the way through the write fence, and
+/// fail with FORBIDDEN (`what=read-only`) for a bucket that is no replica.
+public final class SiteBucketContract {
+  public static final int MAX_PAGE_BUCKETS = 1_000;
+
+  public static final RpcMethod<ExportSiteBuckets, SiteBucketPage> EXPORT_SITE_BUCKETS =
+      new RpcMethod<>(
+          "catalog.call.export-site-buckets.v1", ExportSiteBuckets.class, SiteBucketPage.class);
+  public static final RpcMethod<ListReplicaBuckets, ReplicaBuckets> LIST_REPLICA_BUCKETS =
+      new RpcMethod<>(
+          "catalog.call.list-replica-buckets.v1", ListReplicaBuckets.class, ReplicaBuckets.class);
+  public static final RpcMethod<ApplySiteBucket, AppliedBucket> APPLY_SITE_BUCKET =
+      new RpcMethod<>(
+          "catalog.call.apply-site-bucket.v1", ApplySiteBucket.class, AppliedBucket.class);
+  public static final RpcMethod<DeleteBucket, EmptyResponse> DELETE_REPLICA_BUCKET =
+      new RpcMethod<>(
+          "catalog.call.delete-replica-bucket.v1", DeleteBucket.class, EmptyResponse.class);
+  public static final RpcMethod<DeleteObjects, DeleteResult> DELETE_REPLICA_OBJECTS =
+      new RpcMethod<>(
+          "catalog.call.delete-replica-objects.v1", DeleteObjects.class, DeleteResult.class);
+  public static final RpcMethod<UpdateVersionAttributes, ObjectHead> UPDATE_REPLICA_ATTRIBUTES =
+      new RpcMethod<>(
+          "catalog.call.update-replica-attributes.v1",
+          UpdateVersionAttributes.class,
+          ObjectHead.class);
+
+  /// Selects buckets in the order of their names. Each list selects all if it is empty.
+  ///
+  /// @param scope set by the primary, whatever the replica has sent
+  /// @param after empty for the first page
+  public record ExportSiteBuckets(List<String> scope, List<String> names, String after) {
+    public ExportSiteBuckets {
+      scope = List.copyOf(scope);
+      names = List.copyOf(names);
+    }
+  }
+
+  /// One page of buckets.
+  ///
+  /// @param trees the first of the trees in the scope, which are not replicated
+  /// @param next the `after` of the next page; null on the last
+  public record SiteBucketPage(
+      List<SiteBucket> buckets, List<String> trees, @Nullable String next) {
+    public SiteBucketPage {
+      buckets = List.copyOf(buckets);
+      trees = List.copyOf(trees);
+    }
+  }
+
+  /// The replicated settings of a bucket. Its layout and its soft delete are each site's own.
+  ///
+  /// @param identity tells the bucket from another one of its name on the same site
+  /// @param owner the user whose quota applies
+  /// @param documents as they are stored, including the bucket's own lifecycle rules
+  public record SiteBucket(
+      String name,
+      long identity,
+      String bucketClass,
+      @Nullable String versioning,
+      BucketQuota quota,
+      @Nullable String owner,
+      Map<BucketDocumentKind, String> documents) {
+    public SiteBucket {
+      documents = Map.copyOf(documents);
+    }
+
+    public boolean hasObjectLock() {
+      return documents.containsKey(BucketDocumentKind.OBJECT_LOCK);
+    }
+  }
+
+  /// Selects one replica bucket, or all if the name is null.
+  public record ListReplicaBuckets(@Nullable String name) {}
+
+  /// The identity that each bucket's original had when it was last applied, or 0 before that.
+  public record ReplicaBuckets(Map<String, Long> identities) {
+    public ReplicaBuckets {
+      identities = Map.copyOf(identities);
+    }
+  }
+
+  /// Creates or updates a replica bucket. Fails with CONFLICT if the name is otherwise in use.
+  ///
+  /// @param softDeleteSeconds the least period of a bucket that is applied for the first time
+  /// @param owner replaces that of `bucket`; null keeps the present one
+  public record ApplySiteBucket(
+      SiteBucket bucket, long softDeleteSeconds, @Nullable String owner) {}
+
+  /// A replica bucket that is ready for versions.
+  ///
+  /// @param fresh whether it was created or adopted, or its original is another one than before
+  /// @param locks whether it has Object Lock
+  /// @param pending why a setting still differs, so that the bucket must be applied again later
+  public record AppliedBucket(
+      boolean fresh, boolean encrypts, boolean locks, @Nullable String pending) {}
+
+  private SiteBucketContract() {}
+}

@@ -1,0 +1,206 @@
+package io.kintsugi.metadata.access;
+
+import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
+import io.kintsugi.contract.access.SiteAccessContract.SharedIdentity;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.Pure;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SequencedMap;
+import java.util.function.Predicate;
+
+/// The changes that make a replica's shared identities equal to those of its untrusted primary.
+///
+/// An identity is skipped if a local one has its name, or if it uses a skipped one, which may hold
+/// a Deny. One that the primary no longer has is removed, or only disabled if this site wrote it or
+/// still uses it.
+///
+/// @param accepted by id, whether they have changed or not
+@Pure
+record SharedIdentityPlan(
+    Map<String, SharedIdentity> accepted,
+    List<SharedIdentity> written,
+    List<SharedIdentity> disabled,
+    List<SharedIdentity> removed,
+    List<String> notes) {
+  static final int MAX_IDENTITIES = 20_000;
+  static final String ADMIN = "user/" + Principal.ADMIN_USER;
+
+  /// Gateways cache the text of all policies of a key, which a short list of names can multiply.
+  private static final long MAX_POLICY_CHARS = 256 * 1024;
+
+  private static final long MAX_POLICY_CHARS_OF_ALL_KEYS = 32 * 1024 * 1024;
+  private static final Instant LATEST_EXPIRY = Instant.parse("9999-12-31T23:59:59.999Z");
+
+  /// Each kind uses only earlier ones.
+  enum Kind implements LabeledEnum {
+    POLICY,
+    GROUP,
+    USER,
+    KEY;
+
+    static Kind of(SharedIdentity identity) {
+      return LabeledEnum.find(Kind.class, identity.id().split("/", 2)[0])
+          .orElseThrow(() -> AccessValidator.invalid("identity", "is of an unknown kind"));
+    }
+
+    List<String> usedBy(SharedIdentity identity) {
+      var ids = identity.uses().stream().filter(id -> id.startsWith(label() + "/"));
+      return ids.map(SharedIdentityPlan::nameOf).toList();
+    }
+  }
+
+  /// An identity of this site.
+  ///
+  /// @param withheld whether it must neither leave the site nor be changed by the other one
+  record StoredIdentity(SharedIdentity identity, SharingState state, boolean withheld) {
+    boolean isShared() {
+      return state != SharingState.LOCAL && !withheld;
+    }
+  }
+
+  static String nameOf(String id) {
+    return id.substring(id.indexOf('/') + 1);
+  }
+
+  /// @param stored by id, in the order of their kinds
+  static SharedIdentityPlan of(
+      IdentitySet wanted,
+      SequencedMap<String, StoredIdentity> stored,
+      Predicate<String> isConfiguredKey) {
+    var plan =
+        new SharedIdentityPlan(
+            new HashMap<>(),
+            new ArrayList<>(),
+            new ArrayList<>(),
+            new ArrayList<>(),
+            new ArrayList<>());
+    plan.accept(wanted, stored, isConfiguredKey);
+    var used = new HashSet<String>();
+    for (var old : stored.sequencedValues().reversed()) {
+      var identity = old.identity();
+      boolean withdrawn = old.isShared() && !plan.accepted.containsKey(identity.id());
+      if (withdrawn && old.state() == SharingState.RECEIVED && !used.contains(identity.id())) {
+        plan.removed.add(identity);
+        continue;
+      }
+      used.addAll(plan.accepted.getOrDefault(identity.id(), identity).uses());
+      if (withdrawn && !identity.disabled() && Kind.of(identity) != Kind.POLICY) {
+        plan.disabled.add(identity);
+      }
+    }
+    return plan;
+  }
+
+  private void accept(
+      IdentitySet wanted, Map<String, StoredIdentity> stored, Predicate<String> isConfiguredKey) {
+    // What others may use, with the length of its policies.
+    var usable = new HashMap<>(Map.of(ADMIN, 0L));
+    BuiltInPolicies.DOCUMENTS.keySet().forEach(name -> usable.put("policy/" + name, 0L));
+    long charsOfKeys = 0;
+    for (var next : wanted.identities().stream().sorted(Comparator.comparing(Kind::of)).toList()) {
+      var old = stored.get(next.id());
+      boolean same = old != null && hasSameRights(old.identity(), next);
+      long chars =
+          requireNonNullElse(next.document(), "").length()
+              + next.uses().stream().mapToLong(id -> usable.getOrDefault(id, 0L)).sum();
+      if ((old != null && !old.isShared() && !(same && Kind.of(next) == Kind.POLICY))
+          || (Kind.of(next) == Kind.KEY && isConfiguredKey.test(nameOf(next.id())))) {
+        notes.add(next.id() + " was not copied: this site has its own of that name");
+      } else if (!usable.keySet().containsAll(next.uses())) {
+        notes.add(next.id() + " was not copied: its user, group or policy is missing");
+      } else if (chars > MAX_POLICY_CHARS || charsOfKeys + chars > MAX_POLICY_CHARS_OF_ALL_KEYS) {
+        notes.add(next.id() + " was not copied: its policies are too large");
+      } else {
+        charsOfKeys += Kind.of(next) == Kind.KEY ? chars : 0;
+        usable.put(next.id(), chars);
+        accepted.put(next.id(), next);
+        if (!same) {
+          written.add(next);
+        }
+      }
+    }
+  }
+
+  private static boolean hasSameRights(SharedIdentity one, SharedIdentity other) {
+    return one.disabled() == other.disabled()
+        && one.uses().equals(other.uses())
+        && Objects.equals(one.document(), other.document())
+        && Objects.equals(one.key(), other.key());
+  }
+
+  /// Returns whether this is an unrestricted key of the built-in user, such as the initial one.
+  static boolean isRootKey(SharedIdentity identity) {
+    return identity.key() != null
+        && identity.uses().contains(ADMIN)
+        && identity.document() == null
+        && identity.key().grants().get(Principal.ALL_BUCKETS) == GrantLevel.OWNER;
+  }
+
+  /// Throws INVALID_REQUEST unless a site could have exported the set.
+  static IdentitySet requireValid(IdentitySet set) {
+    var ids = new HashSet<String>();
+    for (var identity : set.identities()) {
+      if (!isValid(identity) || !ids.add(identity.id()) || ids.size() > MAX_IDENTITIES) {
+        throw AccessValidator.invalid("identity", "number " + ids.size() + " is not valid");
+      }
+    }
+    return set;
+  }
+
+  private static boolean isValid(SharedIdentity identity) {
+    try {
+      if (identity.document() != null) {
+        AccessValidator.requirePolicy("document", identity.document());
+      }
+      return identity.id().contains("/") && fitsItsKind(identity);
+    } catch (RuntimeException _) {
+      // A member may be missing, and the parser's message would repeat the peer's text.
+      return false;
+    }
+  }
+
+  private static boolean fitsItsKind(SharedIdentity identity) {
+    var name = nameOf(identity.id());
+    return switch (Kind.of(identity)) {
+      case POLICY ->
+          AccessSyntax.isGroupOrPolicyName(name)
+              && !BuiltInPolicies.DOCUMENTS.containsKey(name)
+              && identity.document() != null;
+      case GROUP -> AccessSyntax.isGroupOrPolicyName(name);
+      case USER -> {
+        var user = requireNonNull(identity.user());
+        yield AccessSyntax.isUserName(name)
+            && !name.equals(UserRepository.ANONYMOUS_USER_ID)
+            && AccessSyntax.toUserName(user.spelling()).equals(name)
+            && user.spelling().chars().noneMatch(Character::isISOControl)
+            && requireNonNullElse(user.maxBytes(), 1L) > 0
+            && requireNonNullElse(user.maxBuckets(), 1L) > 0;
+      }
+      case KEY -> {
+        var key = requireNonNull(identity.key());
+        var expires = requireNonNullElse(key.expires(), LATEST_EXPIRY);
+        AccessValidator.requireGrants(key.grants());
+        AccessValidator.requireShortText("description", key.description());
+        yield AccessSyntax.isAccessKey(name)
+            && AccessSyntax.isSecretKey(key.secret())
+            && Kind.USER.usedBy(identity).size() == 1
+            && !isRootKey(identity)
+            && expires.isAfter(Instant.EPOCH)
+            && !expires.isAfter(LATEST_EXPIRY);
+      }
+    };
+  }
+}

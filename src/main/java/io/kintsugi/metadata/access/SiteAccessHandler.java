@@ -1,0 +1,181 @@
+package io.kintsugi.metadata.access;
+
+import static io.kintsugi.metadata.access.SharedIdentityPlan.nameOf;
+import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
+
+import io.kintsugi.common.authorization.AccessPolicy;
+import io.kintsugi.common.journal.JournaledWriter;
+import io.kintsugi.common.sql.FeatureDatabase;
+import io.kintsugi.contract.access.AccessContract.Credential;
+import io.kintsugi.contract.access.AccessContract.IssuedCredential;
+import io.kintsugi.contract.access.AccessSyntax;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.access.SiteAccessContract;
+import io.kintsugi.contract.access.SiteAccessContract.ExportIdentities;
+import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
+import io.kintsugi.contract.access.SiteAccessContract.IssueSiteKey;
+import io.kintsugi.contract.access.SiteAccessContract.SharedIdentity;
+import io.kintsugi.contract.access.SiteAccessContract.SharedUser;
+import io.kintsugi.contract.access.SiteAccessContract.SiteKey;
+import io.kintsugi.contract.access.SiteAccessContract.SkippedIdentities;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.ListUserQuotas;
+import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
+import io.kintsugi.contract.catalog.CatalogContract.SetUserQuota;
+import io.kintsugi.contract.catalog.CatalogContract.UserQuota;
+import io.kintsugi.contract.catalog.CatalogContract.UserQuotaList;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.metadata.access.SharedIdentityPlan.Kind;
+import io.kintsugi.metadata.access.SharedIdentityPlan.StoredIdentity;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/// Handles the calls of [SiteAccessContract].
+///
+/// @param exchanges runs one export or apply at a time, so that the peer holds one connection
+record SiteAccessHandler(
+    RuntimeEnvironment env,
+    FeatureDatabase db,
+    CredentialIssuer issuer,
+    SharedIdentityRepository identities,
+    KeyedSerialExecutor exchanges) {
+  private static final int MAX_NOTES = 20;
+
+  void register(JournaledWriter journal, AccessRequestHandler handler, CredentialIndex index) {
+    var bus = env.bus();
+    var issue = journal.journaled(handler.announced(this::issueKey));
+    bus.handle(
+        SiteAccessContract.ISSUE_SITE_KEY,
+        request -> issue.apply(request).eventually(index::refreshAllNodes));
+    bus.handle(
+        SiteAccessContract.REVOKE_SITE_KEY,
+        journal.journaled(
+            handler.announced(_ -> IdentityTransaction.run(db, SiteAccessHandler::revokeKey))));
+    bus.handle(
+        SiteAccessContract.EXPORT_IDENTITIES,
+        request -> exchanges.submit(() -> journal.write(() -> export(request))));
+    var apply = journal.journaled(handler.announced(this::apply));
+    bus.handle(
+        SiteAccessContract.APPLY_IDENTITIES,
+        set -> exchanges.submit(() -> apply.apply(set)).eventually(index::refreshAllNodes));
+  }
+
+  /// The policy makes the key useless to a release that does not know site keys.
+  private Future<SiteKey> issueKey(IssueSiteKey request) {
+    var key = new SiteKey(issuer.newSiteAccessKey(), issuer.newSecret());
+    var scope = request.buckets().isEmpty() ? List.of(Principal.ALL_BUCKETS) : request.buckets();
+    var credential =
+        new Credential(
+            key.accessKey(),
+            CredentialKind.S3_KEY,
+            Principal.ADMIN_USER,
+            "Site replication",
+            List.of(),
+            scope.stream().distinct().collect(Collectors.toMap(name -> name, _ -> GrantLevel.READ)),
+            env.clock().instant(),
+            null,
+            BuiltInPolicies.DENY_ALL,
+            false,
+            null);
+    var stored = issuer.protect(new IssuedCredential(credential, key.secretKey()));
+    return IdentityTransaction.run(
+        db, tx -> revokeKey(tx).compose(_ -> CredentialRepository.insert(tx, stored)).map(key));
+  }
+
+  private static Future<EmptyResponse> revokeKey(IdentityTransaction tx) {
+    return tx.query(
+            "WITH ended AS (DELETE FROM credential WHERE starts_with(id, $1) RETURNING *) "
+                + CredentialRepository.REMEMBER_REVOKED,
+            AccessSyntax.SITE_KEY_PREFIX)
+        .map(new EmptyResponse());
+  }
+
+  private Future<IdentitySet> export(ExportIdentities request) {
+    return listQuotas()
+        .compose(quotas ->
+            IdentityTransaction.run(
+                db, tx -> identities.read(tx, quotas).compose(all -> export(tx, all, request))));
+  }
+
+  private Future<IdentitySet> export(
+      IdentityTransaction tx, Map<String, StoredIdentity> all, ExportIdentities request) {
+    var exported = new ArrayList<SharedIdentity>();
+    var first = new ArrayList<SharedIdentity>();
+    for (var each : all.values()) {
+      if (each.isShared()) {
+        exported.add(each.identity());
+      } else if (!each.withheld() && !isForOtherBuckets(each.identity(), all, request.buckets())) {
+        first.add(each.identity());
+      }
+    }
+    exported.addAll(first);
+    if (exported.size() > SharedIdentityPlan.MAX_IDENTITIES) {
+      throw KintsugiException.conflict(
+          "Cannot replicate more than %d users, groups, policies and keys. Join without --identities."
+              .formatted(SharedIdentityPlan.MAX_IDENTITIES));
+    }
+    return identities.markSent(tx, first).map(new IdentitySet(exported));
+  }
+
+  /// Recognizes a key that has only grants, and none in the scope. The peer has no use for it.
+  private static boolean isForOtherBuckets(
+      SharedIdentity identity, Map<String, StoredIdentity> all, List<String> scope) {
+    var key = identity.key();
+    if (key == null || key.grants().isEmpty() || scope.isEmpty()) {
+      return false;
+    }
+    var holder = new Principal("", "", List.of(), key.grants(), null);
+    return requireNonNull(all.get(identity.uses().getFirst())).identity().uses().isEmpty()
+        && scope.stream().noneMatch(name -> AccessPolicy.allows(holder, GrantLevel.READ, name));
+  }
+
+  /// The quotas follow in transactions of the catalog. A repeated call completes them.
+  private Future<SkippedIdentities> apply(IdentitySet wanted) {
+    return env.compute(() -> SharedIdentityPlan.requireValid(wanted))
+        .compose(_ -> listQuotas())
+        .compose(quotas ->
+            IdentityTransaction.run(db, tx -> store(tx, wanted, quotas))
+                .compose(plan ->
+                    SequentialFutures.forEach(
+                            List.copyOf(plan.accepted().values()), each -> setQuota(each, quotas))
+                        .map(plan.notes().stream().limit(MAX_NOTES).toList())))
+        .map(SkippedIdentities::new);
+  }
+
+  private Future<SharedIdentityPlan> store(
+      IdentityTransaction tx, IdentitySet wanted, UserQuotaList quotas) {
+    return identities
+        .read(tx, quotas)
+        .compose(stored ->
+            env.compute(() -> SharedIdentityPlan.of(wanted, stored, issuer::isConfiguredKey)))
+        .compose(plan -> identities.apply(tx, plan).map(plan));
+  }
+
+  private Future<UserQuotaList> listQuotas() {
+    return env.bus().request(CatalogContract.LIST_USER_QUOTAS, new ListUserQuotas(null));
+  }
+
+  private Future<?> setQuota(SharedIdentity identity, UserQuotaList quotas) {
+    var name = nameOf(identity.id());
+    var old = quotas.users().getOrDefault(name, UserQuota.DEFAULT);
+    var user = Kind.of(identity) == Kind.USER ? identity.user() : null;
+    if (user == null
+        || user.equals(new SharedUser(user.spelling(), old.maxBytes(), old.maxBuckets()))) {
+      return Future.succeededFuture();
+    }
+    var bytes = requireNonNullElse(user.maxBytes(), QuotaChange.NO_LIMIT);
+    var buckets = requireNonNullElse(user.maxBuckets(), QuotaChange.NO_LIMIT);
+    return env.bus()
+        .request(CatalogContract.SET_USER_QUOTA, new SetUserQuota(name, bytes, buckets));
+  }
+}

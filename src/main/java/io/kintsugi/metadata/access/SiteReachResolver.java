@@ -1,0 +1,49 @@
+package io.kintsugi.metadata.access;
+
+import io.kintsugi.common.sql.FeatureDatabase;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.SiteReach;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// Confines a caller to the replicated buckets if the other site has written any of its rights, or
+/// is the primary and knows its secret. All callers share one list of buckets.
+final class SiteReachResolver {
+  private static final Duration MAX_AGE = Duration.ofMillis(500);
+
+  private final RuntimeEnvironment env;
+  private final FeatureDatabase db;
+  private SiteReach known = SiteReach.UNCONFINED;
+  private @Nullable Future<SiteReach> recent;
+  private long recentStartNanos;
+
+  SiteReachResolver(RuntimeEnvironment env, FeatureDatabase db) {
+    this.env = env;
+    this.db = db;
+    env.bus().subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> recent = null);
+  }
+
+  Future<UserRights> confine(UserRights rights, SharingState user, SharingState key) {
+    boolean received = user == SharingState.RECEIVED || key == SharingState.RECEIVED;
+    if (!received && key == SharingState.LOCAL) {
+      return Future.succeededFuture(
+          user == SharingState.LOCAL ? rights : rights.withReach(SiteReach.UNCONFINED));
+    }
+    if (recent == null || env.nanos() - recentStartNanos >= MAX_AGE.toNanos()) {
+      recentStartNanos = env.nanos();
+      recent = db.query("SELECT * FROM site_reach()").map(rows -> toReach(rows.iterator().next()));
+    }
+    return recent.map(
+        reach -> rights.withReach(received || reach.following() ? reach : SiteReach.UNCONFINED));
+  }
+
+  private SiteReach toReach(Row row) {
+    var names = IdentityRepository.names(row, "names").stream().sorted().toList();
+    var reach = new SiteReach(true, row.getBoolean("following"), row.getBoolean("inverted"), names);
+    known = reach.equals(known) ? known : reach;
+    return known;
+  }
+}

@@ -1,0 +1,217 @@
+package io.kintsugi.metadata.catalog;
+
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
+
+import io.kintsugi.contract.importer.CatalogImportContract.KeyPage;
+import io.kintsugi.contract.importer.ImportContract;
+import io.kintsugi.contract.importer.ImportContract.ImportIssue;
+import io.kintsugi.contract.importer.SiteBacklogContract;
+import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
+import io.kintsugi.contract.importer.SiteBacklogContract.AddBacklog;
+import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntries;
+import io.kintsugi.contract.importer.SiteBacklogContract.BacklogEntry;
+import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
+import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
+import io.kintsugi.contract.importer.SiteBacklogContract.BacklogSummary;
+import io.kintsugi.contract.importer.SiteBacklogContract.ResetBacklog;
+import io.kintsugi.contract.importer.SiteBacklogContract.TakeBacklog;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.metadata.catalog.cluster.LeaseRepository;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.List;
+import java.util.function.Function;
+
+/// Stores a replica's position and backlog.
+final class SiteBacklogRepository {
+  private static final List<AbsenceRule> RULES = List.of(AbsenceRule.values());
+
+  /// Finding a key again does not end the delay after its last failure.
+  private static final String ADD =
+      """
+      INSERT INTO site_backlog AS b (lane, bucket, key, since, absence, scan, due)
+      SELECT lane, bucket, key, min(since::timestamptz), max(absence), max(scan),
+             CASE WHEN bucket = ANY($2::text[]) THEN 'infinity' ELSE now() END
+        FROM json_to_recordset($1::text::json)
+          AS i(lane text, bucket text, key text, since text, absence int, scan text)
+       GROUP BY lane, bucket, key
+      ON CONFLICT (bucket, key, (lane = 'comparison')) DO UPDATE
+         SET revision = b.revision + 1, since = least(b.since, excluded.since),
+             absence = greatest(b.absence, excluded.absence), scan = excluded.scan,
+             lane = CASE WHEN excluded.lane = 'found' THEN b.lane ELSE excluded.lane END,
+             due = CASE WHEN excluded.lane = 'found' AND excluded.absence <= b.absence THEN b.due
+                        ELSE least(b.due, excluded.due) END
+      RETURNING key, absence
+      """;
+
+  private static final String FINISH =
+      """
+      WITH o AS (
+        SELECT * FROM json_to_recordset($1::text::json) AS o(id bigint, revision bigint, lane text,
+          since timestamptz, scan text, attempts int, issue text, delay bigint)),
+      done AS (
+        DELETE FROM site_backlog b USING o
+         WHERE b.id = o.id AND b.revision = o.revision AND o.delay IS NULL RETURNING b.id)
+      UPDATE site_backlog b
+         SET lane = o.lane, since = o.since, attempts = o.attempts, issue = o.issue,
+             scan = CASE WHEN b.revision = o.revision THEN o.scan ELSE b.scan END,
+             due = now() + CASE WHEN b.revision = o.revision THEN o.delay ELSE 0 END * interval '1ms'
+        FROM o WHERE b.id = o.id AND b.id NOT IN (SELECT id FROM done)
+      """;
+
+  private static final String RETRY =
+      "UPDATE site_backlog SET due = now() WHERE $1 AND due > now() AND bucket <> ALL($2::text[])";
+
+  private static final String TAKE =
+      """
+      SELECT b.*, greatest(b.absence, (
+               SELECT absence FROM site_backlog
+                WHERE bucket = b.bucket AND key = '' AND lane = 'comparison')) AS rule
+        FROM json_each_text($1::text::json) l, LATERAL (
+          SELECT * FROM site_backlog
+           WHERE lane = l.key AND due <= now() AND id <> ALL($2::bigint[])
+             AND bucket <> ALL($3::text[])
+           ORDER BY due LIMIT l.value::int) b
+       WHERE b.lane <> 'comparison' OR NOT EXISTS (
+          SELECT FROM site_backlog
+           WHERE lane = 'found' AND due <= now() AND bucket <> ALL($3::text[]) OFFSET 1000)
+      """;
+
+  /// One bucket that cannot be copied must leave room for the others.
+  private static final String SUMMARY =
+      """
+      SELECT (SELECT position FROM site_position), coalesce(sum(n), 0)::bigint AS entries,
+             min(since) AS oldest, coalesce(bool_or(comparing), false) AS comparing,
+             coalesce(array_agg(bucket) FILTER (WHERE n > 100000), '{}') AS crowded
+        FROM (SELECT bucket, count(*) AS n, min(since) AS since,
+                     bool_or(lane = 'comparison') AS comparing
+                FROM site_backlog GROUP BY bucket) b
+      """;
+
+  private static final String SKIPPED =
+      "SELECT *, absence AS rule FROM site_backlog WHERE issue IS NOT NULL"
+          + " ORDER BY lane <> 'comparison', key, bucket LIMIT 100";
+
+  private final Database db;
+
+  private SiteBacklogRepository(Database db) {
+    this.db = db;
+  }
+
+  static void register(CatalogDispatcher dispatcher, Database db) {
+    var backlog = new SiteBacklogRepository(db);
+    dispatcher.handle(SiteBacklogContract.RESET_BACKLOG, CHECK_FENCE, backlog::reset);
+    dispatcher.handle(SiteBacklogContract.ADD_BACKLOG, CHECK_FENCE, backlog::add);
+    dispatcher.handle(SiteBacklogContract.TAKE_BACKLOG, CHECK_FENCE, backlog::take);
+    dispatcher.handle(SiteBacklogContract.GET_BACKLOG, CHECK_FENCE, _ -> backlog.summarize());
+  }
+
+  private Future<EmptyResponse> reset(ResetBacklog request) {
+    var sql =
+        "WITH emptied AS (DELETE FROM site_backlog) INSERT INTO site_position (position)"
+            + " VALUES ($1) ON CONFLICT (single) DO UPDATE SET position = $1";
+    return write(request.epoch(), tx -> Database.run(tx, sql, request.position()))
+        .map(new EmptyResponse());
+  }
+
+  private Future<KeyPage> add(AddBacklog request) {
+    var items = new JsonArray(request.items().stream().map(SiteBacklogRepository::toJson).toList());
+    var move = "UPDATE site_position SET position = $2 WHERE position IN ($1, $2)";
+    return write(
+            request.epoch(),
+            tx ->
+                Database.run(tx, move, request.expected(), request.position())
+                    .compose(moved -> {
+                      if (request.position() != null && moved.rowCount() == 0) {
+                        throw KintsugiException.unavailable(
+                            "The replica's stored position has changed");
+                      }
+                      return Database.run(
+                          tx, ADD, items.encode(), request.paused().toArray(String[]::new));
+                    }))
+        .map(rows -> rows.stream().filter(row -> row.getInteger("absence") > 0))
+        .map(rows -> new KeyPage(rows.map(row -> row.getString("key")).toList()));
+  }
+
+  private Future<BacklogEntries> take(TakeBacklog request) {
+    var outcomes = new JsonArray();
+    for (var outcome : request.outcomes()) {
+      var entry = outcome.entry();
+      outcomes.add(
+          toJson(entry.item())
+              .put("id", entry.id())
+              .put("revision", entry.revision())
+              .put("attempts", entry.attempts())
+              .put("issue", entry.issue() == null ? null : JsonCodec.encodeToString(entry.issue()))
+              .put("delay", outcome.delayMillis()));
+    }
+    var limits = new JsonObject();
+    request.limits().forEach((lane, limit) -> limits.put(lane.label(), limit));
+    var paused = request.paused().toArray(String[]::new);
+    var busy = request.busy().toArray(Long[]::new);
+    return write(
+            request.epoch(),
+            tx -> {
+              Database.useAsyncCommit(tx);
+              Database.useCustomPlans(tx);
+              Database.preferIndexOrder(tx);
+              return Database.run(tx, FINISH, outcomes.encode())
+                  .compose(_ -> Database.run(tx, RETRY, request.retry(), paused))
+                  .compose(_ -> Database.run(tx, TAKE, limits.encode(), busy, paused));
+            })
+        .map(rows -> new BacklogEntries(SqlRows.map(rows, SiteBacklogRepository::toEntry)));
+  }
+
+  private Future<BacklogSummary> summarize() {
+    return db.query(SUMMARY)
+        .map(rows -> rows.iterator().next())
+        .compose(row ->
+            db.query(SKIPPED)
+                .map(skipped ->
+                    new BacklogSummary(
+                        row.getString("position"),
+                        row.getLong("entries"),
+                        SqlRows.instantOrNull(row, "oldest"),
+                        row.getBoolean("comparing"),
+                        List.of(row.getArrayOfStrings("crowded")),
+                        SqlRows.map(skipped, SiteBacklogRepository::toEntry))));
+  }
+
+  private static JsonObject toJson(BacklogItem item) {
+    return JsonObject.of("lane", item.lane().label(), "bucket", item.bucket(), "key", item.key())
+        .put("since", item.since().toString())
+        .put("absence", RULES.indexOf(item.absence()))
+        .put("scan", item.scan());
+  }
+
+  private static BacklogEntry toEntry(Row row) {
+    var issue = row.getString("issue");
+    return new BacklogEntry(
+        row.getLong("id"),
+        row.getLong("revision"),
+        new BacklogItem(
+            LabeledEnum.parse(BacklogLane.class, row.getString("lane")),
+            row.getString("bucket"),
+            row.getString("key"),
+            row.getOffsetDateTime("since").toInstant(),
+            RULES.get(row.getInteger("rule")),
+            row.getString("scan")),
+        row.getInteger("attempts"),
+        issue == null ? null : JsonCodec.decode(issue, ImportIssue.class));
+  }
+
+  private <T> Future<T> write(long epoch, Function<SqlConnection, Future<T>> statements) {
+    return db.inTransaction(tx ->
+        LeaseRepository.requireNoTakeover(tx, ImportContract.LEASE, epoch)
+            .compose(_ -> statements.apply(tx)));
+  }
+}

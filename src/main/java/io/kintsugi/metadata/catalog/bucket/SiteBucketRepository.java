@@ -1,0 +1,288 @@
+package io.kintsugi.metadata.catalog.bucket;
+
+import static io.kintsugi.contract.catalog.BucketDocumentKind.LIFECYCLE;
+import static io.kintsugi.contract.catalog.BucketDocumentKind.OBJECT_LOCK;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
+import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
+import static java.util.stream.Collectors.toMap;
+
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract;
+import io.kintsugi.contract.importer.SiteBucketContract.AppliedBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.ApplySiteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.ListReplicaBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.ReplicaBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.changelog.BucketChanges.BucketDocumentSet;
+import io.kintsugi.core.changelog.ChangeKind;
+import io.kintsugi.metadata.catalog.changelog.BucketUsageCounters;
+import io.kintsugi.metadata.catalog.changelog.ChangeSequencer;
+import io.kintsugi.metadata.catalog.changelog.JournaledTables;
+import io.kintsugi.metadata.catalog.db.AdvisoryLocks;
+import io.kintsugi.metadata.catalog.db.CatalogErrors;
+import io.kintsugi.metadata.catalog.db.Database;
+import io.kintsugi.metadata.catalog.db.SqlIds;
+import io.kintsugi.metadata.catalog.db.SqlRows;
+import io.kintsugi.metadata.catalog.dispatch.CatalogDispatcher;
+import io.kintsugi.metadata.catalog.object.SiteWriteFence;
+import io.kintsugi.metadata.catalog.object.VersioningMode;
+import io.kintsugi.metadata.catalog.retention.RetentionPolicyRepository;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Exports the settings of buckets on a primary site, and applies them on its replica.
+///
+/// A bucket that the primary has created anew is updated in place, so its history stays in one
+/// piece. Unlike any other bucket, it can therefore lose its versioning and its Object Lock, but
+/// only once no version here depends on them.
+record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRepository buckets) {
+  private static final String DOCUMENTS =
+      """
+      (SELECT kind, content FROM bucket_document WHERE bucket = b.name UNION ALL
+       SELECT 'lifecycle', json FROM policy WHERE name = ('retention/' || b.name) COLLATE "default") d
+      """;
+
+  private static final String SELECT =
+      "SELECT b.*, (SELECT coalesce(jsonb_object_agg(kind, content), '{}') FROM %s) AS documents, "
+          .formatted(DOCUMENTS);
+
+  /// A page ends after a MiB of documents, whose lengths PostgreSQL knows without reading them.
+  private static final String EXPORT =
+      """
+      %s (extract(epoch FROM created) * 1000000)::bigint AS identity FROM (
+        SELECT b.*, sum(size) OVER (ORDER BY name) - size AS preceding_bytes, count(*) OVER () AS total
+          FROM (SELECT * FROM bucket WHERE name > $3 AND is_in_site_scope(name, $1)
+                   AND is_in_site_scope(name, $2) ORDER BY name LIMIT $4::int + 1) b,
+               LATERAL (SELECT coalesce(sum(octet_length(content)), 0) AS size FROM %s) sizes) b
+       WHERE preceding_bytes < 1048576 ORDER BY name LIMIT $4::int
+      """
+          .formatted(SELECT, DOCUMENTS);
+
+  private static final String TREES =
+      "SELECT name FROM tree WHERE is_in_site_scope(name, $1) ORDER BY name LIMIT 100";
+
+  private static final String REPLICAS =
+      "identity FROM bucket b JOIN site_bucket USING (name) WHERE is_replica_bucket(name)";
+
+  private static final String FIND = SELECT + REPLICAS + " AND name = $1";
+
+  /// Finds a version that needs versioning if `$2`, or else one that needs Object Lock.
+  private static final String FIND_DEPENDENT =
+      """
+      SELECT FROM (
+        SELECT v.* FROM object o JOIN version v USING (version_id) WHERE o.bucket_id = $1
+        UNION ALL SELECT * FROM version WHERE bucket_id = $1 AND noncurrent) v
+       WHERE ($2 AND (marker OR NOT null_version))
+          OR attributes ?| ARRAY['lock:retention-mode', 'lock:legal-hold'] LIMIT 1
+      """;
+
+  private static final String UPDATE =
+      """
+      WITH claim AS (UPDATE site_bucket SET identity = $2 WHERE name = $1 AND identity <> $2)
+      UPDATE bucket SET class = $3, versioning = $4, quota_bytes = $5, quota_objects = $6,
+             owner = coalesce($7, owner), version = version + 1,
+             soft_delete_seconds = nullif(greatest(soft_delete_seconds, $8::bigint), 0),
+             retained_since = coalesce(retained_since, CASE WHEN $8 > 0 THEN clock_timestamp() END)
+       WHERE name = $1 RETURNING
+      """
+          + BucketRepository.COLUMNS;
+
+  /// Spares the claims whose buckets are about to be created.
+  private static final String RELEASE_UNUSED =
+      """
+      DELETE FROM site_bucket s WHERE (identity IS DISTINCT FROM 0 OR name = $1)
+         AND NOT EXISTS (SELECT FROM bucket WHERE name = s.name)
+         AND NOT EXISTS (SELECT FROM bucket WHERE deleted_name = s.name)
+      """;
+
+  private static final String PENDING =
+      "The primary's bucket has no versioning or no Object Lock, but versions here still need it.";
+
+  void register() {
+    dispatcher.handle(SiteBucketContract.EXPORT_SITE_BUCKETS, CHECK_FENCE, this::export);
+    dispatcher.handle(SiteBucketContract.LIST_REPLICA_BUCKETS, CHECK_FENCE, this::list);
+    dispatcher.handle(SiteBucketContract.APPLY_SITE_BUCKET, CHECK_FENCE, this::apply);
+    dispatcher.handle(SiteBucketContract.DELETE_REPLICA_BUCKET, JOURNAL_SYNC, this::delete);
+  }
+
+  private Future<SiteBucketPage> export(ExportSiteBuckets request) {
+    int max = SiteBucketContract.MAX_PAGE_BUCKETS;
+    CatalogErrors.requireAtMost(max, request.names(), "buckets");
+    SqlIds.requireText("bucket", request.after() + request.names());
+    Object scope = request.scope().toArray(String[]::new);
+    var trees = db.query(TREES, scope).map(SqlRows::strings);
+    return db.query(EXPORT, scope, request.names().toArray(String[]::new), request.after(), max)
+        .compose(rows -> {
+          var page = SqlRows.map(rows, SiteBucketRepository::toBucket);
+          boolean more = !page.isEmpty() && rows.iterator().next().getLong("total") > page.size();
+          var next = more ? page.getLast().name() : null;
+          return trees.map(names -> new SiteBucketPage(page, names, next));
+        });
+  }
+
+  private static SiteBucket toBucket(Row row) {
+    var documents = new EnumMap<BucketDocumentKind, String>(BucketDocumentKind.class);
+    for (var entry : row.getJsonObject("documents")) {
+      documents.put(BucketDocumentKind.ofStoredName(entry.getKey()), (String) entry.getValue());
+    }
+    return new SiteBucket(
+        row.getString("name"),
+        row.getLong("identity"),
+        row.getString("class"),
+        row.getString("versioning"),
+        BucketUsageCounters.toQuota(row),
+        row.getString("owner"),
+        documents);
+  }
+
+  private Future<ReplicaBuckets> list(ListReplicaBuckets request) {
+    var condition = request.name() == null ? " AND $1::text IS NULL" : " AND name = $1";
+    return db.query("SELECT name, " + REPLICAS + condition, request.name())
+        .map(rows -> rows.stream().collect(toMap(row -> row.getString(0), row -> row.getLong(1))))
+        .map(ReplicaBuckets::new);
+  }
+
+  private Future<AppliedBucket> apply(ApplySiteBucket request) {
+    var wanted = request.bucket();
+    var name = wanted.name();
+    BucketValidator.requireName(name);
+    BucketValidator.requireClass(wanted.bucketClass());
+    VersioningMode.requireValidStatus(wanted.versioning());
+    return db.query(FIND, name)
+        .compose(rows -> {
+          if (rows.size() > 0 && isApplied(request, toBucket(rows.iterator().next()))) {
+            return Future.succeededFuture(toApplied(wanted.documents(), false, false));
+          }
+          Future<?> exists = rows.size() > 0 ? Future.succeededFuture() : create(name);
+          var updated = exists.compose(_ -> db.inTransaction(tx -> lockAndUpdate(tx, request)));
+          return dispatcher
+              .invalidateDocuments(name, updated)
+              .compose(dispatcher.changeLog()::awaitJournal);
+        });
+  }
+
+  private static boolean isApplied(ApplySiteBucket request, SiteBucket present) {
+    var wanted = request.bucket();
+    return wanted.identity() == present.identity()
+        && wanted.bucketClass().equals(present.bucketClass())
+        && Objects.equals(wanted.versioning(), present.versioning())
+        && wanted.quota().equals(present.quota())
+        && (request.owner() == null || request.owner().equals(present.owner()))
+        && wanted.documents().equals(present.documents());
+  }
+
+  private static AppliedBucket toApplied(
+      Map<BucketDocumentKind, String> documents, boolean fresh, boolean pending) {
+    boolean encrypts = documents.containsKey(BucketDocumentKind.ENCRYPTION);
+    boolean locks = documents.containsKey(OBJECT_LOCK);
+    return new AppliedBucket(fresh, encrypts, locks, pending ? PENDING : null);
+  }
+
+  /// Journals the claim first, so that no crash or rebuild leaves the bucket without it.
+  private Future<?> create(String name) {
+    var request = new CreateBucket(name, null, null, null);
+    return dispatcher
+        .space()
+        .ifRoom(() -> db.inTransaction(tx -> claim(tx, name)))
+        .compose(_ -> buckets.create(request, /* byReplication= */ true));
+  }
+
+  private static Future<Void> claim(SqlConnection tx, String name) {
+    return BucketRepository.lockName(tx, name)
+        .compose(_ -> Database.run(tx, "SELECT claim_site_bucket($1)", name))
+        .compose(rows -> {
+          if (rows.iterator().next().getValue(0) instanceof String obstacle) {
+            var problem = "Cannot replicate bucket " + name + ": " + obstacle + ".";
+            throw KintsugiException.conflict(problem, FailureReason.BUCKET);
+          }
+          return JournaledTables.append(tx);
+        });
+  }
+
+  private Future<AppliedBucket> lockAndUpdate(SqlConnection tx, ApplySiteBucket request) {
+    var wanted = request.bucket();
+    AdvisoryLocks.lockExclusive(tx, wanted.name());
+    return SiteWriteFence.pass(tx, wanted.name(), /* byReplication= */ true)
+        .compose(_ -> Database.run(tx, FIND + " FOR UPDATE OF b", wanted.name()))
+        .compose(rows -> {
+          var row = BucketRepository.requireRow(rows, wanted.name());
+          var present = toBucket(row);
+          boolean losesVersioning = present.versioning() != null && wanted.versioning() == null;
+          return losesVersioning || (present.hasObjectLock() && !wanted.hasObjectLock())
+              ? Database.run(tx, FIND_DEPENDENT, row.getInteger("bucket_id"), losesVersioning)
+                  .compose(found -> update(tx, request, present, found.size() > 0))
+              : update(tx, request, present, /* pending= */ false);
+        });
+  }
+
+  /// @param pending whether versioning and Object Lock must stay as they are
+  private Future<AppliedBucket> update(
+      SqlConnection tx, ApplySiteBucket request, SiteBucket present, boolean pending) {
+    var wanted = request.bucket();
+    var documents = new HashMap<>(wanted.documents());
+    if (pending) {
+      documents.compute(OBJECT_LOCK, (_, _) -> present.documents().get(OBJECT_LOCK));
+    }
+    var sequencer = new ChangeSequencer();
+    var changed = new ArrayList<>(List.of(BucketDocumentKind.values()));
+    changed.removeIf(kind -> Objects.equals(documents.get(kind), present.documents().get(kind)));
+    return SequentialFutures.forEach(
+            changed, kind -> setDocument(tx, sequencer, wanted.name(), kind, documents.get(kind)))
+        .compose(_ ->
+            Database.run(
+                tx,
+                UPDATE,
+                wanted.name(),
+                wanted.identity(),
+                wanted.bucketClass(),
+                (pending ? present : wanted).versioning(),
+                wanted.quota().maxBytes(),
+                wanted.quota().maxObjects(),
+                request.owner(),
+                present.identity() == 0 ? request.softDeleteSeconds() : 0))
+        .map(rows -> rows.iterator().next())
+        .compose(row -> BucketRepository.logChange(tx, row, ChangeKind.BUCKET_UPDATED, Map.of()))
+        .compose(_ -> sequencer.isEmpty() ? Future.succeededFuture() : sequencer.append(tx))
+        .compose(_ -> JournaledTables.append(tx))
+        .map(toApplied(documents, present.identity() != wanted.identity(), pending));
+  }
+
+  private Future<?> setDocument(
+      SqlConnection tx,
+      ChangeSequencer sequencer,
+      String name,
+      BucketDocumentKind kind,
+      @Nullable String text) {
+    if (kind == LIFECYCLE) {
+      return RetentionPolicyRepository.replace(dispatcher.env(), tx, name, text);
+    }
+    if (text != null) {
+      BucketDocumentRepository.requireValid(kind, text);
+    }
+    var change = new BucketDocumentSet(name, kind.storedName(), text);
+    sequencer.addChange(ChangeKind.BUCKET_DOCUMENT_SET, change);
+    return BucketDocumentRepository.apply(tx, change);
+  }
+
+  private Future<EmptyResponse> delete(DeleteBucket request) {
+    return dispatcher
+        .invalidateDocuments(request.name(), buckets.delete(request, /* byReplication= */ true))
+        .compose(done -> db.query(RELEASE_UNUSED, request.name()).map(done));
+  }
+}

@@ -1,0 +1,283 @@
+tags:
+  - {name: replication, description: Replication to a second site}
+
+paths:
+  /api/v1/replication:
+    get:
+      operationId: getReplication
+      summary: Get the role of this site, and how far the replica has come
+      tags: [replication]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Replication"}}
+
+  /api/v1/replication/invite:
+    post:
+      operationId: inviteReplica
+      summary: Make this site a primary and issue an invitation, which revokes the previous one
+      tags: [replication]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [endpoint]
+              properties:
+                endpoint:
+                  type: string
+                  maxLength: 512
+                  description: The https URL at which the other site reaches this site's S3 port
+                ca_certificates:
+                  type: string
+                  maxLength: 32768
+                  description: To trust for it, in PEM format; by default the node's own, if self-signed
+                buckets:
+                  type: array
+                  maxItems: 1000
+                  description: All buckets if omitted
+                  items: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"}
+                identities: {type: boolean, description: "Offers users, groups, keys and policies"}
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              invitation: {type: string, description: A secret that is returned only once}
+              replication_change: {type: string, description: The options as the audit log records them}
+
+  /api/v1/replication/join:
+    post:
+      operationId: joinPrimary
+      summary: Make this site a replica, or replace the invitation and options of a replica
+      tags: [replication]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [invitation]
+              properties:
+                invitation: {type: string, minLength: 1, maxLength: 262144}
+                soft_delete:
+                  type: string
+                  description: >-
+                    How long this site retains what the primary deletes, or off. Unchanged if
+                    omitted, and 7d at first
+                bytes_per_second:
+                  type: [integer, string]
+                  description: The limit on downloads, such as 50MB; 0 for none. Unchanged if omitted
+                identities: {type: boolean, description: "Accepts users, groups, keys and policies"}
+                rejoin:
+                  type: boolean
+                  description: Existing buckets become replicas. Versions that the primary lacks are kept
+              additionalProperties: false
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Replication"}}
+
+  /api/v1/replication/demote:
+    post:
+      operationId: demoteSite
+      summary: Stop writes to the replicated buckets of the primary, for a planned switch
+      tags: [replication]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Replication"}}
+
+  /api/v1/replication/promote:
+    post:
+      operationId: promoteSite
+      summary: Make the replica the primary, or undo a demotion
+      tags: [replication]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                endpoint:
+                  type: string
+                  maxLength: 512
+                  description: The https URL at which the other site reaches this site's S3 port
+                ca_certificates:
+                  type: string
+                  maxLength: 32768
+                  description: To trust for it, in PEM format; by default the node's own, if self-signed
+                force:
+                  type: boolean
+                  description: Does not ask the primary. Writes after complete_up_to may be missing
+              additionalProperties: false
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Replication"}}
+
+  /api/v1/replication/pause:
+    post:
+      operationId: pauseReplication
+      summary: Pause the replica, or one of its buckets
+      tags: [replication]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                bucket: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"}
+              additionalProperties: false
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Replication"}}
+
+  /api/v1/replication/resume:
+    post:
+      operationId: resumeReplication
+      summary: Resume the replica or one of its buckets, or decide on held deletions
+      tags: [replication]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                bucket: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"}
+                confirm_deletions:
+                  type: string
+                  pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}(:[0-9]{1,15})?$"
+                  description: Carries out held deletions. It is BUCKET:VERSIONS, as in held_buckets
+                keep_copies:
+                  type: string
+                  pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}$"
+                  description: The bucket whose held versions are kept
+              additionalProperties: false
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Replication"}}
+
+  /api/v1/replication/stop:
+    post:
+      operationId: stopReplication
+      summary: End replication on the primary and revoke the invitation; nothing is deleted
+      tags: [replication]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Replication"}}
+
+  /api/v1/replication/kept:
+    get:
+      operationId: listKeptVersions
+      summary: List the versions that this site has kept because its primary lacked them
+      tags: [replication]
+      x-permission: admin
+      parameters:
+        - name: bucket
+          in: query
+          description: All buckets if omitted
+          schema: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}(~[0-9]{1,19})?$"}
+        - name: after
+          in: query
+          description: The value of next in the previous page
+          schema: {type: integer, minimum: 0, default: 0}
+        - name: limit
+          in: query
+          description: The size of the page
+          schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              versions: {type: array, items: {$ref: "#/components/schemas/KeptVersion"}}
+              total: {type: integer, description: "In all buckets, counted up to 10,000"}
+              next: {type: [integer, "null"], description: Null on the last page}
+
+  /api/v1/replication/kept/discard:
+    post:
+      operationId: discardKeptVersions
+      summary: Leave a page of kept versions to soft delete, whose period began when they were kept
+      tags: [replication]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [bucket]
+              properties:
+                bucket: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,254}(~[0-9]{1,19})?$"}
+                version_id:
+                  type: string
+                  pattern: "^[A-Za-z0-9._-]{1,128}$"
+                  description: All of the bucket if omitted
+                after: {type: integer, minimum: 0, default: 0, description: The previous value of next}
+              additionalProperties: false
+      responses:
+        "200":
+          description: Success
+          x-data:
+            type: object
+            properties:
+              discarded: {type: integer}
+              locked: {type: integer, description: Versions that remain because of Object Lock}
+              next: {type: [integer, "null"], description: Null on the last page}
+              replication_change: {type: string, description: The options as the audit log records them}
+
+components:
+  schemas:
+    Replication:
+      type: object
+      properties:
+        role: {type: string, enum: [none, primary, demoted, replica, promoting]}
+        site_id: {type: string, description: Empty if this site has never replicated}
+        peer_id: {type: [string, "null"], description: Null until a replica has called}
+        peer_endpoint: {type: [string, "null"], description: Only on the replica}
+        buckets: {type: array, items: {type: string}, description: Empty for all buckets}
+        identities: {type: boolean}
+        soft_delete: {type: string, description: Of the buckets while this site is the replica}
+        bytes_per_second: {type: integer}
+        paused: {type: boolean}
+        paused_buckets: {type: array, items: {type: string}}
+        now: {type: string, format: date-time}
+        complete_up_to:
+          type: [string, "null"]
+          format: date-time
+          description: Every earlier write is on the replica. Null until the first copy is complete
+        lag_seconds: {type: integer, description: "The age of complete_up_to, or else of the link"}
+        backlog: {type: integer, description: Known changes that are not copied yet}
+        comparing: {type: boolean}
+        last_contact: {type: [string, "null"], format: date-time}
+        problem:
+          type: [object, "null"]
+          properties:
+            code:
+              type: string
+              enum:
+                [unreachable, refused, wrong-peer, peer-not-primary, invalid-response, replica-full,
+                 deletions-held, incomplete, paused, switch-refused, switch-unfinished, failed]
+            message: {type: string}
+        held_buckets:
+          type: object
+          description: The number of versions that wait for a decision, by bucket
+          additionalProperties: {type: integer}
+        issues:
+          type: array
+          description: The first of the things that are not copied; only on the replica
+          items: {$ref: "#/components/schemas/ImportIssue"}
+        replication_change: {type: string, description: The options as the audit log records them}
+    KeptVersion:
+      type: object
+      properties:
+        bucket: {type: string, description: Ends with ~ and a number if the bucket is deleted}
+        key: {type: string}
+        version_id: {type: string, description: S3 reads and copies the version by this id}
+        size: {type: integer}
+        etag: {type: [string, "null"], description: Null for a delete marker}
+        modified_at: {type: string, format: date-time}
+        kept_at: {type: string, format: date-time}
+        locked: {type: boolean}

@@ -1,0 +1,252 @@
+package io.kintsugi.metadata.catalog;
+
+import static io.kintsugi.contract.catalog.BucketDocumentKind.LIFECYCLE;
+import static io.kintsugi.contract.catalog.BucketDocumentKind.OBJECT_LOCK;
+import static io.kintsugi.contract.catalog.BucketDocumentKind.POLICY;
+import static io.kintsugi.contract.catalog.CatalogAttributeContract.GET_BUCKET_DOCUMENTS;
+import static io.kintsugi.contract.catalog.CatalogAttributeContract.SET_BUCKET_DOCUMENT;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.CREATE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.GET_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
+import static io.kintsugi.contract.importer.SiteBucketContract.APPLY_SITE_BUCKET;
+import static io.kintsugi.contract.importer.SiteBucketContract.DELETE_REPLICA_BUCKET;
+import static io.kintsugi.contract.importer.SiteBucketContract.DELETE_REPLICA_OBJECTS;
+import static io.kintsugi.contract.importer.SiteBucketContract.EXPORT_SITE_BUCKETS;
+import static io.kintsugi.contract.importer.SiteBucketContract.LIST_REPLICA_BUCKETS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.common.journal.StoredPolicyCodec;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
+import io.kintsugi.contract.catalog.CatalogAttributeContract;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.SetBucketDocument;
+import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttributes;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.CheckQuota;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.importer.SiteBucketContract;
+import io.kintsugi.contract.importer.SiteBucketContract.ApplySiteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.ListReplicaBuckets;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
+import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.contract.model.object.ImportAttributes;
+import io.kintsugi.contract.model.object.WritePrecondition;
+import io.kintsugi.contract.retention.BucketRestoreContract;
+import io.kintsugi.contract.retention.BucketRestoreContract.NewRestore;
+import io.kintsugi.contract.retention.BucketRestoreContract.RestoreScope;
+import io.kintsugi.contract.retention.RetentionContract;
+import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
+import io.kintsugi.contract.retention.RetentionPolicy;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.json.JsonObject;
+import java.sql.SQLException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+
+/// Tests the write fence of site replication, and the settings of replica buckets.
+class ReplicaBucketIT {
+  private static final String NAME = "photos";
+  private static final BucketQuota TINY = new BucketQuota(1L, 1L);
+
+  @AutoClose private final CatalogFixture catalog = new CatalogFixture();
+  private final String session = catalog.openSession();
+
+  private void become(String role) {
+    catalog.sql(
+        "INSERT INTO site (id, role) VALUES ('a', '%s') ON CONFLICT (singleton)".formatted(role)
+            + " DO UPDATE SET role = excluded.role");
+  }
+
+  private static ApplySiteBucket settings(
+      String name, long identity, Map<BucketDocumentKind, String> documents) {
+    var versioning = documents.containsKey(OBJECT_LOCK) ? "Enabled" : null;
+    var bucket = new SiteBucket(name, identity, "critical", versioning, TINY, "ann", documents);
+    return new ApplySiteBucket(bucket, 600, "ann");
+  }
+
+  private CommitObject write(String bucket, String key) {
+    return catalog.commitRequest(session, bucket, key, WritePrecondition.NONE);
+  }
+
+  private CommitObject copy(String bucket, String key, String id, String source) {
+    var plain = write(bucket, key);
+    var attributes =
+        Map.of(
+            ImportAttributes.ID, id,
+            ImportAttributes.SOURCE, source,
+            ImportAttributes.MODIFIED, "2020-01-01T00:00:00Z");
+    var info = plain.info().withAttributes(attributes);
+    return new CommitObject(
+        session,
+        bucket,
+        key,
+        plain.versionId(),
+        info,
+        plain.segments(),
+        plain.condition(),
+        0,
+        null);
+  }
+
+  private static DeleteObjects deletion(String key, String id) {
+    return new DeleteObjects(NAME, List.of(new DeleteKey(key, id, WritePrecondition.NONE)));
+  }
+
+  private <Q extends Record> void assertFenced(RpcMethod<Q, ?> method, Q request) {
+    assertThat(catalog.expectFailure(method, request))
+        .matches(failure -> failure.is(FailureReason.READ_ONLY), method.address());
+  }
+
+  private SiteBucketPage export(String after) {
+    return catalog.call(EXPORT_SITE_BUCKETS, new ExportSiteBuckets(List.of(), List.of(), after));
+  }
+
+  @Test
+  void onlyReplicationWritesToReplicaBucketUntilThePromotion() {
+    catalog.createBucket("own");
+    become("replica");
+    assertThat(catalog.expectFailure(APPLY_SITE_BUCKET, settings("own", 1, Map.of())))
+        .hasMessageContaining("of its own");
+    catalog.call(APPLY_SITE_BUCKET, settings(NAME, 1, Map.of()));
+    catalog.call(CatalogContract.CHECK_QUOTA, new CheckQuota(NAME, "k", 99, null, 0, 0));
+    catalog.call(COMMIT_OBJECT, copy(NAME, "k", "null", "site"));
+    catalog.call(COMMIT_OBJECT, copy(NAME, "beyond-quota", "null", "site"));
+    catalog.call(COMMIT_OBJECT, write("own", "k"));
+    var tags = new UpdateVersionAttributes(NAME, "k", null, List.of(), Map.of("tag:a", "b"));
+    catalog.call(SiteBucketContract.UPDATE_REPLICA_ATTRIBUTES, tags);
+    var policy = new SetBucketDocument(NAME, POLICY, null);
+
+    assertFenced(COMMIT_OBJECT, copy("own", "x", "null", "site"));
+    assertFenced(DELETE_REPLICA_BUCKET, new DeleteBucket("own"));
+    assertFenced(COMMIT_OBJECT, write(NAME, "x"));
+    assertFenced(COMMIT_OBJECT, copy(NAME, "x", "null", "0123456789ab"));
+    assertFenced(CatalogContract.DELETE_OBJECTS, deletion("k", "null"));
+    assertFenced(CatalogAttributeContract.UPDATE_VERSION_ATTRIBUTES, tags);
+    assertFenced(
+        CatalogMultipartContract.CREATE_UPLOAD,
+        new CreateUpload(NAME, "x", CatalogFixture.info(0, "")));
+    assertFenced(SET_BUCKET_DOCUMENT, policy);
+    assertFenced(
+        RetentionContract.CHANGE_RETENTION_POLICY, ChangeRetentionPolicy.ofBucket(NAME, List.of()));
+    assertFenced(UPDATE_BUCKET, new UpdateBucket(NAME, null, null, null, null, null, "Enabled"));
+    assertFenced(CatalogContract.DELETE_BUCKET, new DeleteBucket(NAME));
+
+    var scope = new RestoreScope(Instant.now(), List.of(), List.of(), null, false, false);
+    var restore = new NewRestore(NAME, null, scope);
+    catalog.call(DELETE_REPLICA_OBJECTS, deletion("k", "null"));
+    assertThat(catalog.expectFailure(BucketRestoreContract.CREATE_RESTORE, restore))
+        .hasMessageContaining("replication pause");
+    catalog.sql("UPDATE site SET paused_buckets = '{photos}'");
+    var started = catalog.call(BucketRestoreContract.CREATE_RESTORE, restore);
+    catalog.call(BucketRestoreContract.RESTORE_PAGE, started.id());
+    assertThat(catalog.call(GET_BUCKET, new GetBucket(NAME)).usage().objects()).isEqualTo(2);
+    assertFenced(COMMIT_OBJECT, write(NAME, "x"));
+
+    become("primary");
+    assertFenced(COMMIT_OBJECT, copy(NAME, "late", "null", "site"));
+    assertFenced(DELETE_REPLICA_OBJECTS, deletion("k", "null"));
+    assertThat(catalog.expectFailure(COMMIT_OBJECT, write(NAME, "x")).code())
+        .isEqualTo(FailureCode.QUOTA_EXCEEDED);
+    var lookup = new GetBucketDocuments(NAME);
+    assertThat(catalog.call(GET_BUCKET_DOCUMENTS, lookup).namesPeers()).isTrue();
+    catalog.call(SET_BUCKET_DOCUMENT, policy);
+    assertThat(catalog.call(GET_BUCKET_DOCUMENTS, lookup).namesPeers()).isNull();
+  }
+
+  @Test
+  void demotionWaitsForWritersAndRefusesThoseBehindIt() throws SQLException {
+    catalog.createBucket(NAME);
+    catalog.createBucket("own");
+    become("primary");
+    catalog.sql("UPDATE site SET buckets = '{photos,new}'");
+    try (var writer = catalog.connect();
+        var statement = writer.createStatement()) {
+      writer.setAutoCommit(false);
+      statement.execute("SELECT site_write_fence('photos')");
+      var demotion = CompletableFuture.runAsync(() -> become("demoted"));
+      catalog.awaitLockWaiters(1);
+      var late = catalog.bus.request(COMMIT_OBJECT, write(NAME, "k"));
+      catalog.awaitLockWaiters(2);
+      writer.commit();
+      demotion.join();
+      assertThat(CatalogFixture.await(late.map("").otherwise(Throwable::toString)))
+          .contains("read-only for a switch");
+    }
+    assertFenced(CREATE_BUCKET, new CreateBucket("new", null, null, null));
+    catalog.call(COMMIT_OBJECT, write("own", "k"));
+
+    catalog.sql("SELECT count(*) FROM claim_site_buckets(true, '{}')");
+    become("replica");
+    assertThat(catalog.call(LIST_REPLICA_BUCKETS, new ListReplicaBuckets(null)).identities())
+        .isEqualTo(Map.of(NAME, 0L));
+    assertThat(catalog.expectFailure(APPLY_SITE_BUCKET, settings("other", 1, Map.of())))
+        .hasMessageContaining("not agreed");
+  }
+
+  @Test
+  void recreatedBucketKeepsItsLockWhileVersionsNeedItAndReplaysToTheSameRows() throws SQLException {
+    become("replica");
+    var lifecycle = StoredPolicyCodec.encode(RetentionPolicy.DEFAULT);
+    var locked = settings(NAME, 1, Map.of(OBJECT_LOCK, "{}", POLICY, "{}", LIFECYCLE, lifecycle));
+    assertThat(catalog.call(APPLY_SITE_BUCKET, locked).fresh()).isTrue();
+    assertThat(export("").buckets().getFirst())
+        .usingRecursiveComparison()
+        .ignoringFields("identity")
+        .isEqualTo(locked.bucket());
+    var before = catalog.call(UPDATE_BUCKET, UpdateBucket.ofSoftDelete(NAME, 900, false));
+    assertThat(catalog.call(APPLY_SITE_BUCKET, locked).fresh()).isFalse();
+    assertThat(catalog.call(GET_BUCKET, new GetBucket(NAME)).version()).isEqualTo(before.version());
+    var id = "a".repeat(32);
+    catalog.call(COMMIT_OBJECT, copy(NAME, "k", id, "site"));
+
+    var plain = settings(NAME, 2, Map.of());
+    assertThat(catalog.call(APPLY_SITE_BUCKET, plain))
+        .matches(applied -> applied.fresh() && applied.locks() && applied.pending() != null);
+    catalog.call(DELETE_REPLICA_OBJECTS, deletion("k", id));
+    assertThat(catalog.call(APPLY_SITE_BUCKET, plain).pending()).isNull();
+    assertThat(export("").buckets().getFirst())
+        .matches(bucket -> bucket.versioning() == null && bucket.documents().isEmpty());
+
+    catalog.call(DELETE_REPLICA_BUCKET, new DeleteBucket(NAME));
+    assertFenced(CREATE_BUCKET, new CreateBucket(NAME, null, null, null));
+    assertThat(catalog.call(APPLY_SITE_BUCKET, locked).fresh()).isTrue();
+    assertThat(catalog.sql("SELECT min(soft_delete_seconds) FROM bucket")).isEqualTo(900);
+    assertThat(catalog.sql("SELECT count(*) FROM retained_version")).isOne();
+    try (var rebuilt = new CatalogFixture(JsonObject.of("journal", true))) {
+      var log =
+          catalog.call(CatalogJournalContract.READ_CHANGES, new ReadChanges(0, 1000, 1 << 20));
+      rebuilt.call(CatalogJournalContract.REPLAY_CHANGES, new ReplayChanges(log.changes(), false));
+      rebuilt.sql("UPDATE journaled_table SET attached = false");
+      rebuilt.sql("SELECT count(*) FROM attach_journaled_tables()");
+      assertThat(CatalogRebuildIT.dumpTables(rebuilt))
+          .isEqualTo(CatalogRebuildIT.dumpTables(catalog));
+      assertThat(rebuilt.sql("SELECT is_replica_bucket('photos')::int")).isOne();
+    }
+
+    for (int i = 0; i < 5; i++) {
+      catalog.call(APPLY_SITE_BUCKET, settings("big" + i, 1, Map.of(POLICY, "x".repeat(250_000))));
+    }
+    assertThat(export("").next()).isEqualTo("big4");
+    assertThat(export("big4")).matches(page -> page.buckets().size() == 1 && page.next() == null);
+  }
+}
