@@ -29,6 +29,7 @@ CREATE FUNCTION pg_temp.has_zero_page(relation regclass) RETURNS bool LANGUAGE p
 DECLARE
   name text := relation::text;
   found_zero bool := false;
+  slow_until timestamptz := current_setting('kintsugi.slow_until', true);
 BEGIN
   IF pg_stat_file(pg_relation_filepath(relation), true) IS NULL THEN
     RAISE data_corrupted USING message = format('the file of %s is missing', name);
@@ -36,6 +37,9 @@ BEGIN
   FOR block IN 0 .. pg_temp.page_count(relation) - 1 LOOP
     IF get_byte(pg_temp.get_raw_page(name, block), 19) = 0 THEN -- The page size.
       found_zero := true;
+    END IF;
+    IF block % 1024 = 1023 AND clock_timestamp() < slow_until THEN
+      PERFORM pg_sleep(0.1);
     END IF;
   END LOOP;
   RETURN found_zero;

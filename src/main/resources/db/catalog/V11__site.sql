@@ -21,3 +21,13 @@ SELECT declare_journaled_table('site', '{replica_complete}');
 
 -- Replaced by every rebuild, so that a replica notices that changes may have been lost.
 ALTER TABLE change_sequence ADD COLUMN lineage uuid NOT NULL DEFAULT gen_random_uuid();
+
+-- The last trimmed change of each minute (ISO 8601, UTC), for 30 days. It shows that a replica's
+-- cursor was once in this log. Not journaled, and empty in a store that has never replicated.
+CREATE TABLE trimmed_change (
+  minute text COLLATE "C" PRIMARY KEY,
+  seq    bigint NOT NULL
+);
+CREATE FUNCTION utc_minute(t timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
+  SELECT to_char(t AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI')
+$$;

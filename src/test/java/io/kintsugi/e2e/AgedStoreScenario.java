@@ -98,6 +98,8 @@ class AgedStoreScenario {
         store.checkRequests();
         store.node().killJvmAndPostgres();
         checkStart(store, "restart after a kill", emptySeconds);
+        // No code is compiled yet, and the checks of the database and the journal are running.
+        checkPages(store.node());
         store.checkRequests();
       }
       if (!SKIPPED.contains("recover")) {

@@ -113,7 +113,14 @@ class SiteReplicationIT {
   private void restoreOneBucket() throws Exception {
     examples.put("2027-01-02T09:59:00Z", SoftDeleteAdmin.now().toString());
     a.s3().deleteObject(r -> r.bucket("books").key("novel"));
+    var denial =
+        """
+        {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Principal": "*",
+          "Action": "s3:GetObject", "Resource": "arn:aws:s3:::books/*"}]}
+        """;
+    a.s3().putBucketPolicy(r -> r.bucket("books").policy(denial));
     b.assertCatchesUpWith(a);
+    a.s3().deleteBucketPolicy(r -> r.bucket("books"));
 
     var key = new JsonObject(runNextBlock());
     a.setVariable("KINTSUGI_SOURCE_ACCESS_KEY", key.getString("access_key"));

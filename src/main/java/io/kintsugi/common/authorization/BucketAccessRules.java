@@ -6,6 +6,7 @@ import io.kintsugi.common.authorization.AccessControlList.AclPermission;
 import io.kintsugi.common.authorization.PolicyStatement.Match;
 import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.contract.tree.TreeContract;
 import io.kintsugi.core.Pure;
@@ -37,7 +38,7 @@ public final class BucketAccessRules {
   private final ObjectOwnership ownership;
   private final PublicAccessBlock block;
   private final boolean isTree;
-  private final boolean namesPeers;
+  private final @Nullable Boolean namesPeers;
 
   private BucketAccessRules(
       BucketAcl bucketAcl,
@@ -45,7 +46,7 @@ public final class BucketAccessRules {
       ObjectOwnership ownership,
       PublicAccessBlock block,
       boolean isTree,
-      boolean namesPeers) {
+      @Nullable Boolean namesPeers) {
     this.isTree = isTree;
     this.namesPeers = namesPeers;
     this.bucketAcl = bucketAcl;
@@ -66,22 +67,27 @@ public final class BucketAccessRules {
         requireNonNullElse(ownership, ObjectOwnership.OBJECT_WRITER),
         requireNonNullElse(block, PublicAccessBlock.NONE),
         false,
-        false);
+        null);
   }
 
   /// Returns these rules for a tree, where a Deny also covers the aliases of a key.
   public BucketAccessRules forTree() {
-    return new BucketAccessRules(bucketAcl, policy, ownership, block, true, false);
+    return new BucketAccessRules(bucketAcl, policy, ownership, block, true, null);
   }
 
   /// If the rules came from another site, they allow nothing to this site's own users, who may have
   /// the same names.
-  public BucketAccessRules withNamesOfPeers(boolean value) {
+  ///
+  /// @param value false if only the ACLs of some objects came from there, and null if nothing did
+  public BucketAccessRules withNamesOfPeers(@Nullable Boolean value) {
     return new BucketAccessRules(bucketAcl, policy, ownership, block, isTree, value);
   }
 
-  private boolean isUnknownToAuthor(Principal principal) {
-    return namesPeers && !principal.isAnonymous() && !principal.isReplicated();
+  private boolean isUnknownToAuthor(Principal principal, Map<String, String> attributes) {
+    return namesPeers != null
+        && (namesPeers || ImportAttributes.hasAclOfPeer(attributes))
+        && !principal.isAnonymous()
+        && !principal.isReplicated();
   }
 
   public BucketAccessRules withoutPolicy() {
@@ -324,7 +330,7 @@ public final class BucketAccessRules {
   }
 
   private boolean isRestricted(AccessRequest request) {
-    return isUnknownToAuthor(request.principal())
+    return isUnknownToAuthor(request.principal(), Map.of())
         || (policy.isPublic()
             && block.has(PublicAccessBlock.Flag.RESTRICT_PUBLIC_BUCKETS)
             && !hasGrant(request));
@@ -337,7 +343,7 @@ public final class BucketAccessRules {
   private AccessDecision decideByAcl(
       AccessRequest request, @Nullable Map<String, String> attributes) {
     var required = requiredPermission(request.action().allowedWith());
-    if (required == null || !aclsEnabled() || isUnknownToAuthor(request.principal())) {
+    if (required == null || !aclsEnabled() || isUnknownToAuthor(request.principal(), Map.of())) {
       return AccessDecision.DENIED_BY_DEFAULT;
     }
     boolean permitted;
@@ -347,6 +353,7 @@ public final class BucketAccessRules {
       return AccessDecision.DEPENDS_ON_OBJECT;
     } else {
       permitted = permits(aclOf(attributes), ownerOf(attributes), request, required);
+      permitted &= !isUnknownToAuthor(request.principal(), attributes);
     }
     return permitted ? AccessDecision.ALLOWED_BY_ACL : AccessDecision.DENIED_BY_DEFAULT;
   }

@@ -25,6 +25,9 @@ public final class DatabaseIntegrityCheck {
     KEYS,
     /// Like [#PAGES], for the smallest tables, up to [DatabaseIntegrityCheck#STARTUP_BYTES] in all.
     STARTUP,
+    /// Like [#PAGES], but slowly for the first 20 seconds, in which a node that has just started
+    /// needs the processors to load and compile its code.
+    AFTER_START,
     /// Reads all pages, and examines the structure of small or suspicious tables.
     PAGES,
     /// Also examines every row and index entry.
@@ -91,12 +94,16 @@ public final class DatabaseIntegrityCheck {
     try (var script = DatabaseIntegrityCheck.class.getResourceAsStream("/db/integrity-check.sql");
         var statement = connection.createStatement()) {
       statement.execute(new String(requireNonNull(script).readAllBytes(), UTF_8));
+      if (depth == Depth.AFTER_START) {
+        statement.execute(
+            "SELECT set_config('kintsugi.slow_until', (now() + '20 s')::text, false)");
+      }
       var tables = new ArrayList<Long>();
       var query =
           switch (depth) {
             case KEYS -> KEY_TABLES;
             case STARTUP -> STARTUP_TABLES;
-            case PAGES, COMPLETE -> TABLES + SMALLEST_FIRST;
+            case AFTER_START, PAGES, COMPLETE -> TABLES + SMALLEST_FIRST;
           };
       try (var rows = statement.executeQuery(query)) {
         while (rows.next()) {

@@ -94,7 +94,9 @@ public final class SiteAccessContract {
   }
 
   /// Explains the first few identities that were not copied.
-  public record SkippedIdentities(List<String> notes) {
+  ///
+  /// @param changes the identities and quotas that have changed; a long one counts once per KiB
+  public record SkippedIdentities(List<String> notes, long changes) {
     public SkippedIdentities {
       notes = List.copyOf(notes);
     }

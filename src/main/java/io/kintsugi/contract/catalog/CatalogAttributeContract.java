@@ -73,7 +73,8 @@ public final class CatalogAttributeContract {
   ///
   /// @param documents the texts that are short or were asked for
   /// @param digests those of the lifecycle rules and of the documents over [#MAX_SHORT_BYTES]
-  /// @param namesPeers true if the policy and the ACLs name the users of another site
+  /// @param namesPeers true if the policy and the ACLs name the users of another site, false if
+  ///   only the object ACLs that it wrote do, and otherwise null
   public record StoredBucketDocuments(
       String owner,
       Map<BucketDocumentKind, String> documents,

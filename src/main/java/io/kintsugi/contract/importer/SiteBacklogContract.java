@@ -25,7 +25,7 @@ public final class SiteBacklogContract {
   public static final RpcMethod<GetBacklog, BacklogSummary> GET_BACKLOG =
       new RpcMethod<>("catalog.call.get-backlog.v1", GetBacklog.class, BacklogSummary.class);
 
-  /// The entries of one lane never wait for those of another.
+  /// The entries of one lane never wait for those of another, except for [#FULL].
   public enum BacklogLane implements LabeledEnum {
     /// The settings of a bucket. Without a name, the identities and the list of trees.
     SETTINGS,
@@ -35,6 +35,8 @@ public final class SiteBacklogContract {
     LARGE,
     /// A key that a comparison has found, or that keeps failing.
     FOUND,
+    /// A key for which there was no room. While one fails, the keys of all other lanes wait.
+    FULL,
     COMPARISON
   }
 
@@ -98,20 +100,24 @@ public final class SiteBacklogContract {
   public record BacklogOutcome(BacklogEntry entry, @Nullable Long delayMillis) {}
 
   /// Stores outcomes, and returns entries that are due. A key has at least the rule of its bucket's
-  /// comparison. Comparisons wait while many of the keys that they have found are due.
+  /// comparison, and keeps instead of deleting while that is held. Comparisons wait while many of
+  /// the keys that they have found are due.
   ///
   /// @param busy the ids of the entries in progress
   /// @param retry whether to end all delays first
+  /// @param admitted how many keys of each bucket to move to [BacklogLane#FULL] first
   public record TakeBacklog(
       List<BacklogOutcome> outcomes,
       Map<BacklogLane, Integer> limits,
       List<Long> busy,
       List<String> paused,
       boolean retry,
+      Map<String, Long> admitted,
       long epoch) {
     public TakeBacklog {
       outcomes = List.copyOf(outcomes);
       limits = Map.copyOf(limits);
+      admitted = Map.copyOf(admitted);
       busy = List.copyOf(busy);
       paused = List.copyOf(paused);
     }
@@ -128,6 +134,7 @@ public final class SiteBacklogContract {
   /// The position and the backlog at one moment.
   ///
   /// @param position null if a rebuild has lost it
+  /// @param comparing whether a comparison is neither held nor failing
   /// @param crowded the buckets that must get no further keys
   /// @param skipped the first of the entries that have an issue, comparisons first
   public record BacklogSummary(

@@ -6,6 +6,8 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.bucket.BucketQuota;
 import io.kintsugi.core.bus.RpcMethod;
@@ -24,6 +26,8 @@ public final class SiteBucketContract {
   public static final RpcMethod<ListReplicaBuckets, ReplicaBuckets> LIST_REPLICA_BUCKETS =
       new RpcMethod<>(
           "catalog.call.list-replica-buckets.v1", ListReplicaBuckets.class, ReplicaBuckets.class);
+  public static final RpcMethod<ListUploads, UploadPage> LIST_REPLICA_UPLOADS =
+      new RpcMethod<>("catalog.call.list-replica-uploads.v1", ListUploads.class, UploadPage.class);
   public static final RpcMethod<ApplySiteBucket, AppliedBucket> APPLY_SITE_BUCKET =
       new RpcMethod<>(
           "catalog.call.apply-site-bucket.v1", ApplySiteBucket.class, AppliedBucket.class);
@@ -97,7 +101,7 @@ public final class SiteBucketContract {
   /// Creates or updates a replica bucket. Fails with CONFLICT if the name is otherwise in use.
   ///
   /// @param softDeleteSeconds the least period of a bucket that is applied for the first time
-  /// @param owner replaces that of `bucket`; null keeps the present one
+  /// @param owner replaces that of `bucket`; null or a local-only user keeps the present one
   public record ApplySiteBucket(
       SiteBucket bucket, long softDeleteSeconds, @Nullable String owner) {}
 

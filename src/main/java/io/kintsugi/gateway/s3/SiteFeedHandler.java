@@ -50,6 +50,9 @@ final class SiteFeedHandler {
   private static final String MALFORMED = "The replication call is malformed.";
   private static final int MAX_REQUEST_TOKENS = 20_000;
 
+  /// A hint from another node can be lost.
+  private static final Duration RECHECK = Duration.ofSeconds(3);
+
   private final RuntimeEnvironment env;
   private final S3Authenticator authenticator;
   private final Set<Promise<Void>> waiting = new HashSet<>();
@@ -177,8 +180,8 @@ final class SiteFeedHandler {
     exchange.requireConnected();
     long leftNanos = deadlineNanos - env.nanos();
     Promise<Void> woken = Promise.promise();
-    var timer =
-        env.after(Duration.ofNanos(Math.max(leftNanos, 0)).plusMillis(1), woken::tryComplete);
+    var pause = Duration.ofNanos(Math.clamp(leftNanos, 0, RECHECK.toNanos()));
+    var timer = env.after(pause.plusMillis(1), woken::tryComplete);
     waiting.add(woken);
     woken.future().andThen(_ -> waiting.remove(woken)).onComplete(_ -> timer.cancel());
     exchange.onDisconnect(woken::tryComplete);

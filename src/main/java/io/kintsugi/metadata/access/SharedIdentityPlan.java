@@ -9,6 +9,7 @@ import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
 import io.kintsugi.contract.access.SiteAccessContract.SharedIdentity;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /// The changes that make a replica's shared identities equal to those of its untrusted primary.
@@ -87,11 +89,13 @@ record SharedIdentityPlan(
             new ArrayList<>(),
             new ArrayList<>(),
             new ArrayList<>());
-    plan.accept(wanted, stored, isConfiguredKey);
+    var pinned = findPinned(stored);
+    plan.accept(wanted, stored, pinned, isConfiguredKey);
     var used = new HashSet<String>();
     for (var old : stored.sequencedValues().reversed()) {
       var identity = old.identity();
       boolean withdrawn = old.isShared() && !plan.accepted.containsKey(identity.id());
+      withdrawn &= !pinned.contains(identity.id());
       if (withdrawn && old.state() == SharingState.RECEIVED && !used.contains(identity.id())) {
         plan.removed.add(identity);
         continue;
@@ -104,8 +108,31 @@ record SharedIdentityPlan(
     return plan;
   }
 
+  /// Returns the groups and policies that this site wrote, and that its own users or groups use.
+  private static Set<String> findPinned(SequencedMap<String, StoredIdentity> stored) {
+    var pinned = new HashSet<String>();
+    for (var each : stored.sequencedValues().reversed()) {
+      var identity = each.identity();
+      if (each.state() == SharingState.RECEIVED) {
+        pinned.remove(identity.id());
+      }
+      if (identity.key() == null && (!each.isShared() || pinned.contains(identity.id()))) {
+        pinned.addAll(identity.uses());
+      }
+    }
+    return pinned;
+  }
+
+  long countChanges() {
+    long kib = written.stream().mapToLong(each -> 1 + JsonCodec.encode(each).length / 1024).sum();
+    return kib + disabled.size() + removed.size();
+  }
+
   private void accept(
-      IdentitySet wanted, Map<String, StoredIdentity> stored, Predicate<String> isConfiguredKey) {
+      IdentitySet wanted,
+      Map<String, StoredIdentity> stored,
+      Set<String> pinned,
+      Predicate<String> isConfiguredKey) {
     // What others may use, with the length of its policies.
     var usable = new HashMap<>(Map.of(ADMIN, 0L));
     BuiltInPolicies.DOCUMENTS.keySet().forEach(name -> usable.put("policy/" + name, 0L));
@@ -119,6 +146,8 @@ record SharedIdentityPlan(
       if ((old != null && !old.isShared() && !(same && Kind.of(next) == Kind.POLICY))
           || (Kind.of(next) == Kind.KEY && isConfiguredKey.test(nameOf(next.id())))) {
         notes.add(next.id() + " was not copied: this site has its own of that name");
+      } else if (!same && pinned.contains(next.id())) {
+        notes.add(next.id() + " was not changed: detach this site's own users and groups from it");
       } else if (!usable.keySet().containsAll(next.uses())) {
         notes.add(next.id() + " was not copied: its user, group or policy is missing");
       } else if (chars > MAX_POLICY_CHARS || charsOfKeys + chars > MAX_POLICY_CHARS_OF_ALL_KEYS) {

@@ -39,6 +39,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// Handles the calls of [SiteAccessContract].
 ///
@@ -145,11 +146,16 @@ record SiteAccessHandler(
         .compose(_ -> listQuotas())
         .compose(quotas ->
             IdentityTransaction.run(db, tx -> store(tx, wanted, quotas))
-                .compose(plan ->
-                    SequentialFutures.forEach(
-                            List.copyOf(plan.accepted().values()), each -> setQuota(each, quotas))
-                        .map(plan.notes().stream().limit(MAX_NOTES).toList())))
-        .map(SkippedIdentities::new);
+                .compose(plan -> setQuotas(plan, quotas)));
+  }
+
+  private Future<SkippedIdentities> setQuotas(SharedIdentityPlan plan, UserQuotaList quotas) {
+    var changed = plan.accepted().values().stream().flatMap(each -> toQuota(each, quotas)).toList();
+    var notes = plan.notes().stream().limit(MAX_NOTES).toList();
+    return SequentialFutures.forEach(
+            changed, quota -> env.bus().request(CatalogContract.SET_USER_QUOTA, quota))
+        .compose(_ -> env.compute(plan::countChanges))
+        .map(count -> new SkippedIdentities(notes, count + changed.size()));
   }
 
   private Future<SharedIdentityPlan> store(
@@ -165,17 +171,16 @@ record SiteAccessHandler(
     return env.bus().request(CatalogContract.LIST_USER_QUOTAS, new ListUserQuotas(null));
   }
 
-  private Future<?> setQuota(SharedIdentity identity, UserQuotaList quotas) {
+  private static Stream<SetUserQuota> toQuota(SharedIdentity identity, UserQuotaList quotas) {
     var name = nameOf(identity.id());
     var old = quotas.users().getOrDefault(name, UserQuota.DEFAULT);
     var user = Kind.of(identity) == Kind.USER ? identity.user() : null;
     if (user == null
         || user.equals(new SharedUser(user.spelling(), old.maxBytes(), old.maxBuckets()))) {
-      return Future.succeededFuture();
+      return Stream.empty();
     }
     var bytes = requireNonNullElse(user.maxBytes(), QuotaChange.NO_LIMIT);
     var buckets = requireNonNullElse(user.maxBuckets(), QuotaChange.NO_LIMIT);
-    return env.bus()
-        .request(CatalogContract.SET_USER_QUOTA, new SetUserQuota(name, bytes, buckets));
+    return Stream.of(new SetUserQuota(name, bytes, buckets));
   }
 }

@@ -19,6 +19,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.metadata.catalog.cluster.LeaseRepository;
 import io.kintsugi.metadata.catalog.db.Database;
 import io.kintsugi.metadata.catalog.db.SqlRows;
@@ -47,7 +48,8 @@ final class SiteBacklogRepository {
       ON CONFLICT (bucket, key, (lane = 'comparison')) DO UPDATE
          SET revision = b.revision + 1, since = least(b.since, excluded.since),
              absence = greatest(b.absence, excluded.absence), scan = excluded.scan,
-             lane = CASE WHEN excluded.lane = 'found' THEN b.lane ELSE excluded.lane END,
+             lane = CASE WHEN excluded.lane = 'found' OR b.lane = 'full' THEN b.lane
+                         ELSE excluded.lane END,
              due = CASE WHEN excluded.lane = 'found' AND excluded.absence <= b.absence THEN b.due
                         ELSE least(b.due, excluded.due) END
       RETURNING key, absence
@@ -71,15 +73,27 @@ final class SiteBacklogRepository {
   private static final String RETRY =
       "UPDATE site_backlog SET due = now() WHERE $1 AND due > now() AND bucket <> ALL($2::text[])";
 
+  private static final String ADMIT =
+      """
+      UPDATE site_backlog SET lane = 'full' WHERE id IN (
+        SELECT id FROM site_backlog WHERE bucket = $1 AND key <> '' AND lane <> 'full'
+         ORDER BY absence = 0, id LIMIT $2)
+      """;
+
   private static final String TAKE =
       """
       SELECT b.*, greatest(b.absence, (
-               SELECT absence FROM site_backlog
+               SELECT CASE WHEN absence = 0 AND b.absence = 1 AND scan::json ->> 'hold' IS NOT NULL
+                           THEN 2 ELSE absence END
+                 FROM site_backlog
                 WHERE bucket = b.bucket AND key = '' AND lane = 'comparison')) AS rule
         FROM json_each_text($1::text::json) l, LATERAL (
           SELECT * FROM site_backlog
            WHERE lane = l.key AND due <= now() AND id <> ALL($2::bigint[])
              AND bucket <> ALL($3::text[])
+             AND (l.key IN ('full', 'settings', 'comparison') OR NOT EXISTS (
+               SELECT FROM site_backlog
+                WHERE lane = 'full' AND issue IS NOT NULL AND bucket <> ALL($3::text[])))
            ORDER BY due LIMIT l.value::int) b
        WHERE b.lane <> 'comparison' OR NOT EXISTS (
           SELECT FROM site_backlog
@@ -93,13 +107,13 @@ final class SiteBacklogRepository {
              min(since) AS oldest, coalesce(bool_or(comparing), false) AS comparing,
              coalesce(array_agg(bucket) FILTER (WHERE n > 100000), '{}') AS crowded
         FROM (SELECT bucket, count(*) AS n, min(since) AS since,
-                     bool_or(lane = 'comparison') AS comparing
+                     bool_or(lane = 'comparison' AND issue IS NULL) AS comparing
                 FROM site_backlog GROUP BY bucket) b
       """;
 
   private static final String SKIPPED =
       "SELECT *, absence AS rule FROM site_backlog WHERE issue IS NOT NULL"
-          + " ORDER BY lane <> 'comparison', key, bucket LIMIT 100";
+          + " ORDER BY lane <> 'comparison', lane <> 'full', key, bucket LIMIT 100";
 
   private final Database db;
 
@@ -164,7 +178,10 @@ final class SiteBacklogRepository {
               Database.useAsyncCommit(tx);
               Database.useCustomPlans(tx);
               Database.preferIndexOrder(tx);
-              return Database.run(tx, FINISH, outcomes.encode())
+              return SequentialFutures.forEach(
+                      List.copyOf(request.admitted().entrySet()),
+                      keys -> Database.run(tx, ADMIT, keys.getKey(), keys.getValue()))
+                  .compose(_ -> Database.run(tx, FINISH, outcomes.encode()))
                   .compose(_ -> Database.run(tx, RETRY, request.retry(), paused))
                   .compose(_ -> Database.run(tx, TAKE, limits.encode(), busy, paused));
             })

@@ -11,10 +11,13 @@ import io.kintsugi.contract.importer.SiteBacklogContract.BacklogItem;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogOutcome;
 import io.kintsugi.contract.importer.SiteBacklogContract.TakeBacklog;
+import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteBucketContract.AppliedBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
+import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
@@ -34,6 +37,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -54,6 +58,11 @@ final class BacklogWorker {
   private static final Duration FIRST_RETRY = Duration.ofMillis(500);
   private static final Duration MAX_RETRY = Duration.ofSeconds(30);
   private static final Duration MAX_KEY_RETRY = Duration.ofHours(1);
+
+  /// Each change of an identity grows the journal and the audit log, so it costs this much time.
+  private static final Duration IDENTITY_COST = Duration.ofSeconds(10);
+
+  private static final Duration IDENTITY_CREDIT = IDENTITY_COST.multipliedBy(50_000);
 
   /// A failure that a concurrent change explains is not reported before this attempt.
   private static final int PATIENT_ATTEMPTS = 4;
@@ -78,7 +87,13 @@ final class BacklogWorker {
           BacklogLane.CHANGED, new Lane(32, 4),
           BacklogLane.LARGE, new Lane(6, 1),
           BacklogLane.FOUND, new Lane(24, 1),
+          BacklogLane.FULL, new Lane(8, 1),
           BacklogLane.COMPARISON, new Lane(1, 1));
+
+  private final TaskLimiter feedTransfers = new TaskLimiter(BucketContext.LARGE_TRANSFERS);
+
+  /// Enough to keep the line busy while some transfers commit or wait for their first byte.
+  private final TaskLimiter foundTransfers = new TaskLimiter(2 * BucketContext.LARGE_TRANSFERS);
 
   private final ReplicaContext replica;
   private final Supplier<Optional<FeedState>> feed;
@@ -91,6 +106,7 @@ final class BacklogWorker {
   private final Set<String> cleaned = new HashSet<>();
 
   private List<String> identityNotes = List.of();
+  private Instant identitiesPaidUntil = Instant.MIN;
   private @Nullable KintsugiException failure;
   private long failedNanos;
   private boolean retry = true;
@@ -162,6 +178,7 @@ final class BacklogWorker {
             List.copyOf(busy.keySet()),
             replica.paused(),
             retry,
+            Map.of(),
             replica.term.epoch());
     outcomes.clear();
     retry = false;
@@ -236,15 +253,7 @@ final class BacklogWorker {
     if (name.isEmpty()) {
       return replica
           .listBuckets("")
-          .compose(_ ->
-              replica.link.identities()
-                  ? replica
-                      .client
-                      .identities()
-                      .compose(
-                          set -> replica.pass.request(SiteAccessContract.APPLY_IDENTITIES, set))
-                      .onSuccess(skipped -> identityNotes = skipped.notes())
-                  : Future.succeededFuture());
+          .compose(_ -> replica.link.identities() ? applyIdentities() : Future.succeededFuture());
     }
     forgetSettings(name);
     return open(name)
@@ -256,22 +265,32 @@ final class BacklogWorker {
         });
   }
 
+  private Future<?> applyIdentities() {
+    var now = replica.term.monotonicNow();
+    if (identitiesPaidUntil.isAfter(now.plus(IDENTITY_CREDIT))) {
+      throw ImportFailures.issue(
+          ImportIssueCode.REFUSED,
+          "The primary changes identities too often. If that is intended, pause and resume.");
+    }
+    var from = Collections.max(List.of(now, identitiesPaidUntil));
+    return replica
+        .client
+        .identities()
+        .compose(set -> replica.pass.request(SiteAccessContract.APPLY_IDENTITIES, set))
+        .onSuccess(applied -> {
+          identityNotes = applied.notes();
+          identitiesPaidUntil = from.plus(IDENTITY_COST.multipliedBy(applied.changes()));
+        });
+  }
+
   /// Brings the bucket itself up to date, unless that was done since it last changed.
   private Future<OpenBucket> open(String name) {
     var open = opened.get(name);
     if (open == null) {
       var request = new ExportSiteBuckets(List.of(), List.of(name), "");
-      open =
-          bucketChanges.submit(
-              name,
-              () ->
-                  replica
-                      .client
-                      .buckets(request)
-                      .compose(page ->
-                          page.buckets().isEmpty()
-                              ? remove(name)
-                              : apply(page.buckets().getFirst())));
+      Function<SiteBucketPage, Future<OpenBucket>> follow =
+          page -> page.buckets().isEmpty() ? remove(name) : apply(page.buckets().getFirst());
+      open = bucketChanges.submit(name, () -> replica.client.buckets(request).compose(follow));
       opened.put(name, open);
     }
     return open.andThen(result -> {
@@ -310,7 +329,9 @@ final class BacklogWorker {
 
   private Future<Void> abortLeftovers(String bucket) {
     return cleaned.add(bucket)
-        ? BucketPreparation.abortUploads(replica.term, bucket).otherwiseEmpty()
+        ? BucketPreparation.abortUploads(
+                replica.term, bucket, SiteBucketContract.LIST_REPLICA_UPLOADS)
+            .otherwiseEmpty()
         : Future.succeededFuture();
   }
 
@@ -325,27 +346,18 @@ final class BacklogWorker {
                 .compose(unknown -> {
                   var started = new ArrayList<Future<?>>();
                   for (var entry : entries) {
-                    var pair = page.keys().get(entry.item().key());
+                    var pair = page.keys().getOrDefault(entry.item().key(), Optional.empty());
                     if (unknown || !page.keys().containsKey(entry.item().key())) {
                       finish(unknown ? done(entry, state) : new BacklogOutcome(entry, 0L));
+                    } else if (pair.isEmpty()) {
+                      var message = "The key has too many versions.";
+                      finish(failed(entry, ImportFailures.issue(ImportIssueCode.REFUSED, message)));
                     } else {
-                      started.add(
-                          attempt(
-                              entry,
-                              () ->
-                                  copy(
-                                      entry,
-                                      Objects.requireNonNull(pair)
-                                          .orElseThrow(BacklogWorker::tooLong),
-                                      state)));
+                      started.add(attempt(entry, () -> copy(entry, pair.get(), state)));
                     }
                   }
                   return page.heavy() ? Future.join(started).mapEmpty() : Future.succeededFuture();
                 }));
-  }
-
-  private static KintsugiException tooLong() {
-    return ImportFailures.issue(ImportIssueCode.REFUSED, "The key has too many versions.");
   }
 
   private Future<BacklogOutcome> copy(BacklogEntry entry, ReplicatedKey key, FeedState state) {
@@ -355,7 +367,7 @@ final class BacklogWorker {
             .filter(each -> key.comparison().copyOf(each) == null)
             .toList();
     if (item.lane() == BacklogLane.CHANGED
-        && missing.stream().anyMatch(each -> each.sizeBytes() >= PassContext.LARGE_BYTES)) {
+        && missing.stream().anyMatch(each -> each.sizeBytes() >= BucketContext.LARGE_BYTES)) {
       return Future.succeededFuture(
           new BacklogOutcome(
               move(entry, BacklogLane.LARGE, item.since(), entry.attempts(), entry.issue()), 0L));
@@ -368,7 +380,7 @@ final class BacklogWorker {
             throw ImportFailures.issue(
                 ImportIssueCode.CHANGED, "Its bucket has no versioning yet.");
           }
-          return key.synchronize(contextOf(item.bucket(), open, issue), item.absence());
+          return key.synchronize(contextOf(item, open, issue), item.absence());
         })
         .map(_ -> {
           CrashPoint.SITE_KEY_COPIED.hit();
@@ -378,18 +390,21 @@ final class BacklogWorker {
           }
           // What the first copy skips is as late as it is old.
           var since =
-              missing.stream()
-                  .map(SourceVersion::modified)
-                  .filter(time -> item.since().equals(Instant.EPOCH) && time.isAfter(Instant.EPOCH))
-                  .min(Instant::compareTo)
-                  .filter(state.upTo()::isAfter)
-                  .orElse(item.since());
+              (missing.isEmpty() ? key.comparison().source() : missing)
+                  .stream()
+                      .map(SourceVersion::modified)
+                      .filter(
+                          time -> item.since().equals(Instant.EPOCH) && time.isAfter(Instant.EPOCH))
+                      .min(Instant::compareTo)
+                      .filter(state.upTo()::isAfter)
+                      .orElse(item.since());
           return skipped(entry, since, reported, MAX_KEY_RETRY);
         });
   }
 
   private BucketContext contextOf(
-      String name, OpenBucket open, AtomicReference<@Nullable ImportIssue> firstIssue) {
+      BacklogItem item, OpenBucket open, AtomicReference<@Nullable ImportIssue> firstIssue) {
+    var name = item.bucket();
     var applied = open.applied();
     var source = new SourceBucket(replica.term, replica.downloads.within(name));
     source.configure(open.versioned(), applied.locks());
@@ -401,6 +416,7 @@ final class BacklogWorker {
         guard,
         applied.encrypts(),
         applied.locks(),
+        item.lane() == BacklogLane.FOUND ? foundTransfers : feedTransfers,
         issue ->
             firstIssue.compareAndSet(
                 null, issue.code() == ImportIssueCode.NEW_ETAG ? null : issue));
@@ -429,8 +445,14 @@ final class BacklogWorker {
             key,
             null,
             UntrustedText.sanitize(error.text()));
-    return skipped(
-        entry, item.since(), issue, code == null || key == null ? MAX_RETRY : MAX_KEY_RETRY);
+    if (code != null || key == null) {
+      return skipped(entry, item.since(), issue, key == null ? MAX_RETRY : MAX_KEY_RETRY);
+    }
+    var next = skipped(entry, item.since(), issue, MAX_RETRY);
+    var full = move(entry, BacklogLane.FULL, item.since(), entry.attempts() + 1, issue);
+    return error.is(FailureCode.STORAGE_ERROR) || item.lane() == BacklogLane.FULL
+        ? new BacklogOutcome(full, next.delayMillis())
+        : next;
   }
 
   private void recordFailure(KintsugiException error) {

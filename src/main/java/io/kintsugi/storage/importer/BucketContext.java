@@ -1,5 +1,6 @@
 package io.kintsugi.storage.importer;
 
+import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.ImportContract.ImportIssue;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.core.KintsugiException;
@@ -22,7 +23,17 @@ record BucketContext(
     DeletionGuard guard,
     boolean encrypts,
     boolean locks,
+    TaskLimiter largeTransfers,
     @Nullable Consumer<ImportIssue> issues) {
+  /// Each holds a stream window and the write path's buffers.
+  static final int LARGE_TRANSFERS = 6;
+
+  static final long LARGE_BYTES = 1 << 20;
+
+  /// Runs a transfer, which waits for its turn if it is large.
+  <T> Future<T> transfer(long sizeBytes, Supplier<Future<T>> task) {
+    return sizeBytes < LARGE_BYTES ? task.get() : largeTransfers.run(task);
+  }
 
   void report(
       ImportIssueCode code, @Nullable String key, @Nullable String versionId, String message) {

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.common.authorization.PublicAccessBlock;
 import io.kintsugi.common.checksum.Digests;
+import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogAttributeContract;
 import io.kintsugi.contract.catalog.CatalogAttributeContract.GetBucketDocuments;
@@ -18,6 +19,7 @@ import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.BucketClaim;
 import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
@@ -33,6 +35,7 @@ import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -118,6 +121,7 @@ final class BucketPreparation {
                   guard,
                   has(BucketDocumentKind.ENCRYPTION),
                   has(BucketDocumentKind.OBJECT_LOCK),
+                  new TaskLimiter(BucketContext.LARGE_TRANSFERS),
                   null);
           if (reports) {
             issues.forEach(issue -> context.report(issue.getKey(), null, null, issue.getValue()));
@@ -409,10 +413,15 @@ final class BucketPreparation {
   }
 
   static Future<Void> abortUploads(RuntimeEnvironment env, String bucket) {
+    return abortUploads(env, bucket, CatalogMultipartContract.LIST_UPLOADS);
+  }
+
+  static Future<Void> abortUploads(
+      RuntimeEnvironment env, String bucket, RpcMethod<ListUploads, UploadPage> list) {
     var next = new AtomicReference<>(new ListUploads(bucket, "", null, null, 1_000));
     return SequentialFutures.repeat(() ->
         env.bus()
-            .request(CatalogMultipartContract.LIST_UPLOADS, requireNonNull(next.get()))
+            .request(list, requireNonNull(next.get()))
             .compose(page -> {
               if (page.truncated()) {
                 var last = page.uploads().getLast();

@@ -113,7 +113,8 @@ final class KeyVerifier {
 
   private Future<Void> compareContent(
       SourceVersion version, VersionTransfer transfer, ObjectHead copy) {
-    return pass.transfer(version.sizeBytes(), () -> computeEtag(copy))
+    return bucket
+        .transfer(version.sizeBytes(), () -> computeEtag(copy))
         .compose(etag ->
             etag.equals(version.etag())
                 ? Future.succeededFuture(true)

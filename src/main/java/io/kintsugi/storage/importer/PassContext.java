@@ -2,7 +2,6 @@ package io.kintsugi.storage.importer;
 
 import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.common.lease.LeaseTerm;
-import io.kintsugi.common.throttle.TaskLimiter;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.ImportRow;
 import io.kintsugi.contract.importer.CatalogImportContract.SaveImportProgress;
@@ -29,11 +28,6 @@ import org.jspecify.annotations.Nullable;
 final class PassContext {
   private static final Duration CHECKPOINT_INTERVAL = Duration.ofSeconds(5);
 
-  /// Each holds a stream window and the write path's buffers.
-  private static final int LARGE_TRANSFERS = 6;
-
-  static final long LARGE_BYTES = 1 << 20;
-
   private final LeaseTerm term;
   private final ImportRow row;
   private final ImportStep kind;
@@ -41,7 +35,6 @@ final class PassContext {
   private final PassTally tally;
   private final Runnable onProgress;
   private final ByteRateLimiter bandwidth;
-  private final TaskLimiter largeTransfers = new TaskLimiter(LARGE_TRANSFERS);
   private final Set<Runnable> stopActions = new HashSet<>();
   private long bytesPerSecond;
   private long savedNanos;
@@ -131,11 +124,6 @@ final class PassContext {
 
   void recordProgress() {
     onProgress.run();
-  }
-
-  /// Runs a transfer, which waits for its turn if it is large.
-  <T> Future<T> transfer(long sizeBytes, Supplier<Future<T>> task) {
-    return sizeBytes < LARGE_BYTES ? task.get() : largeTransfers.run(task);
   }
 
   /// Repeats an operation that fails transiently. Fails with CANCELLED once the pass is stopped.

@@ -8,11 +8,13 @@ import io.kintsugi.contract.catalog.CatalogAttributeContract.UpdateVersionAttrib
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.importer.CatalogImportContract.LocalVersion;
+import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
 import io.kintsugi.contract.importer.SiteBacklogContract.AbsenceRule;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.model.object.ObjectRetention;
+import io.kintsugi.contract.model.object.VersionAttributes;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.storage.importer.KeyComparison.Loss;
 import io.vertx.core.Future;
@@ -62,20 +64,30 @@ final class ReplicatedKey {
     var source = comparison.source();
     return SequentialFutures.forEach(
             source.stream().filter(this::hasOtherAttributes).toList(),
-            version -> bucket.attempt(key, version.id(), () -> updateAttributes(bucket, version)))
+            each -> bucket.attempt(key, each.id(), () -> updateAttributes(bucket, each, mode)))
         .compose(_ ->
             new KeySynchronizer(bucket, key, source, local, spared.keySet(), mode)
                 .run()
                 .mapEmpty());
   }
 
-  private Future<?> updateAttributes(BucketContext bucket, SourceVersion version) {
+  private Future<?> updateAttributes(
+      BucketContext bucket, SourceVersion version, AbsenceRule mode) {
+    boolean keeps = mode == AbsenceRule.KEEP || mode == AbsenceRule.KEEP_LOCKED;
     var pass = bucket.pass();
     var id = requireNonNull(comparison.copyOf(version)).versionId();
     var wanted = requireNonNull(version.attributes());
     return pass.request(CatalogContract.HEAD_OBJECT, new HeadObject(bucket.name(), key, id))
-        .map(
-            head -> withBindingLock(wanted, head.info().attributes(), pass.env().clock().instant()))
+        .map(head -> {
+          var now = pass.env().clock().instant();
+          var values = withBindingLock(wanted, head.info().attributes(), now, keeps);
+          if (keeps && !values.equals(wanted)) {
+            var message =
+                "It has a legal hold or retention here that the primary lacks. Set the same there.";
+            bucket.report(ImportIssueCode.CONFLICT, key, version.id(), message);
+          }
+          return values;
+        })
         .compose(values ->
             pass.request(
                 SiteBucketContract.UPDATE_REPLICA_ATTRIBUTES,
@@ -85,15 +97,23 @@ final class ReplicatedKey {
 
   /// Leaves a compliance lock as it is unless the primary extends it. A former primary may have an
   /// extension that never reached the other site, which must not hold back the tags and the ACL.
+  ///
+  /// @param keeps whether the primary may have missed changes, so that every lock binds
   static Map<String, String> withBindingLock(
-      Map<String, String> wanted, Map<String, String> present, Instant now) {
+      Map<String, String> wanted, Map<String, String> present, Instant now, boolean keeps) {
     var lock = ObjectRetention.fromAttributes(present);
     var next = ObjectRetention.fromAttributes(wanted);
     var values = new HashMap<>(wanted);
+    if (keeps && "ON".equals(present.get(VersionAttributes.LEGAL_HOLD))) {
+      values.put(VersionAttributes.LEGAL_HOLD, "ON");
+    }
+    boolean strict = lock != null && lock.mode() == ObjectRetention.Mode.COMPLIANCE;
     if (lock != null
-        && lock.mode() == ObjectRetention.Mode.COMPLIANCE
+        && (keeps || strict)
         && lock.until().isAfter(now)
-        && (next == null || next.mode() != lock.mode() || next.until().isBefore(lock.until()))) {
+        && (next == null
+            || (strict && next.mode() != lock.mode())
+            || next.until().isBefore(lock.until()))) {
       values.putAll(lock.toAttributes());
     }
     return values;

@@ -22,6 +22,8 @@ import io.kintsugi.contract.importer.SiteBucketContract.ReplicaBuckets;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.SiteBucketPage;
 import io.kintsugi.contract.model.bucket.BucketTags;
+import io.kintsugi.contract.object.CorsContract;
+import io.kintsugi.contract.object.CorsContract.CorsDocument;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -63,6 +65,7 @@ record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identiti
   Future<AppliedBucket> apply(SiteBucket bucket) {
     var owner = identities ? bucket.owner() : null;
     return env.compute(() -> new ApplySiteBucket(validate(bucket), softDelete.toSeconds(), owner))
+        .compose(request -> checkCors(bucket.documents().get(BucketDocumentKind.CORS)).map(request))
         .compose(request -> env.bus().request(SiteBucketContract.APPLY_SITE_BUCKET, request))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
@@ -71,6 +74,12 @@ record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identiti
                   ? ImportFailures.issue(ImportIssueCode.CONFLICT, failure.text())
                   : cause);
         });
+  }
+
+  private Future<?> checkCors(@Nullable String text) {
+    return text == null
+        ? Future.succeededFuture()
+        : env.bus().request(CorsContract.DECODE_CORS, new CorsDocument(text));
   }
 
   private static SiteBucket validate(SiteBucket bucket) {
@@ -101,6 +110,7 @@ record SiteBuckets(RuntimeEnvironment env, Duration softDelete, boolean identiti
     switch (kind) {
       case POLICY -> BucketPolicyParser.parse(bucket, text);
       case ACL -> require(USER.matcher(BucketAcl.decode(text).owner()).matches(), "acl");
+      case ENCRYPTION -> require(text.matches("AES256( [a-z-]+){0,8}"), "encryption");
       case TAGGING -> BucketTags.decode(text);
       case OBJECT_LOCK -> {
         var period = StoredPolicyCodec.decodeObjectLock(text).defaultRetention();

@@ -36,6 +36,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.StorableText;
 import io.vertx.core.Future;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -235,7 +236,7 @@ final class SiteClient {
             && (etag == null ? version.sizeBytes() == 0 : ETAG.matcher(etag).matches())
             && version.sizeBytes() >>> 48 == 0
             && isTime(version.modified())
-            && version.modified().getNano() % 1_000_000 == 0,
+            && version.modified().truncatedTo(ChronoUnit.MILLIS).equals(version.modified()),
         "a version is invalid");
     var attributes = version.attributes();
     attributes.forEach((name, value) ->

@@ -164,16 +164,13 @@ final class SiteComparison {
     var after = at.after();
     if (after == null || replica.link.pausedBuckets().contains(bucket) || !replica.covers(bucket)) {
       return findBucketAfter(bucket)
-          .compose(next ->
-              replica
-                  .add(
-                      next.stream()
-                          .filter(name -> !replica.link.pausedBuckets().contains(name))
-                          .map(name ->
-                              BacklogItem.ofBucket(
-                                  BacklogLane.SETTINGS, name, upTo, AbsenceRule.SPARE))
-                          .toList())
-                  .map(next.map(name -> new Patrol(name, "", null)).orElse(Patrol.START)));
+          .compose(next -> {
+            var name = next.orElse("");
+            var item = BacklogItem.ofBucket(BacklogLane.SETTINGS, name, upTo, AbsenceRule.SPARE);
+            return replica
+                .add(next.isEmpty() || replica.paused().contains(name) ? List.of() : List.of(item))
+                .map(next.isEmpty() ? Patrol.START : new Patrol(name, "", null));
+          });
     }
     var whole = BacklogItem.ofBucket(BacklogLane.COMPARISON, bucket, upTo, AbsenceRule.SPARE);
     return replica

@@ -18,6 +18,7 @@ import io.kintsugi.contract.importer.SiteBacklogContract.BacklogLane;
 import io.kintsugi.contract.importer.SiteBacklogContract.BacklogSummary;
 import io.kintsugi.contract.importer.SiteBacklogContract.GetBacklog;
 import io.kintsugi.contract.importer.SiteBacklogContract.ResetBacklog;
+import io.kintsugi.contract.importer.SiteBacklogContract.TakeBacklog;
 import io.kintsugi.contract.importer.SiteFeedContract;
 import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
 import io.kintsugi.contract.importer.SiteFeedContract.FeedCursor;
@@ -144,10 +145,14 @@ final class SiteFollower {
     return replica.stop();
   }
 
-  private Future<Patrol> patrol() {
+  /// Leaves out a held bucket, whose comparison would start over and forget its hold.
+  Future<Patrol> patrol() {
+    var bucket = patrol.bucket();
+    boolean skips = holds().containsKey(bucket) || isCrowded(bucket);
+    var at = skips ? new Patrol(bucket, null, null) : patrol;
     return state
-        .filter(feed -> !summary.comparing() && !feed.isCrowded().test(patrol.bucket()))
-        .map(feed -> new SiteComparison(replica).patrol(patrol, feed.cursor(), feed.upTo()))
+        .filter(_ -> !summary.comparing())
+        .map(feed -> new SiteComparison(replica).patrol(at, feed.cursor(), feed.upTo()))
         .orElseGet(() -> Future.succeededFuture(patrol))
         .onSuccess(next -> {
           patrol = next;
@@ -230,10 +235,8 @@ final class SiteFollower {
           failure = null;
           failures = 0;
           worker.wake();
-          if (changes.state() != CursorState.VALID) {
-            return SHORT_WAIT;
-          }
-          return behind > 0 ? GATHER.dividedBy(10) : GATHER;
+          var pause = behind > 0 ? GATHER.dividedBy(10) : GATHER;
+          return changes.state() == CursorState.VALID ? pause : SHORT_WAIT;
         });
   }
 
@@ -381,7 +384,7 @@ final class SiteFollower {
           if (term.nanos() - deadlineNanos > 0) {
             var problem = progress().problem();
             throw KintsugiException.conflict(
-                "The replica has not caught up: %s changes remain. %s"
+                "The replica has not caught up: %s changes remain. %s To switch without them, run `promote --force` here and `join --rejoin` on the demoted site, which keeps what was not copied."
                     .formatted(
                         progress().backlog(),
                         problem == null ? "Try again later." : problem.message()));
@@ -390,11 +393,18 @@ final class SiteFollower {
         });
   }
 
-  /// Fails with CONFLICT if the bucket has no hold.
+  /// Fails with CONFLICT if the bucket has no hold, unless the replica is full.
   Future<?> decide(HoldDecision decision) {
     var bucket = decision.bucket();
     return refresh(true)
         .compose(_ -> {
+          if (isFull() && decision.deletes() && !holds().containsKey(bucket)) {
+            var keys = Map.of(bucket, decision.versions());
+            var admit =
+                new TakeBacklog(
+                    List.of(), Map.of(), List.of(), List.of(), false, keys, term.epoch());
+            return replica.write(SiteBacklogContract.TAKE_BACKLOG, admit).mapEmpty();
+          }
           var hold =
               new DeletionPolicy("", holds().get(bucket), null).afterDecision(decision).hold();
           var absence = decision.deletes() ? AbsenceRule.SPARE : AbsenceRule.KEEP_LOCKED;
@@ -403,6 +413,10 @@ final class SiteFollower {
           return replica.add(List.of(Scan.from("", hold, 0).storeIn(item)));
         })
         .onSuccess(_ -> worker.retryNow());
+  }
+
+  private boolean isFull() {
+    return summary.skipped().stream().anyMatch(entry -> entry.item().lane() == BacklogLane.FULL);
   }
 
   private Map<String, Hold> holds() {
@@ -443,6 +457,12 @@ final class SiteFollower {
   }
 
   private @Nullable SiteProblem findProblem(List<ImportIssue> issues, boolean holds) {
+    if (failure == null && isFull()) {
+      return new SiteProblem(
+          SiteProblemCode.REPLICA_FULL,
+          "The replica is full and has stopped. Add an origin, purge, or let N waiting keys follow the primary with `kintsugi replication resume --confirm-deletions BUCKET:N`. "
+              + issues.getFirst().message());
+    }
     var cause = failure != null || issues.isEmpty() ? failure : worker.failure();
     if (cause != null) {
       var label = cause.detail(SiteProblemCode.DETAIL);

@@ -301,7 +301,7 @@ final class VersionTransfer {
   }
 
   private <T> Future<T> download(int part, Function<SourceBucket.Download, Future<T>> consumer) {
-    return pass.transfer(
+    return bucket.transfer(
         version.sizeBytes(),
         () -> {
           pass.requireActive();

@@ -86,6 +86,15 @@ class BucketAccessRulesTest {
   }
 
   @Test
+  void formerPrimaryHonorsOnlyTheObjectAclsThatItWrote() {
+    var rules = rules(PRIVATE, null).withNamesOfPeers(false);
+    assertThat(read(rules, BOB, Map.of("acl", "bob=READ")).isAllowed()).isTrue();
+    var copied = Map.of("acl", "bob=READ", "import:source", "site");
+    assertThat(read(rules, BOB, copied)).isEqualTo(DENIED_BY_DEFAULT);
+    assertThat(read(rules, BOB.withReach(SiteReach.UNCONFINED), copied).isAllowed()).isTrue();
+  }
+
+  @Test
   void denyWinsOverEverythingButLeavesTheOwnerThePolicy() {
     var rules =
         rules(

@@ -1097,6 +1097,35 @@ class AccessVerticleIT {
     assertThat(query(database, "SELECT count(*) FROM access.user_password")).isEqualTo("0");
   }
 
+  @Test
+  void siteKeepsTheGroupAndPolicyOfItsAdministrator() throws SQLException {
+    recordQuotas();
+    createUser("boss", ADMIN);
+    var key = issue(S3_KEY, "boss", null).credential().id();
+    var all = BuiltInPolicies.DOCUMENTS.get("readwrite");
+    var policy = new SharedIdentity("policy/all", false, List.of(), all, null, null);
+    var team = new SharedIdentity("group/team", false, List.of(policy.id()), null, null, null);
+    var set = new IdentitySet(List.of(policy, team, sharedUser("ann", team.id())));
+    assertThat(client.request(SiteAccessContract.APPLY_IDENTITIES, set).changes()).isEqualTo(4);
+    query(
+        database,
+        """
+        UPDATE access.identity_policy SET shared = 'sent';
+        UPDATE access.identity_group SET shared = 'sent';
+        DELETE FROM access.identity_user WHERE name = 'boss';
+        UPDATE access.identity_user SET name = 'boss' WHERE name = 'ann'
+        """);
+    becomeReplica();
+    assertThat(applyIdentities(List.of(policy, team))).isEmpty();
+
+    var deny =
+        new SharedIdentity(policy.id(), false, List.of(), BuiltInPolicies.DENY_ALL, null, null);
+    var disabled = new SharedIdentity(team.id(), true, List.of(), null, null, null);
+    assertThat(applyIdentities(List.of(deny, disabled))).hasSize(2);
+    applyIdentities(List.of());
+    assertThat(findKey(key).principal().policiesOrNone().attached()).containsExactly(all);
+  }
+
   private void becomeReplica() throws SQLException {
     query(
         database,

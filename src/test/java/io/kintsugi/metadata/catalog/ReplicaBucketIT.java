@@ -36,6 +36,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.importer.SiteBucketContract;
 import io.kintsugi.contract.importer.SiteBucketContract.ApplySiteBucket;
 import io.kintsugi.contract.importer.SiteBucketContract.ExportSiteBuckets;
@@ -122,9 +123,52 @@ class ReplicaBucketIT {
   }
 
   @Test
-  void onlyReplicationWritesToReplicaBucketUntilThePromotion() {
-    catalog.createBucket("own");
+  void adoptsUnusedBucketButGivesItToNoNamesakeAndHidesItsUploads() {
+    catalog.createBucket(NAME);
+    catalog.createBucket("used");
+    catalog.call(COMMIT_OBJECT, write("used", "k"));
+    catalog.sql("CREATE SCHEMA access CREATE TABLE app_user (name text, shared text)");
+    catalog.sql("INSERT INTO access.app_user VALUES ('ann', NULL)");
     become("replica");
+    assertThat(catalog.expectFailure(APPLY_SITE_BUCKET, settings("used", 1, Map.of())))
+        .hasMessageContaining("--rejoin");
+    catalog.call(APPLY_SITE_BUCKET, settings(NAME, 1, Map.of()));
+    assertFenced(COMMIT_OBJECT, write(NAME, "k"));
+    assertThat(export("").buckets().getFirst().owner()).isNull();
+    catalog.sql("UPDATE access.app_user SET shared = 'received'");
+    catalog.call(APPLY_SITE_BUCKET, settings(NAME, 1, Map.of()));
+    assertThat(export("").buckets().getFirst().owner()).isEqualTo("ann");
+
+    var upload = new CreateUpload(NAME, "k", copy(NAME, "k", "null", "site").info());
+    catalog.call(CatalogMultipartContract.CREATE_UPLOAD, upload);
+    var list = new ListUploads(NAME, "", null, null, 9);
+    assertThat(catalog.call(CatalogMultipartContract.LIST_UPLOADS, list).uploads()).isEmpty();
+    assertThat(catalog.call(SiteBucketContract.LIST_REPLICA_UPLOADS, list).uploads()).hasSize(1);
+    become("primary");
+    assertThat(catalog.call(CatalogMultipartContract.LIST_UPLOADS, list).uploads()).hasSize(1);
+  }
+
+  @Test
+  void formerPrimaryTrustsItsRulesUntilThePeerChangesThem() {
+    catalog.createBucket(NAME);
+    catalog.call(COMMIT_OBJECT, write(NAME, "k"));
+    catalog.call(SET_BUCKET_DOCUMENT, new SetBucketDocument(NAME, POLICY, "own"));
+    catalog.sql("SELECT count(*) FROM claim_site_buckets(true, '{}')");
+    become("replica");
+    for (var policy : List.of("own", "changed")) {
+      catalog.call(APPLY_SITE_BUCKET, settings(NAME, 1, Map.of(POLICY, policy)));
+      assertThat(catalog.call(GET_BUCKET_DOCUMENTS, new GetBucketDocuments(NAME)).namesPeers())
+          .isEqualTo(policy.equals("changed"));
+    }
+    var acl = new UpdateVersionAttributes(NAME, "k", null, List.of(), Map.of("acl", "bob=READ"));
+    assertThat(catalog.call(SiteBucketContract.UPDATE_REPLICA_ATTRIBUTES, acl).info().attributes())
+        .matches(ImportAttributes::hasAclOfPeer);
+  }
+
+  @Test
+  void onlyReplicationWritesToReplicaBucketUntilThePromotion() {
+    become("replica");
+    catalog.createBucket("own");
     assertThat(catalog.expectFailure(APPLY_SITE_BUCKET, settings("own", 1, Map.of())))
         .hasMessageContaining("of its own");
     catalog.call(APPLY_SITE_BUCKET, settings(NAME, 1, Map.of()));

@@ -14,6 +14,8 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.CursorState;
 import io.kintsugi.contract.importer.SiteFeedContract.DirtyBucket;
 import io.kintsugi.contract.importer.SiteFeedContract.DirtyKey;
@@ -47,6 +49,7 @@ class SiteFeedIT {
   static void setUp() {
     catalog = new CatalogFixture();
     session = catalog.openSession();
+    catalog.sql("INSERT INTO site (id, role) VALUES ('a', 'primary')");
   }
 
   @AfterAll
@@ -81,6 +84,10 @@ class SiteFeedIT {
         INSERT INTO change SELECT seq - n + 1, '%2$s', '%3$s' FROM s, generate_series(1, %1$d) n
         """
             .formatted(count, kind.storedName(), JsonCodec.encodeToString(body)));
+  }
+
+  private static void trim(long seq) {
+    catalog.call(CatalogJournalContract.TRUNCATE_CHANGES, new TruncateChanges(seq, false));
   }
 
   private static void logDeletions(int count, String bucket) {
@@ -153,12 +160,12 @@ class SiteFeedIT {
   void cursorIsTooOldOnceTheChangeAfterItIsTrimmed() {
     logDeletions(1, "trimmed");
     var cursor = changes(null).next();
-    catalog.sql("DELETE FROM change");
+    trim(cursor.seq());
     assertThat(changes(cursor).state()).isEqualTo(CursorState.VALID);
     logDeletions(2, "trimmed");
     assertThat(changes(cursor).keys()).hasSize(1);
 
-    catalog.sql("DELETE FROM change WHERE seq = " + (cursor.seq() + 1));
+    trim(cursor.seq() + 1);
     assertThat(changes(cursor).state()).isEqualTo(CursorState.TOO_OLD);
     assertThat(changes(changes(cursor).next()).state()).isEqualTo(CursorState.VALID);
   }
@@ -176,6 +183,10 @@ class SiteFeedIT {
     var request = new ReadSiteHistories("forked", List.of("k"), "", cursor);
     assertThat(catalog.expectFailure(READ_SITE_HISTORIES, request).code())
         .isEqualTo(FailureCode.UNAVAILABLE);
+
+    catalog.sql("UPDATE change SET at = at + interval '1 minute' WHERE seq >= " + cursor.seq());
+    trim(cursor.seq() + 2);
+    assertThat(changes(cursor).state()).isEqualTo(CursorState.DIVERGED);
   }
 
   @Test

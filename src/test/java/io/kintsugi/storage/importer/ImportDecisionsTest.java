@@ -41,6 +41,16 @@ class ImportDecisionsTest {
   }
 
   @Test
+  void replicaReusesWhatAnImportHasCopied() {
+    var time = Instant.ofEpochMilli(1_234);
+    var visible = new VisibleVersion("v1", "other", "", false);
+    var copy = new LocalVersion("k", "x", 0, "etag", time, "v1", "0123", "", "", false, visible);
+    var original = new SiteVersion("v1", 0, "etag", time, Map.of(), false);
+    var history = new SiteHistory("k", List.of(original), false);
+    assertThat(new ReplicatedKey(history, List.of(copy)).differs()).isFalse();
+  }
+
+  @Test
   void importSharesHistoryWithOriginalsButNeverLosesThem() {
     var shared = version("k", "null", 1, false);
     var local = List.of(originalOf(shared));
@@ -76,10 +86,15 @@ class ImportDecisionsTest {
     var lock = new ObjectRetention(ObjectRetention.Mode.COMPLIANCE, now.plusSeconds(5));
     var present = lock.toAttributes();
     var longer = new ObjectRetention(lock.mode(), now.plusSeconds(9)).toAttributes();
-    assertThat(ReplicatedKey.withBindingLock(Map.of(), present, now)).isEqualTo(present);
-    assertThat(ReplicatedKey.withBindingLock(longer, present, now)).isEqualTo(longer);
-    assertThat(ReplicatedKey.withBindingLock(present, longer, now)).isEqualTo(longer);
-    assertThat(ReplicatedKey.withBindingLock(Map.of(), present, lock.until())).isEmpty();
+    assertThat(ReplicatedKey.withBindingLock(Map.of(), present, now, false)).isEqualTo(present);
+    assertThat(ReplicatedKey.withBindingLock(longer, present, now, false)).isEqualTo(longer);
+    assertThat(ReplicatedKey.withBindingLock(present, longer, now, false)).isEqualTo(longer);
+    assertThat(ReplicatedKey.withBindingLock(Map.of(), present, lock.until(), false)).isEmpty();
+
+    var weak = new ObjectRetention(ObjectRetention.Mode.GOVERNANCE, lock.until()).toAttributes();
+    assertThat(ReplicatedKey.withBindingLock(Map.of(), weak, now, false)).isEmpty();
+    assertThat(ReplicatedKey.withBindingLock(Map.of(), weak, now, true)).isEqualTo(weak);
+    assertThat(ReplicatedKey.withBindingLock(longer, weak, now, true)).isEqualTo(longer);
   }
 
   @Test

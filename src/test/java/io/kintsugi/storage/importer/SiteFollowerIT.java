@@ -6,6 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.common.lease.LeaseTerm;
 import io.kintsugi.common.lease.SingletonRunner;
+import io.kintsugi.contract.access.SiteAccessContract;
+import io.kintsugi.contract.access.SiteAccessContract.IdentitySet;
+import io.kintsugi.contract.access.SiteAccessContract.SkippedIdentities;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.importer.CatalogImportContract;
 import io.kintsugi.contract.importer.CatalogImportContract.ListKeys;
 import io.kintsugi.contract.importer.ImportContract;
@@ -28,11 +32,18 @@ import io.kintsugi.contract.importer.SiteFeedContract.ReadSiteHistories;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteChanges;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteHistories;
 import io.kintsugi.contract.importer.SiteFeedContract.SiteHistory;
+import io.kintsugi.contract.importer.SiteFeedContract.SiteVersion;
 import io.kintsugi.contract.model.bucket.BucketQuota;
+import io.kintsugi.contract.model.object.VersionAttributes;
+import io.kintsugi.contract.object.CorsContract;
+import io.kintsugi.contract.object.ObjectContract;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.format.ClusterKey;
 import io.kintsugi.core.format.KeyRing;
+import io.kintsugi.gateway.s3.cors.CorsConverter;
 import io.kintsugi.metadata.catalog.CatalogFixture;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Context;
@@ -44,8 +55,10 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.awaitility.Awaitility;
@@ -59,12 +72,15 @@ import org.junit.jupiter.api.Test;
 class SiteFollowerIT {
   private static final String BUCKET = "photos";
   private static final FeedCursor START = new FeedCursor(1, "proof");
+  private static final String ETAG = "9dd4e461268c8034f5c8564e155c67a6";
 
   @AutoClose private final CatalogFixture catalog = new CatalogFixture();
   private final Context context = catalog.vertx.getOrCreateContext();
   private final TreeMap<String, SiteHistory> primary = new TreeMap<>();
   private final List<DirtyKey> log = new ArrayList<>();
+  private final List<String> downloads = new CopyOnWriteArrayList<>();
   private CursorState nextState = CursorState.VALID;
+  private long identityChanges;
   private final LeaseTerm term = acquireLease();
   private final SiteFollower follower = connect();
 
@@ -100,30 +116,42 @@ class SiteFollowerIT {
     return new SiteFollower(
         term,
         new SourceConnector(context, term.clock(), keys, Duration.ofSeconds(30)),
-        new SiteFollower.Link("b", "a", source, key, Duration.ofDays(1), false, 0, Set.of()));
+        new SiteFollower.Link("b", "a", source, key, Duration.ofDays(1), true, 0, Set.of()));
   }
 
+  /// The download of a key that starts with `slow` never ends.
   private void serve(HttpServerRequest request) {
+    if (Objects.requireNonNull(request.path()).startsWith("/" + BUCKET)) {
+      downloads.add(request.path());
+      if (!Objects.requireNonNull(request.path()).contains("/slow")) {
+        request.response().putHeader("ETag", ETAG).end("x");
+      }
+      return;
+    }
     request
         .body()
         .onSuccess(body -> {
           Record response =
-              switch (request.path().substring(SiteFeedContract.PATH.length() + 1)) {
+              switch (Objects.requireNonNull(request.path())
+                  .substring(SiteFeedContract.PATH.length() + 1)) {
                 case "changes" ->
                     changes(JsonCodec.decode(body.getBytes(), PollChanges.class).cursor());
                 case "histories" ->
                     histories(JsonCodec.decode(body.getBytes(), ReadSiteHistories.class));
+                case "identities" -> new IdentitySet(List.of());
                 default ->
                     new SiteBucketPage(
-                        List.of(
-                            new SiteBucket(
-                                BUCKET,
-                                1,
-                                "critical",
-                                null,
-                                new BucketQuota(null, null),
-                                null,
-                                Map.of())),
+                        body.toString().contains("\"after\":\"" + BUCKET)
+                            ? List.of()
+                            : List.of(
+                                new SiteBucket(
+                                    BUCKET,
+                                    1,
+                                    "critical",
+                                    null,
+                                    new BucketQuota(null, null),
+                                    null,
+                                    Map.of())),
                         List.of(),
                         null);
               };
@@ -140,7 +168,13 @@ class SiteFollowerIT {
         "a",
         SiteRole.DEMOTED,
         new SiteChanges(
-            state, log.subList(from, log.size()), List.of(), false, end, Instant.now(), 0));
+            state,
+            log.subList(from, log.size()),
+            List.of(),
+            identityChanges > 0,
+            end,
+            Instant.now(),
+            0));
   }
 
   /// Lists three keys at a time.
@@ -170,6 +204,11 @@ class SiteFollowerIT {
     catalog.sql("SELECT count(*) FROM claim_site_buckets(true, '{}')");
     catalog.sql("INSERT INTO site (id, role) VALUES ('b', 'replica')");
     onLoop(() -> SiteFollower.reset(term, START, false).map(true));
+    change(() ->
+        term.bus()
+            .handle(
+                SiteAccessContract.APPLY_IDENTITIES,
+                _ -> Future.succeededFuture(new SkippedIdentities(List.of(), identityChanges))));
     change(follower::start);
   }
 
@@ -192,6 +231,12 @@ class SiteFollowerIT {
         .until(() -> onLoop(() -> Future.succeededFuture(nextState == CursorState.VALID)));
   }
 
+  private void write(String key, long sizeBytes) {
+    var version = new SiteVersion("null", sizeBytes, ETAG, Instant.EPOCH, Map.of(), false);
+    primary.put(key, new SiteHistory(key, List.of(version), false));
+    log.add(new DirtyKey(BUCKET, key, Instant.now()));
+  }
+
   private SiteProgress awaitStatus(Predicate<SiteProgress> condition) {
     return Awaitility.await()
         .atMost(Duration.ofSeconds(20))
@@ -208,6 +253,25 @@ class SiteFollowerIT {
   private void assertKeys(String keys) {
     var listed = catalog.call(CatalogImportContract.LIST_KEYS, new ListKeys(BUCKET, "", null, 99));
     assertThat(String.join("", listed.keys())).isEqualTo(keys);
+  }
+
+  @Test
+  void refusesMalformedDocumentsAndEndlessChangesOfIdentities() {
+    change(() ->
+        term.bus()
+            .handle(
+                CorsContract.DECODE_CORS, xml -> term.compute(() -> CorsConverter.decode(xml))));
+    var buckets = new SiteBuckets(term, Duration.ZERO, false);
+    var quota = new BucketQuota(null, null);
+    for (var kind : List.of(BucketDocumentKind.CORS, BucketDocumentKind.ENCRYPTION)) {
+      var bucket = new SiteBucket("bad", 1, "critical", null, quota, null, Map.of(kind, "<x"));
+      assertThat(onLoop(() -> buckets.apply(bucket).map("").otherwise(Throwable::toString)))
+          .containsIgnoringCase(kind.storedName())
+          .contains("valid");
+    }
+
+    change(() -> identityChanges = 20_000);
+    awaitStatus(status -> String.valueOf(status.problem()).contains("too often"));
   }
 
   @Test
@@ -241,6 +305,60 @@ class SiteFollowerIT {
   }
 
   @Test
+  void holdProtectsKeysThatTheFeedNamesAndLetsThePeriodicComparisonGoOn() {
+    lose("efgijk", CursorState.TOO_OLD);
+    awaitStatus(status -> !status.heldBuckets().isEmpty());
+    assertThat(onLoop(follower::patrol).bucket()).isEqualTo(BUCKET);
+    assertThat(onLoop(follower::patrol)).isEqualTo(SiteComparison.Patrol.START);
+
+    lose("e", CursorState.VALID);
+    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM retained_version WHERE kept") == 1);
+  }
+
+  @Test
+  void fullReplicaDeletesOnlyWhatTheOperatorConfirms() {
+    catalog.bus.handle(
+        ObjectContract.PUT_OBJECT,
+        _ -> Future.failedFuture(KintsugiException.of(FailureCode.STORAGE_ERROR, "No room")));
+    change(() -> write("x", 1));
+    awaitStatus(status -> String.valueOf(status.problem()).contains("--confirm-deletions"));
+    lose("a", CursorState.VALID);
+    awaitStatus(status -> status.backlog() == 2);
+    lose("b", CursorState.VALID);
+    awaitStatus(status -> status.backlog() == 3);
+    assertKeys("abcdefghijkl");
+
+    onLoop(() -> follower.decide(new HoldDecision(BUCKET, true, 1)).map(true));
+    awaitStatus(status -> status.backlog() == 2);
+    assertKeys("bcdefghijkl");
+    lose("x", CursorState.VALID);
+    assertCaughtUp("cdefghijkl", 0);
+  }
+
+  @Test
+  void largeObjectOfTheFeedDoesNotWaitForThoseOfAComparison() {
+    change(() -> {
+      nextState = CursorState.TOO_OLD;
+      "1234567".chars().forEach(key -> write("slow" + key, BucketContext.LARGE_BYTES));
+    });
+    awaitStatus(_ -> downloads.size() == BucketContext.LARGE_TRANSFERS);
+    change(() -> write("slow", BucketContext.LARGE_BYTES));
+    awaitStatus(_ -> downloads.contains("/photos/slow"));
+  }
+
+  @Test
+  void legalHoldAndSseCVersionThatThePrimaryNeverHadSurvive() {
+    var update = "UPDATE version SET %s = '{\"%s\":\"%s\"}' WHERE key = '%s'";
+    catalog.sql(update.formatted("attributes", VersionAttributes.LEGAL_HOLD, "ON", "a"));
+    catalog.sql(update.formatted("headers", "x-kintsugi-data-key", "c1.x", "b"));
+    lose("b", CursorState.DIVERGED);
+
+    awaitStatus(status -> String.valueOf(status.problem()).contains("a: It has a legal hold"));
+    awaitStatus(_ -> catalog.sql("SELECT count(*) FROM retained_version WHERE kept") == 1);
+    assertThat(catalog.sql("SELECT count(*) FROM version WHERE attributes::text ~ 'ON'")).isOne();
+  }
+
+  @Test
   void skippedKeyCountsAsLagAndPreventsTheSwitch() {
     change(() -> {
       primary.put("a", new SiteHistory("a", List.of(), true));
@@ -252,7 +370,7 @@ class SiteFollowerIT {
 
     assertThat(status.completeUpTo()).isBefore(written);
     assertThatThrownBy(() -> onLoop(() -> follower.awaitCaughtUp(Duration.ZERO)))
-        .hasMessageContaining("photos/a");
+        .hasMessageContainingAll("photos/a", "promote --force", "join --rejoin");
     assertKeys("abcdefghijkl");
     lose("a", CursorState.VALID);
     assertCaughtUp("bcdefghijkl", 0);

@@ -754,6 +754,7 @@ class KintsugiCliTest {
     var result = runWithData(site, "replication", "status", "--wait", "--timeout", "0s");
     assertThat(result.code()).isEqualTo(exitCode);
     assertThat(result.out()).contains("Complete up to: 2030-01-01T10:00:00Z", "photos:140");
+    assertThat(result.out()).contains("Never copied:   administrators, passwords and tokens");
   }
 
   @Test

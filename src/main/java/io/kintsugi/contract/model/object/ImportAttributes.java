@@ -32,6 +32,9 @@ public final class ImportAttributes {
   /// Exempts a deleted version from purges, because the other site may never have had it.
   public static final String KEPT = PREFIX + "kept";
 
+  /// Marks a version whose ACL the other site has replaced.
+  public static final String PEER_ACL = PREFIX + "peer-acl";
+
   /// For the commit only: the modification time.
   public static final String MODIFIED = PREFIX + "modified";
 
@@ -52,6 +55,10 @@ public final class ImportAttributes {
 
   public static boolean isImported(Map<String, String> attributes) {
     return attributes.containsKey(ID);
+  }
+
+  public static boolean hasAclOfPeer(Map<String, String> attributes) {
+    return attributes.containsKey(PEER_ACL) || SITE_SOURCE.equals(attributes.get(SOURCE));
   }
 
   /// Returns whether a version other than the null version can have this id.

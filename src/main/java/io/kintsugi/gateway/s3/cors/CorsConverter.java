@@ -29,8 +29,12 @@ public final class CorsConverter {
   }
 
   public static CorsRuleList decode(CorsDocument document) {
-    var rules = CorsConfiguration.parse(document.text()).rules();
-    return new CorsRuleList(rules.stream().map(CorsConverter::toFields).toList());
+    try {
+      var rules = CorsConfiguration.parse(document.text()).rules();
+      return new CorsRuleList(rules.stream().map(CorsConverter::toFields).toList());
+    } catch (S3GatewayException e) {
+      throw KintsugiException.invalid("The CORS rules are not valid: " + e.text());
+    }
   }
 
   private static CorsRule toRule(CorsRuleFields rule) {

@@ -117,7 +117,7 @@ public final class BucketDocuments {
                       : compiled(DocumentFormat.POLICY),
                   ObjectOwnership.fromWireName(text(BucketDocumentKind.OWNERSHIP)),
                   block == null ? null : PublicAccessBlock.decode(block))
-              .withNamesOfPeers(Boolean.TRUE.equals(stored.namesPeers()));
+              .withNamesOfPeers(stored.namesPeers());
     }
     return accessRules;
   }

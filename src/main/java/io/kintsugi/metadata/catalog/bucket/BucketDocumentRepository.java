@@ -51,7 +51,7 @@ public final class BucketDocumentRepository {
   private static final String FIND =
       """
       SELECT n.name, found.*,
-             (SELECT true FROM site_bucket s WHERE s.name = n.name AND names_peers) AS names_peers
+             (SELECT names_peers FROM site_bucket s WHERE s.name = n.name) AS names_peers
         FROM unnest($1::text[]) n (name), LATERAL (
         WITH owner AS (
           SELECT true AS regular FROM bucket WHERE name = n.name
@@ -260,8 +260,8 @@ public final class BucketDocumentRepository {
   /// From now on, the policy and the ACLs of a former replica bucket name this site's users.
   static Future<Void> adoptNames(SqlConnection tx, String bucket) {
     var sql =
-        "UPDATE site_bucket SET names_peers = false"
-            + " WHERE name = $1 AND names_peers AND NOT is_replica_bucket(name)";
+        "UPDATE site_bucket SET names_peers = NULL"
+            + " WHERE name = $1 AND names_peers IS NOT NULL AND NOT is_replica_bucket(name)";
     return Database.run(tx, sql, bucket).mapEmpty();
   }
 

@@ -339,8 +339,8 @@ public final class BucketRepository {
   /// race with them.
   public Future<EmptyResponse> delete(DeleteBucket request, boolean byReplication) {
     var name = requireStorableName(request.name());
-    return SequentialFutures.repeat(
-            () -> db.inTransaction(tx -> MultipartUploadRepository.abortExcess(tx, name)))
+    return SequentialFutures.repeat(() ->
+            db.inTransaction(tx -> MultipartUploadRepository.abortExcess(tx, name, byReplication)))
         .compose(_ -> db.inTransaction(tx -> lockAndDelete(tx, name, byReplication)));
   }
 

@@ -1,7 +1,9 @@
 package io.kintsugi.metadata.catalog.bucket;
 
+import static io.kintsugi.contract.catalog.BucketDocumentKind.ACL;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.LIFECYCLE;
 import static io.kintsugi.contract.catalog.BucketDocumentKind.OBJECT_LOCK;
+import static io.kintsugi.contract.catalog.BucketDocumentKind.POLICY;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.CHECK_FENCE;
 import static io.kintsugi.metadata.catalog.dispatch.FenceMode.JOURNAL_SYNC;
 import static java.util.stream.Collectors.toMap;
@@ -94,7 +96,8 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
 
   private static final String UPDATE =
       """
-      WITH claim AS (UPDATE site_bucket SET identity = $2 WHERE name = $1 AND identity <> $2)
+      WITH claim AS (UPDATE site_bucket SET identity = $2, names_peers = names_peers OR $9
+                      WHERE name = $1 AND (identity <> $2 OR $9))
       UPDATE bucket SET class = $3, versioning = $4, quota_bytes = $5, quota_objects = $6,
              owner = coalesce($7, owner), version = version + 1,
              soft_delete_seconds = nullif(greatest(soft_delete_seconds, $8::bigint), 0),
@@ -159,6 +162,12 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
   }
 
   private Future<AppliedBucket> apply(ApplySiteBucket request) {
+    var unowned = new ApplySiteBucket(request.bucket(), request.softDeleteSeconds(), null);
+    return db.query("SELECT WHERE is_local_only_user($1)", request.owner())
+        .compose(namesakes -> createOrUpdate(namesakes.size() > 0 ? unowned : request));
+  }
+
+  private Future<AppliedBucket> createOrUpdate(ApplySiteBucket request) {
     var wanted = request.bucket();
     var name = wanted.name();
     BucketValidator.requireName(name);
@@ -200,7 +209,9 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
     return dispatcher
         .space()
         .ifRoom(() -> db.inTransaction(tx -> claim(tx, name)))
-        .compose(_ -> buckets.create(request, /* byReplication= */ true));
+        .compose(_ -> db.query(FIND, name))
+        .compose(
+            found -> found.size() > 0 ? Future.succeededFuture() : buckets.create(request, true));
   }
 
   private static Future<Void> claim(SqlConnection tx, String name) {
@@ -255,7 +266,8 @@ record SiteBucketRepository(CatalogDispatcher dispatcher, Database db, BucketRep
                 wanted.quota().maxBytes(),
                 wanted.quota().maxObjects(),
                 request.owner(),
-                present.identity() == 0 ? request.softDeleteSeconds() : 0))
+                present.identity() == 0 ? request.softDeleteSeconds() : 0,
+                changed.contains(POLICY) || changed.contains(ACL)))
         .map(rows -> rows.iterator().next())
         .compose(row -> BucketRepository.logChange(tx, row, ChangeKind.BUCKET_UPDATED, Map.of()))
         .compose(_ -> sequencer.isEmpty() ? Future.succeededFuture() : sequencer.append(tx))

@@ -26,13 +26,16 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A catalog that has lost changes uses their sequence numbers again. The proof of a cursor is
 /// therefore the log's lineage, which every rebuild replaces, and the time of the change. The time
-/// also reveals a rollback that needed no rebuild, as long as that part of the log is kept.
+/// also reveals a rollback that needed no rebuild. Once the change is trimmed, the log must have
+/// reached its number in its minute.
 public final class SiteChangeQuery {
   private static final String POSITION =
       """
       SELECT seq, lineage::text, now(), (SELECT at FROM change c WHERE c.seq = s.seq) AS end_at,
              (SELECT at FROM change c WHERE c.seq = $1) AS cursor_at,
              seq = $1 OR EXISTS (SELECT FROM change c WHERE c.seq = $1 + 1) AS continues,
+             $2 NOT LIKE '%%/%%' OR EXISTS (SELECT FROM trimmed_change t
+               WHERE minute = left(split_part($2, '/', 2), 16) AND t.seq >= $1) AS trimmed,
              CASE WHEN seq > $1 THEN %s END
         FROM change_sequence s
       """
@@ -91,7 +94,8 @@ public final class SiteChangeQuery {
   }
 
   public static Future<LogPosition> locate(SqlConnection tx, @Nullable FeedCursor cursor) {
-    return Database.run(tx, POSITION, cursor == null ? -1L : cursor.seq())
+    var from = cursor == null ? new FeedCursor(-1, "") : cursor;
+    return Database.run(tx, POSITION, from.seq(), from.proof())
         .map(rows -> {
           var row = rows.iterator().next();
           var lineage = row.getString("lineage");
@@ -105,7 +109,8 @@ public final class SiteChangeQuery {
 
   private static CursorState stateOf(FeedCursor cursor, Row row) {
     var known = proof(row.getString("lineage"), row.getOffsetDateTime("cursor_at"));
-    if (cursor.seq() > row.getLong("seq") || !cursor.proof().startsWith(known)) {
+    boolean reached = row.getValue("cursor_at") != null || row.getBoolean("trimmed");
+    if (!reached || cursor.seq() > row.getLong("seq") || !cursor.proof().startsWith(known)) {
       return CursorState.DIVERGED;
     }
     return row.getBoolean("continues") ? CursorState.VALID : CursorState.TOO_OLD;

@@ -121,7 +121,7 @@ public final class CatalogIntegrityMonitor {
     return checks.submit(() ->
         complete
             ? check(Depth.COMPLETE, true).compose(_ -> compareTables())
-            : check(Depth.PAGES, !hasUncheckedPages));
+            : check(hasUncheckedPages ? Depth.AFTER_START : Depth.PAGES, !hasUncheckedPages));
   }
 
   /// Describes the check that follows a start, or returns null once it has passed.
@@ -275,7 +275,7 @@ public final class CatalogIntegrityMonitor {
             lastPassedNanos = env.nanos();
             hasUncheckedPages = false;
           }
-          if (depth == Depth.PAGES) {
+          if (depth == Depth.PAGES || depth == Depth.AFTER_START) {
             lastDuration = Duration.ofNanos(lastPassedNanos - startNanos);
           }
         });

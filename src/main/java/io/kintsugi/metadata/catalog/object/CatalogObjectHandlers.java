@@ -192,7 +192,10 @@ public final class CatalogObjectHandlers {
     dispatcher.handle(CatalogMultipartContract.LIST_PARTS, CHECK_FENCE, uploads::listParts);
     dispatcher.handle(
         CatalogMultipartContract.LIST_PART_CHECKSUMS, CHECK_FENCE, uploads::listPartChecksums);
-    dispatcher.handle(CatalogMultipartContract.LIST_UPLOADS, CHECK_FENCE, uploads::list);
+    dispatcher.handle(
+        CatalogMultipartContract.LIST_UPLOADS, CHECK_FENCE, page -> uploads.list(page, false));
+    dispatcher.handle(
+        SiteBucketContract.LIST_REPLICA_UPLOADS, CHECK_FENCE, page -> uploads.list(page, true));
     // Shard footers alone are not enough to recover a part, and the wait is short relative to its
     // upload.
     var partQueues = new KeyedSerialExecutor();

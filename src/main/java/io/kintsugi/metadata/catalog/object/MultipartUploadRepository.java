@@ -41,6 +41,7 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -74,6 +75,7 @@ public final class MultipartUploadRepository {
           + " FROM bucket b, LATERAL (SELECT * FROM upload u WHERE u.bucket_id = b.bucket_id"
           + " AND u.state = 'open' AND u.key >= $2 AND (u.key < $3 OR $3 = '')"
           + " AND u.key >= $4 AND (u.key > $4 OR u.upload_id > $5::uuid)"
+          + " AND ($8 OR NOT u.attributes ? 'import:id' OR NOT is_replica_bucket(b.name))"
           + " ORDER BY u.key, u.upload_id LIMIT $6) u"
           + " WHERE b.name BETWEEN $1 AND $7 ORDER BY u.key, u.upload_id LIMIT $6";
 
@@ -96,6 +98,7 @@ public final class MultipartUploadRepository {
       """
           .formatted(EXTRA_ENTRIES);
 
+  private static final SecureRandom UNGUESSABLE = new SecureRandom();
   private static final int MAX_PAGE_SIZE = 1000;
   private static final String LAST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
   private static final String FIRST_ID = "00000000-0000-0000-0000-000000000000";
@@ -132,12 +135,11 @@ public final class MultipartUploadRepository {
     SqlIds.requireKey(request.key());
     CommitDecision.requireInfo(request.info());
     var info = request.info();
-    var id =
-        new UUID(
-            env.clock().millis() << 16 | env.random().nextInt(0x10000), env.random().nextLong());
+    boolean replicated = SiteWriteFence.isReplicated(info.attributes());
+    var random = replicated ? UNGUESSABLE : env.random();
+    var id = new UUID(env.clock().millis() << 16 | random.nextInt(0x10000), random.nextLong());
     return db.inTransaction(tx -> {
       var sequencer = new ChangeSequencer();
-      boolean replicated = SiteWriteFence.isReplicated(info.attributes());
       return ObjectRowMapper.lockWritableBucket(tx, request.bucket(), replicated)
           .compose(bucket -> {
             ObjectLockDecision.requireSupported(bucket, info.attributes());
@@ -221,7 +223,8 @@ public final class MultipartUploadRepository {
     return new PartPage(upload, parts.subList(0, Math.min(max, parts.size())), parts.size() > max);
   }
 
-  public Future<UploadPage> list(ListUploads request) {
+  /// Hides replication's uploads from clients, who could use an id to abort one or add parts.
+  public Future<UploadPage> list(ListUploads request, boolean byReplication) {
     SqlIds.requireText("prefix", request.prefix());
     var afterKey = request.afterKey() == null ? "" : request.afterKey();
     SqlIds.requireText("key marker", afterKey);
@@ -244,7 +247,8 @@ public final class MultipartUploadRepository {
               afterKey,
               afterId == null ? UUID.fromString(defaultAfterId) : afterId,
               requireMax(request.max()) + 1,
-              lastBucket);
+              lastBucket,
+              byReplication);
         })
         .map(rows -> {
           var uploads = SqlRows.map(rows, MultipartUploadRepository::toUpload);
@@ -405,7 +409,7 @@ public final class MultipartUploadRepository {
 
   /// Aborts uploads with about 10,000 parts if a bucket has no objects, but more uploads and parts
   /// than [#abortAll] should take at once. Returns whether it has.
-  public static Future<Boolean> abortExcess(SqlConnection tx, String bucket) {
+  public static Future<Boolean> abortExcess(SqlConnection tx, String bucket, boolean replica) {
     var first =
         """
         upload_id = ANY(ARRAY(SELECT upload_id FROM (
@@ -417,7 +421,7 @@ public final class MultipartUploadRepository {
                  WHERE name = $1 AND objects + markers = 0 AND uploads + parts > 10000)
              LIMIT 1000) page) summed WHERE before < 10000))
         """;
-    return ObjectRowMapper.lockBucket(tx, bucket)
+    return ObjectRowMapper.lockWritableBucket(tx, bucket, replica)
         .compose(_ -> abortWhere(tx, first, bucket))
         .map(aborted -> !aborted.isEmpty());
   }

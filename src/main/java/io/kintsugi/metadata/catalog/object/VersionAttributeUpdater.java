@@ -23,6 +23,7 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -83,7 +84,11 @@ public final class VersionAttributeUpdater {
       SqlConnection tx, LockedBucket bucket, UpdateVersionAttributes request, Row row) {
     var info = ObjectRowMapper.toObjectInfo(row);
     ImportedVersionRules.requireUnchangedByClients(info.attributes(), request.values());
-    var attributes = request.applyTo(info.attributes());
+    var attributes = new HashMap<>(request.applyTo(info.attributes()));
+    var acl = bucket.fence() == SiteWriteFence.OPEN ? null : attributes.get(VersionAttributes.ACL);
+    if (acl != null && !acl.equals(info.attributes().get(VersionAttributes.ACL))) {
+      attributes.put(ImportAttributes.PEER_ACL, "true");
+    }
     ObjectLockDecision.requireSupported(bucket, attributes);
     ObjectLockDecision.requireRetentionKept(
         info.attributes(),

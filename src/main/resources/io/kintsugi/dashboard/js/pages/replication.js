@@ -141,6 +141,7 @@ function SiteReport({ site }) {
         ['Buckets', site.buckets.join(', ') || 'All'],
         paused.length > 0 && ['Paused buckets', html`<div class="actions">${paused}</div>`],
         ['Users and keys', site.identities ? 'Included' : 'Not included'],
+        ['Never copied', 'Administrators, passwords and tokens'],
         follows && ['Soft delete', site.soft_delete],
         follows && ['Bandwidth', site.bytes_per_second ? `At most ${limitText(site)}/s` : 'No limit'],
       ]} />

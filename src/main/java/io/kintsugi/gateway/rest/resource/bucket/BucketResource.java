@@ -62,12 +62,19 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for bucket settings, quotas and the durability report.
 public record BucketResource(RuntimeEnvironment env) {
   private static final int NO_LIMIT = Integer.MAX_VALUE;
+
+  /// The first sample of a large store takes thousands of seeks. A report goes out without it, and
+  /// a later one finds its pages cached.
+  private static final long MAX_SAMPLE_MILLIS = 400;
+
+  private static final long LARGE_STORE_OBJECTS = 100_000;
 
   /// Of two buckets that survive as many losses, the one with more parity has lost some.
   private static final Comparator<BucketDurability> BY_RISK =
@@ -287,8 +294,13 @@ public record BucketResource(RuntimeEnvironment env) {
         bus.request(CatalogContract.LIST_BUCKETS, new ListBuckets(Selection.ALL, names, null));
     var totals = bus.request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
     var outlook = Future.all(space, own, totals);
+    var sampled =
+        bus.request(
+            CatalogContract.SAMPLE_VERIFICATION, new SampleVerification(all ? null : names));
+    boolean large =
+        reports.stream().mapToLong(BucketDurability::objects).sum() > LARGE_STORE_OBJECTS;
     var samples =
-        bus.request(CatalogContract.SAMPLE_VERIFICATION, new SampleVerification(all ? null : names))
+        (large ? sampled.timeout(MAX_SAMPLE_MILLIS, TimeUnit.MILLISECONDS) : sampled)
             .map(VerificationSamples::byBucket)
             .otherwise(Map.of());
     return Future.join(samples, outlook)

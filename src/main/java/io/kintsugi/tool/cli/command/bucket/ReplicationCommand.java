@@ -197,6 +197,7 @@ public final class ReplicationCommand extends Subcommand {
     var buckets = site.path("buckets");
     printLine("Buckets", buckets.isEmpty() ? "all" : ValueFormat.join(buckets));
     printLine("Identities", site.path("identities").asBoolean() ? "included" : "not included");
+    printLine("Never copied", "administrators, passwords and tokens");
     printLine("Soft delete", role.equals("replica") ? site.path("soft_delete").asText() : "");
     var lag = DurationFormat.format(1_000 * site.path("lag_seconds").asLong());
     var completeUpTo = readTime(site, "complete_up_to").truncatedTo(ChronoUnit.SECONDS);
