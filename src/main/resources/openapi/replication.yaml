@@ -32,7 +32,7 @@ paths:
                 ca_certificates:
                   type: string
                   maxLength: 32768
-                  description: To trust for it, in PEM format; by default the node's own, if self-signed
+                  description: To trust for it, in PEM format; by default a single node's own, if self-signed
                 buckets:
                   type: array
                   maxItems: 1000
@@ -108,7 +108,7 @@ paths:
                 ca_certificates:
                   type: string
                   maxLength: 32768
-                  description: To trust for it, in PEM format; by default the node's own, if self-signed
+                  description: To trust for it, in PEM format; by default a single node's own, if self-signed
                 force:
                   type: boolean
                   description: Does not ask the primary. Writes after complete_up_to may be missing

@@ -40,7 +40,6 @@ public final class ReplicationBenchmark {
 
   /// Empty objects that are equal on both sites. They have no shards, which no comparison reads.
   /// The periodic comparison is moved to them, so that its pages are full.
-  @SuppressWarnings("InlineFormatString")
   private static final String GENERATE =
       """
       SET session_replication_role = replica;

@@ -120,13 +120,17 @@ class SiteReplicationIT {
         """;
     a.s3().putBucketPolicy(r -> r.bucket("books").policy(denial));
     b.assertCatchesUpWith(a);
-    a.s3().deleteBucketPolicy(r -> r.bucket("books"));
+    a.s3().deletePublicAccessBlock(r -> r.bucket("books"));
+    a.s3().putBucketPolicy(r -> r.bucket("books").policy(denial.replace("Deny", "Allow")));
 
     var key = new JsonObject(runNextBlock());
+    a.s3().deleteBucketPolicy(r -> r.bucket("books"));
     a.setVariable("KINTSUGI_SOURCE_ACCESS_KEY", key.getString("access_key"));
     a.setVariable("KINTSUGI_SOURCE_SECRET_KEY", key.getString("secret_key"));
     runNextBlock();
 
+    assertThatThrownBy(() -> a.s3().getBucketPolicy(r -> r.bucket("books")))
+        .hasMessageContaining("404");
     assertThat(a.store().get("books", "novel")).isEqualTo(LARGE);
     b.assertCatchesUpWith(a);
   }

@@ -25,6 +25,8 @@ import io.kintsugi.contract.importer.CatalogImportContract.BucketClaim;
 import io.kintsugi.contract.importer.CatalogImportContract.ListBucketClaims;
 import io.kintsugi.contract.importer.CatalogImportContract.SaveBucketClaim;
 import io.kintsugi.contract.importer.ImportContract.ImportIssueCode;
+import io.kintsugi.contract.importer.ReplicationContract;
+import io.kintsugi.contract.importer.ReplicationContract.SiteRole;
 import io.kintsugi.contract.model.object.ImportAttributes;
 import io.kintsugi.contract.retention.RetentionContract;
 import io.kintsugi.contract.retention.RetentionContract.ChangeRetentionPolicy;
@@ -89,6 +91,10 @@ final class BucketPreparation {
   private @Nullable String pendingQuota;
   private @Nullable String pendingLifecycle;
 
+  /// The source may then be the replica, which still has the settings of whoever emptied the
+  /// bucket.
+  private boolean onPrimary;
+
   BucketPreparation(
       PassContext pass, String name, SourceBucket source, MinioSource minio, DeletionGuard guard) {
     this.guard = guard;
@@ -106,6 +112,7 @@ final class BucketPreparation {
           settings.notes().forEach(note -> issues.add(Map.entry(ImportIssueCode.SETTING, note)));
           unanswered.addAll(settings.unanswered());
           return load()
+              .compose(_ -> loadSiteRole())
               .compose(_ -> claimAndCreate())
               .compose(_ ->
                   SequentialFutures.forEach(List.copyOf(settings.texts().entrySet()), this::apply));
@@ -165,6 +172,14 @@ final class BucketPreparation {
         .mapEmpty();
   }
 
+  private Future<?> loadSiteRole() {
+    return bucket == null || !pass.row().source().merge()
+        ? Future.succeededFuture()
+        : pass.request(ReplicationContract.GET_SITE_ROW, new ReplicationContract.GetSite())
+            .onSuccess(
+                site -> onPrimary = site.row() != null && site.row().role() == SiteRole.PRIMARY);
+  }
+
   private Future<Void> claimAndCreate() {
     boolean own = claim != null && claim.importId().equals(pass.row().id());
     if (claim != null && !own && !claim.cancelled()) {
@@ -196,7 +211,7 @@ final class BucketPreparation {
     }
     if (claim != null && same) {
       imported.putAll(claim.settings());
-    } else if (bucket.usage().objects() > 0) {
+    } else if (bucket.usage().objects() > 0 || onPrimary) {
       imported.putAll(KEPT_BY_MERGE);
     }
     guard.restore(DeletionPolicy.of(imported), bucket.created());

@@ -4,6 +4,7 @@ import io.kintsugi.common.lease.SingletonRunner;
 import io.kintsugi.common.verticle.FeatureVerticle;
 import io.kintsugi.contract.importer.ImportContract;
 import io.kintsugi.contract.importer.ReplicationContract.SiteAddress;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -72,6 +73,10 @@ public final class ImportVerticle extends FeatureVerticle<ImportVerticle.Setting
     var file = settings().selfSignedFile();
     if (file == null || address.caCertificates() != null) {
       return Future.succeededFuture(address);
+    }
+    if (vertx.isClustered()) {
+      throw KintsugiException.invalid(
+          "Cannot tell which certificate the endpoint presents: each node of this cluster has its own. Name it, or its authority, with --endpoint-ca-file.");
     }
     var read = vertx.fileSystem().readFile(file.toString());
     return read.map(pem -> new SiteAddress(address.endpoint(), pem.toString()));

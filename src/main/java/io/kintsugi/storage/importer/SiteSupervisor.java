@@ -300,7 +300,10 @@ final class SiteSupervisor {
     }
     return row.paused() || (progress.problem() == null && !row.pausedBuckets().isEmpty())
         ? progress.withProblem(
-            SiteProblemCode.PAUSED, "Replication is paused. Run `kintsugi replication resume`.")
+            SiteProblemCode.PAUSED,
+            row.paused()
+                ? "Replication is paused. Run `kintsugi replication resume`."
+                : "Some buckets are paused. Run `kintsugi replication resume --bucket NAME`.")
         : progress;
   }
 }

@@ -30,7 +30,7 @@ const AddressFields = () => html`
   <${Field} name="endpoint" type="url" label="S3 endpoint of this site" required placeholder="https://${location.hostname}:9001"
     help="As the other site reaches it." />
   <${Field} name="ca_certificates" type="textarea" rows="3" label="Certificate to trust"
-    help="In PEM format, for a private authority. The node's own self-signed certificate needs no entry." />`;
+    help="In PEM format, for a private authority. A single node's self-signed certificate needs no entry." />`;
 
 const IdentitiesField = ({ site }) => html`
   <${Field} name="identities" type="checkbox" label="Also replicate users, groups, keys and policies" value=${site.identities}

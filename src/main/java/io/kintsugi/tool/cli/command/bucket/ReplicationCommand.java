@@ -31,7 +31,7 @@ public final class ReplicationCommand extends Subcommand {
   private static final String ENDPOINT_HELP =
       "This site's S3 port as the other site reaches it, such as https://a:9001.";
   private static final String CA_FILE_HELP =
-      "The certificates to trust for it (default: the node's own, if self-signed).";
+      "The certificates to trust for it (default: a single node's own, if self-signed).";
   private static final String IDENTITIES_HELP =
       "Also replicates users, groups, keys and policies. Both sites must choose it.";
 
