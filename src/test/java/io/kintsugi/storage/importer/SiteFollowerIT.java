@@ -339,9 +339,9 @@ class SiteFollowerIT {
   void largeObjectOfTheFeedDoesNotWaitForThoseOfAComparison() {
     change(() -> {
       nextState = CursorState.TOO_OLD;
-      "1234567".chars().forEach(key -> write("slow" + key, BucketContext.LARGE_BYTES));
+      "abcdefghijklm".chars().forEach(key -> write("slow" + key, BucketContext.LARGE_BYTES));
     });
-    awaitStatus(_ -> downloads.size() == BucketContext.LARGE_TRANSFERS);
+    awaitStatus(_ -> downloads.size() == 2 * BucketContext.LARGE_TRANSFERS);
     change(() -> write("slow", BucketContext.LARGE_BYTES));
     awaitStatus(_ -> downloads.contains("/photos/slow"));
   }
