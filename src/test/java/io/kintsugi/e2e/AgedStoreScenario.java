@@ -28,6 +28,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.awaitility.core.ConditionTimeoutException;
@@ -47,6 +48,10 @@ class AgedStoreScenario {
   private static final int WRITERS = 8;
   private static final Duration RATE_TIME = Duration.ofSeconds(5);
 
+  /// After this time the writers work only for [#RATE_TIME] of each minute, until the snapshot has
+  /// ended. Otherwise they would take most of two cores from it.
+  private static final Duration FULL_LOAD_TIME = Duration.ofMinutes(2);
+
   /// Some 5,000 PUTs precede the snapshot, so that most of their code is compiled.
   private static final long WARM_UP_BYTES = Long.getLong("kintsugi.aged.warmUpBytes", 2L << 20);
 
@@ -61,6 +66,9 @@ class AgedStoreScenario {
   private final long beginNanos = System.nanoTime();
 
   private record TimedRequest(String name, double seconds) {}
+
+  /// The PUTs so far, and the time that all writers have spent in them.
+  private record Load(AtomicLong commits, AtomicLong busyNanos) {}
 
   static Stream<StoreShape> shapes() {
     var names = System.getProperty("kintsugi.aged.stores", "tenants,history,backups,objects");
@@ -224,17 +232,27 @@ class AgedStoreScenario {
       print("snapshot: written after the first start, as happens with many journal files");
       return;
     }
-    var commits = new AtomicLong();
+    var load = new Load(new AtomicLong(), new AtomicLong());
+    long startNanos = System.nanoTime();
     var stopped = new AtomicBoolean();
     try (var s3 = new NodeS3Client(store.node().s3Url());
         var threads = Executors.newCachedThreadPool()) {
       Runnable writer =
           () -> {
             while (!stopped.get()) {
+              long putNanos = System.nanoTime();
+              var elapsed = Duration.ofNanos(putNanos - startNanos);
+              if (elapsed.compareTo(FULL_LOAD_TIME) > 0
+                  && elapsed.toSecondsPart() >= RATE_TIME.toSeconds()
+                  && countSnapshots(store) == 0) {
+                LockSupport.parkNanos(Duration.ofMillis(250).toNanos());
+                continue;
+              }
               var neighbor =
                   GeneratedWrites.objectKey(
                       ThreadLocalRandom.current().nextInt(shape.objects() + 1));
-              s3.put(BUCKET, neighbor + "." + commits.incrementAndGet(), new byte[1024]);
+              s3.put(BUCKET, neighbor + "." + load.commits().incrementAndGet(), new byte[1024]);
+              load.busyNanos().addAndGet(System.nanoTime() - putNanos);
             }
           };
       var writers =
@@ -243,7 +261,7 @@ class AgedStoreScenario {
                   .limit(WRITERS)
                   .toArray(CompletableFuture<?>[]::new));
       try {
-        compareCommitRates(store, commits, writers);
+        compareCommitRates(store, load, writers);
       } catch (TerminalFailureException e) {
         miss("a PUT has failed: %s".formatted(writers));
       } finally {
@@ -254,23 +272,20 @@ class AgedStoreScenario {
   }
 
   /// The rates are not limited, because on few cores they mostly show the snapshot's CPU time.
-  private void compareCommitRates(AgedStore store, AtomicLong commits, Future<?> writers)
-      throws Exception {
+  private void compareCommitRates(AgedStore store, Load load, Future<?> writers) throws Exception {
     var polling =
         await("the snapshot")
             .atMost(AgedStore.TIMEOUT)
             .pollInterval(Duration.ofMillis(250))
             .failFast(writers::isDone);
-    double before =
-        measureRate(
-            commits, () -> polling.until(() -> store.journalBytes(/* snapshots= */ true) > 0));
+    polling.until(() -> store.journalBytes(/* snapshots= */ true) > 0);
     long startNanos = System.nanoTime();
-    double during = measureRate(commits, () -> polling.until(() -> countSnapshots(store) > 0));
+    double during = measureRate(load, () -> polling.until(() -> countSnapshots(store) > 0));
     double seconds = secondsSince(startNanos);
-    double after = measureRate(commits, () -> polling.during(RATE_TIME).until(() -> true));
+    double after = measureRate(load, () -> polling.during(RATE_TIME).until(() -> true));
     print(
-        "snapshot: %.0f s, %,d bytes per copy; PUTs per second: %.0f before, %.0f during, %.0f just after"
-            .formatted(seconds, store.journalBytes(/* snapshots= */ true), before, during, after));
+        "snapshot: %.0f s, %,d bytes per copy; PUTs per second: %.0f during, %.0f just after"
+            .formatted(seconds, store.journalBytes(/* snapshots= */ true), during, after));
   }
 
   private static long countSnapshots(AgedStore store) {
@@ -279,11 +294,12 @@ class AgedStoreScenario {
         .count();
   }
 
-  private static double measureRate(AtomicLong count, Runnable wait) {
-    long startNanos = System.nanoTime();
-    long before = count.get();
+  private static double measureRate(Load load, Runnable wait) {
+    long commits = load.commits().get();
+    long busyNanos = load.busyNanos().get();
     wait.run();
-    return (double) (count.get() - before) / secondsSince(startNanos);
+    double seconds = (double) (load.busyNanos().get() - busyNanos) / 1e9 / WRITERS;
+    return (double) (load.commits().get() - commits) / seconds;
   }
 
   /// The disk has a copy of the journal, which the node must replace meanwhile.
