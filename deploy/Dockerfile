@@ -18,17 +18,18 @@ RUN apt-get update \
     && groupadd --gid 10001 kintsugi \
     && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /var/lib/kintsugi \
         --shell /usr/sbin/nologin kintsugi \
-    && install -d -o kintsugi -g kintsugi -m 0750 /var/lib/kintsugi /mnt/a /mnt/b /mnt/c /mnt/d
+    && install -d -o kintsugi -g kintsugi -m 0750 /var/lib/kintsugi /mnt/a /mnt/b /mnt/c /mnt/d \
+    && install -d -o kintsugi -g root -m 0770 /data /bitnami/minio/data
 COPY --from=unpack /opt/kintsugi /opt/kintsugi
+RUN install -t /usr/local/bin /opt/kintsugi/deploy/container/kintsugi /opt/kintsugi/deploy/container/mc \
+    && for name in minio docker-entrypoint.sh; do ln -s /usr/local/bin/kintsugi "/usr/bin/$name"; done
 
-ENV PATH=/opt/kintsugi/bin:$PATH \
-    KINTSUGI_DATA=/var/lib/kintsugi
-USER 10001:10001
+ENV KINTSUGI_DATA=/var/lib/kintsugi
+# The entry point changes from root to the node's user, unless the container is given one.
 WORKDIR /var/lib/kintsugi
-VOLUME /var/lib/kintsugi
+VOLUME /var/lib/kintsugi /data
 EXPOSE 9000 9001
-# Not /readyz: an orchestrator would replace a fenced node before an operator can recover it.
 HEALTHCHECK --interval=30s --timeout=10s --start-period=120s \
-    CMD ["sh", "-c", "url=localhost:${KINTSUGI_HTTP_PORT:-9000}/livez; curl -fsk https://$url || curl -fs http://$url"]
-ENTRYPOINT ["tini", "--", "/opt/kintsugi/bin/kintsugi"]
+    CMD ["bash", "/opt/kintsugi/deploy/container/healthcheck"]
+ENTRYPOINT ["tini", "--", "/usr/local/bin/kintsugi"]
 CMD ["serve"]

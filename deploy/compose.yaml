@@ -23,6 +23,7 @@ services:
       - disk-a:/mnt/a
       - disk-b:/mnt/b
       - disk-c:/mnt/c
+    user: "10001:10001"
     read_only: true
     tmpfs:
       - /tmp:mode=1777

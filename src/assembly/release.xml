@@ -16,6 +16,7 @@
       <directoryMode>0755</directoryMode>
       <includes>
         <include>bin/jdk.sh</include>
+        <include>bin/minio.sh</include>
         <include>bin/*.options</include>
         <include>verticles.json</include>
         <include>LICENSE</include>

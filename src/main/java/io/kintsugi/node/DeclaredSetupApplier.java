@@ -7,6 +7,7 @@ import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.AuditEntry;
 import io.kintsugi.contract.access.IdentityContract;
 import io.kintsugi.contract.access.IdentityContract.DeclareUsers;
+import io.kintsugi.contract.catalog.BucketDocumentKind;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
@@ -21,6 +22,7 @@ import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -118,9 +120,12 @@ final class DeclaredSetupApplier {
   /// A tree of the same name counts as the bucket, but cannot have versions or soft delete.
   private Future<?> applyBucket(DeclaredBucket declared) {
     var name = declared.name();
+    var policy = declared.policy();
+    Map<BucketDocumentKind, String> documents =
+        policy == null ? Map.of() : Map.of(BucketDocumentKind.POLICY, policy);
+    var create = new CatalogContract.CreateBucket(name, null, null, null, documents, null);
     return env.bus()
-        .request(
-            CatalogContract.CREATE_BUCKET, new CatalogContract.CreateBucket(name, null, null, null))
+        .request(CatalogContract.CREATE_BUCKET, create)
         .onSuccess(_ -> report("createBucket", name))
         .transform(created ->
             created.failed() && !KintsugiException.from(created.cause()).is(FailureReason.BUCKET)

@@ -52,8 +52,8 @@ final class DeploymentReporter {
 
   void recordFailed(VerticleDeploymentConfig.Entry entry, NodeConfig config, Throwable cause) {
     var secrets =
-        Stream.concat(
-            Stream.ofNullable(config.secrets().adminToken()), Stream.ofNullable(config.s3Secret()));
+        Stream.of(config.secrets().adminToken(), config.secrets().adminLogin(), config.s3Secret())
+            .flatMap(Stream::ofNullable);
     record(entry, "failed", "failed to start: " + describe(cause, secrets.toList()));
   }
 

@@ -367,7 +367,7 @@ public final class KintsugiNode {
   public Optional<String> url(String gateway) {
     var ports = HttpServerRegistry.of(vertx).ports();
     var scheme = config.tls() == null ? "http" : "https";
-    var listenHost = config.hosts().getFirst();
+    var listenHost = (gateway.equals("rest") ? config.httpHosts() : config.hosts()).getFirst();
     var host =
         switch (listenHost) {
           case "0.0.0.0", "::" -> "127.0.0.1";

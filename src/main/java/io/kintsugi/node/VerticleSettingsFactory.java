@@ -170,6 +170,7 @@ record VerticleSettingsFactory(
         config.mode() != NodeMode.DEV,
         s3(config).accessKey(),
         config.secrets().adminToken(),
+        config.secrets().adminLogin(),
         config.oidc());
   }
 
@@ -214,7 +215,7 @@ record VerticleSettingsFactory(
       users.put(user.name(), user.policies());
       user.keys().forEach(key -> keys.add(key.accessKey()));
     }
-    var api = api(config, ListenerShare.REST, config.hosts(), config.httpPort());
+    var api = api(config, ListenerShare.REST, config.httpHosts(), config.httpPort());
     return new RestVerticle.Settings(
         api,
         /* analyticsOnly= */ false,

@@ -23,7 +23,7 @@ import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
 import software.amazon.awssdk.core.sync.RequestBody;
 
-/// Runs MinIO's own `mc` against a node that is set up as `deploy/minio/compose.yaml` does it.
+/// Runs MinIO's own `mc` against a node that has taken MinIO's place.
 @ExtendWith(NodeLogs.class)
 class MinioAdminIT {
   @TempDir private static Path work;

@@ -3,7 +3,6 @@ package io.kintsugi.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import io.kintsugi.tool.cli.CliResult;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -11,7 +10,6 @@ import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -57,7 +55,7 @@ final class RunningMinio implements AutoCloseable {
         .withEnv("MINIO_ROOT_USER", ROOT)
         .withEnv("MINIO_ROOT_PASSWORD", secretOf(ROOT))
         .withEnv("APP_SECRET_KEY", secretOf("app"))
-        .withEnv("INIT", Path.of("deploy/minio/init.sh").toAbsolutePath().toString())
+        .withEnv("INIT", Path.of("src/test/resources/minio-init.sh").toAbsolutePath().toString())
         .run("sh", "-ec", "cd \"$HOME\"; exec 2>&1; " + script);
   }
 
@@ -68,24 +66,15 @@ final class RunningMinio implements AutoCloseable {
     return result.output();
   }
 
-  /// Starts a node with the environment of the shipped Compose file, on these ports.
-  static RunningNode startReplacement(Path data, int s3Port) throws IOException {
-    var service =
-        new YAMLMapper()
-            .readTree(Path.of("deploy/minio/compose.yaml").toFile())
-            .at("/services/minio");
-    var command = new ArrayList<>(List.of("env", "KINTSUGI_ADMIN_TOKEN=" + secretOf("dashboard")));
-    service
-        .path("environment")
-        .forEachEntry((name, value) ->
-            command.add(
-                name
-                    + "="
-                    + value
-                        .asText()
-                        .replace("${MINIO_ROOT_USER:?}", ROOT)
-                        .replace("${MINIO_ROOT_PASSWORD:?}", secretOf(ROOT))));
-    assertThat(command).contains("KINTSUGI_S3_PORT=9000", "KINTSUGI_HTTP_PORT=9001");
+  /// Starts a node with MinIO's root user as its configured key.
+  static RunningNode startReplacement(Path data, int s3Port) {
+    var command =
+        List.of(
+            "env",
+            "KINTSUGI_ADMIN_TOKEN=" + secretOf("dashboard"),
+            "KINTSUGI_S3_ACCESS_KEY=" + ROOT,
+            "KINTSUGI_S3_SECRET_KEY=" + secretOf(ROOT),
+            "KINTSUGI_TLS=off");
     return RunningNode.start(
         data,
         command,

@@ -186,6 +186,14 @@ public final class RunningNode implements AutoCloseable, S3Gateway {
     return registerAndAwait(new RunningNode(data, List.of(), flags, jvmOption));
   }
 
+  /// Starts `bin/kintsugi server` with these `NAME=VALUE` variables.
+  static RunningNode startLikeMinio(Path workDirectory, List<String> variables, String... args) {
+    var flags = new ArrayList<>(variables);
+    flags.addAll(List.of(LAUNCHER, "server"));
+    flags.addAll(List.of(args));
+    return registerAndAwait(new RunningNode(workDirectory, List.of(), flags, FAST_LAUNCHER_OPTIONS));
+  }
+
   /// Makes the data directory one that never had a database, so that the node waits for
   /// `rebuild-catalog`. Tests get that by removing all of `postgres`.
   static void forgetDatabase(Path data) {

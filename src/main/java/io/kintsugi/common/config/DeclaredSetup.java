@@ -9,6 +9,7 @@ import io.kintsugi.contract.access.IdentityContract.DeclaredKey;
 import io.kintsugi.contract.access.IdentityContract.DeclaredUser;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.contract.model.LabeledEnum;
+import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -34,15 +35,44 @@ public record DeclaredSetup(
   ///
   /// @param versioning whether to enable it, unless it has been configured before
   /// @param softDeleteSeconds the shortest period that it may have
-  public record DeclaredBucket(String name, boolean versioning, long softDeleteSeconds) {
+  /// @param anonymous the level of `mc anonymous set` with which it is created, or empty
+  public record DeclaredBucket(
+      String name, boolean versioning, long softDeleteSeconds, String anonymous) {
     private DeclaredBucket merge(DeclaredBucket other) {
       long seconds = Math.max(softDeleteSeconds, other.softDeleteSeconds);
-      return new DeclaredBucket(name, versioning || other.versioning, seconds);
+      var level = anonymous.isEmpty() ? other.anonymous : anonymous;
+      return new DeclaredBucket(name, versioning || other.versioning, seconds, level);
+    }
+
+    /// Returns the bucket policy that `mc anonymous set` writes, or null for a private bucket.
+    public @Nullable String policy() {
+      var onBucket = new TreeSet<>(List.of("s3:GetBucketLocation"));
+      var onObjects = new TreeSet<String>();
+      if (anonymous.equals("download") || anonymous.equals("public")) {
+        onBucket.add("s3:ListBucket");
+        onObjects.add("s3:GetObject");
+      }
+      if (anonymous.equals("upload") || anonymous.equals("public")) {
+        onBucket.add("s3:ListBucketMultipartUploads");
+        onObjects.addAll(List.of("s3:AbortMultipartUpload", "s3:ListMultipartUploadParts"));
+        onObjects.addAll(List.of("s3:DeleteObject", "s3:PutObject"));
+      }
+      var statements = List.of(allowAll(onBucket, name), allowAll(onObjects, name + "/*"));
+      var policy = JsonObject.of("Version", "2012-10-17", "Statement", statements);
+      return anonymous.isEmpty() ? null : policy.encode();
+    }
+
+    private static JsonObject allowAll(Set<String> actions, String resource) {
+      return JsonObject.of("Effect", "Allow", "Principal", JsonObject.of("AWS", List.of("*")))
+          .put("Action", List.copyOf(actions))
+          .put("Resource", List.of("arn:aws:s3:::" + resource));
     }
   }
 
   private static final String BUCKETS_VARIABLE = "KINTSUGI_BUCKETS";
   private static final String VERSIONING_SUFFIX = ":versioning";
+  private static final Pattern ANONYMOUS_SUFFIX =
+      Pattern.compile(":anonymous=(download|upload|public)(?=:|$)");
   private static final String USER_PREFIX = "KINTSUGI_USER_";
   private static final Pattern USER_VARIABLE =
       Pattern.compile(
@@ -70,13 +100,17 @@ public record DeclaredSetup(
                 "[[buckets]] name",
                 table.name(),
                 Boolean.TRUE.equals(table.versioning()),
-                parseSoftDelete("[[buckets]] soft_delete", table.softDelete())));
-    for (var entry : split(env.get(BUCKETS_VARIABLE))) {
+                parseSoftDelete("[[buckets]] soft_delete", table.softDelete()),
+                ""));
+    for (var declared : split(env.get(BUCKETS_VARIABLE))) {
+      var suffix = ANONYMOUS_SUFFIX.matcher(declared);
+      var anonymous = suffix.find() ? suffix.group(1) : "";
+      var entry = suffix.replaceFirst("");
       var plain = entry.replaceFirst(VERSIONING_SUFFIX + "(?=:|$)", "");
       var parts = plain.split(":soft-delete=", 2);
       long seconds =
           parts.length == 1 ? 0 : parseSoftDelete(BUCKETS_VARIABLE + ": soft-delete", parts[1]);
-      builder.addBucket(BUCKETS_VARIABLE, parts[0], !plain.equals(entry), seconds);
+      builder.addBucket(BUCKETS_VARIABLE, parts[0], !plain.equals(entry), seconds, anonymous);
     }
     requireNonNullElse(file.users(), List.<TomlConfig.UserTable>of()).forEach(builder::addUser);
     labelsOf(env).forEach(label -> builder.addUser(env, label));
@@ -129,13 +163,19 @@ public record DeclaredSetup(
       this.configuredKey = configuredKey;
     }
 
-    void addBucket(String setting, @Nullable String declared, boolean versioning, long seconds) {
+    void addBucket(
+        String setting,
+        @Nullable String declared,
+        boolean versioning,
+        long seconds,
+        String anonymous) {
       var name = requireNonNullElse(declared, "");
       require(
           AccessSyntax.isBucketName(name),
           setting,
           "must be 3 to 63 lower-case letters, digits, dots or hyphens, not '" + name + "'");
-      buckets.merge(name, new DeclaredBucket(name, versioning, seconds), DeclaredBucket::merge);
+      var bucket = new DeclaredBucket(name, versioning, seconds, anonymous);
+      buckets.merge(name, bucket, DeclaredBucket::merge);
     }
 
     void addUser(TomlConfig.UserTable table) {

@@ -4,6 +4,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /// Describes the commands that the launcher passes to the server's entry point, so that the client
@@ -25,6 +26,8 @@ public final class NodeCommands {
     descriptions.put("certs", "Issues the certificates of cluster nodes.");
     descriptions.put("control", "Runs a standalone analytics control process.");
     descriptions.put("worker", "Runs a standalone analytics worker.");
+    descriptions.put(
+        "server", "Runs serve from MinIO's command line and variables; see kintsugi server --help.");
     return Collections.unmodifiableMap(descriptions);
   }
 
@@ -37,6 +40,7 @@ public final class NodeCommands {
           case "recover" -> new RecoverOptions();
           case "certs" -> new CertsCommand();
           case "control", "worker" -> new AnalyticsOptions();
+          case "server" -> CommandSpec.create(); // The launcher translates its arguments.
           default -> throw new IllegalArgumentException("Unknown command " + name);
         };
     var parser = new CommandLine(options).setCommandName("kintsugi " + name);

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param dataDir root of the embedded database, default origins, cache and cluster key
 /// @param hosts listen addresses
+/// @param httpLoopbackOnly whether REST and the dashboard ignore `hosts`
 /// @param trustedProxies the addresses and CIDR ranges that may report a client's address
 /// @param httpPort REST port; 0 picks a free port
 /// @param s3Port S3 port; 0 picks a free port
@@ -42,6 +43,7 @@ public record NodeConfig(
     String node,
     Path dataDir,
     List<String> hosts,
+    boolean httpLoopbackOnly,
     List<String> trustedProxies,
     int httpPort,
     int s3Port,
@@ -79,6 +81,8 @@ public record NodeConfig(
   static final int DEV_ORIGIN_COUNT = 8;
 
   static final int DEFAULT_CACHE_GB = 10;
+
+  private static final List<String> LOOPBACK_HOSTS = List.of("127.0.0.1", "::1");
 
   public NodeConfig {
     hosts = List.copyOf(hosts);
@@ -118,6 +122,7 @@ public record NodeConfig(
         node,
         dataDir,
         hosts,
+        httpLoopbackOnly,
         trustedProxies,
         httpPort,
         s3Port,
@@ -126,7 +131,10 @@ public record NodeConfig(
         next.shutdownDelay,
         cluster,
         new SuppliedSecrets(
-            credentials.secrets.adminToken(), secrets.clusterKey(), secrets.clusterKeyFile()),
+            credentials.secrets.adminToken(),
+            credentials.secrets.adminLogin(),
+            secrets.clusterKey(),
+            secrets.clusterKeyFile()),
         credentials.s3AccessKey,
         credentials.s3Secret,
         credentials.s3SecretFile,
@@ -158,9 +166,13 @@ public record NodeConfig(
     }
   }
 
+  public List<String> httpHosts() {
+    return httpLoopbackOnly ? LOOPBACK_HOSTS : hosts;
+  }
+
   /// gRPC is reachable from other hosts only if its port was configured.
   public List<String> grpcHosts() {
-    return grpcPort == null ? List.of("127.0.0.1", "::1") : hosts;
+    return grpcPort == null ? LOOPBACK_HOSTS : hosts;
   }
 
   /// A node on other than the default ports may share its host, so it defaults to a free port.

@@ -8,10 +8,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Secrets that the operator supplies in the environment. The node generates those that are null.
 ///
+/// @param adminLogin `USER:PASSWORD`, which signs in to the dashboard and is also a token
 /// @param clusterKey from `KINTSUGI_CLUSTER_KEY` or from `clusterKeyFile`
 /// @param clusterKeyFile `KINTSUGI_CLUSTER_KEY_FILE`, which is used in place and never copied
 public record SuppliedSecrets(
-    @Nullable Secret adminToken, @Nullable ClusterKey clusterKey, @Nullable Path clusterKeyFile) {
+    @Nullable Secret adminToken,
+    @Nullable Secret adminLogin,
+    @Nullable ClusterKey clusterKey,
+    @Nullable Path clusterKeyFile) {
   private static final int MIN_TOKEN_LENGTH = 16;
 
   static SuppliedSecrets resolve(Map<String, String> env) {
@@ -22,10 +26,16 @@ public record SuppliedSecrets(
               + MIN_TOKEN_LENGTH
               + " printable ASCII characters and no spaces. Generate one with: openssl rand -hex 24");
     }
+    var login = read(env, "KINTSUGI_ADMIN_LOGIN");
+    if (login != null && !login.matches("[^:]+:.{8,}")) {
+      throw new StartupException(
+          "KINTSUGI_ADMIN_LOGIN must be USER:PASSWORD, with a password of at least 8 characters");
+    }
     var key = read(env, "KINTSUGI_CLUSTER_KEY");
     var keyFile = env.getOrDefault("KINTSUGI_CLUSTER_KEY_FILE", "");
     return new SuppliedSecrets(
         token == null ? null : new Secret(token),
+        login == null ? null : new Secret(login),
         key == null ? null : parseClusterKey(key),
         keyFile.isEmpty() ? null : Path.of(keyFile).toAbsolutePath());
   }

@@ -45,12 +45,14 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
   /// @param serving false in development mode, which issues no initial credentials
   /// @param s3AccessKey that of the configured S3 key, or empty if there is none
   /// @param adminToken a token of the built-in user, which is never stored
+  /// @param adminLogin another such token, whose form `USER:PASSWORD` also signs in as a password
   public record Settings(
       PgConnectionConfig database,
       Path keyFile,
       boolean serving,
       String s3AccessKey,
       @Nullable Secret adminToken,
+      @Nullable Secret adminLogin,
       @Nullable OidcSettings oidc) {}
 
   private static final int POOL_SIZE = 3;
@@ -96,9 +98,8 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
     boolean serving = settings().serving();
     boolean needsS3Key = serving && settings().s3AccessKey().isEmpty();
     var index = new CredentialIndex(env, credentials);
-    var resolver =
-        new CredentialResolver(
-            credentials, identities, index, issuer, fencedAccess, settings().adminToken());
+    var resolver = new CredentialResolver(credentials, identities, index, issuer, fencedAccess);
+    resolver.setConfiguredTokens(settings().adminToken(), settings().adminLogin());
     var revocations = new TemporaryKeyRevocations(env, db);
 
     var sessionCodec = new BrowserSessionCodec(keys, env.clock());
@@ -137,7 +138,8 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
           bus.handle(LoginContract.FIND_EXTERNAL_PRINCIPAL, logins::findForS3);
           handleLogins(
               bus,
-              new PasswordHandler(vertx, env, passwords, lineage, users, logins, sessionCodec),
+              new PasswordHandler(
+                  vertx, env, passwords, lineage, users, logins, sessionCodec, resolver),
               new ExternalLoginHandler(oidc, db, logins, sessionCodec),
               new TemporaryKeyCodec(sealed, issuer, revocations, fencedAccess));
           bus.handle(
@@ -221,7 +223,7 @@ public final class AccessVerticle extends FeatureVerticle<AccessVerticle.Setting
               _ -> bus.publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged()));
           bus.subscribe(BackupContract.BACKUP_RESTORED, _ -> index.refresh());
           onReload(next -> {
-            resolver.setConfiguredToken(next.adminToken());
+            resolver.setConfiguredTokens(next.adminToken(), next.adminLogin());
             issuer.setConfiguredKey(next.s3AccessKey());
             return Future.succeededFuture();
           });

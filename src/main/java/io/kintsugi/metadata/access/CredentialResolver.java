@@ -5,6 +5,7 @@ import io.kintsugi.common.checksum.Digests;
 import io.kintsugi.contract.access.AccessContract.FindS3Key;
 import io.kintsugi.contract.access.AccessContract.FindToken;
 import io.kintsugi.contract.access.AccessContract.S3Key;
+import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.CredentialKind;
 import io.kintsugi.contract.access.Principal;
 import io.kintsugi.core.FailureCode;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,29 +35,40 @@ final class CredentialResolver {
   private final FencedAccess fencedAccess;
   private final KeyedSerialExecutor copies = new KeyedSerialExecutor();
   private Optional<StoredCredential> initialToken = Optional.empty();
-  private @Nullable String configuredTokenHash;
+  private List<String> configuredTokenHashes = List.of();
+  private @Nullable String configuredLoginName;
 
   CredentialResolver(
       CredentialRepository repository,
       IdentityRepository identities,
       CredentialIndex index,
       CredentialIssuer issuer,
-      FencedAccess fencedAccess,
-      @Nullable Secret configuredToken) {
+      FencedAccess fencedAccess) {
     this.repository = repository;
     this.identities = identities;
     this.index = index;
     this.issuer = issuer;
     this.fencedAccess = fencedAccess;
-    setConfiguredToken(configuredToken);
   }
 
-  void setConfiguredToken(@Nullable Secret token) {
-    configuredTokenHash = token == null ? null : Digests.sha256Hex(token.reveal());
+  void setConfiguredTokens(@Nullable Secret token, @Nullable Secret login) {
+    configuredTokenHashes =
+        Stream.concat(Stream.ofNullable(token), Stream.ofNullable(login))
+            .map(secret -> Digests.sha256Hex(secret.reveal()))
+            .toList();
+    configuredLoginName = login == null ? null : login.reveal().split(":", 2)[0];
+  }
+
+  /// Returns the token that a user and password stand for, if they are the configured login.
+  Optional<FindToken> findConfiguredLogin(String user, String password) {
+    return Optional.ofNullable(configuredLoginName)
+        .filter(name -> AccessSyntax.toUserName(name).equals(user))
+        .map(name -> new FindToken(Digests.sha256Hex(name + ":" + password)))
+        .filter(this::isConfigured);
   }
 
   boolean hasConfiguredToken() {
-    return configuredTokenHash != null;
+    return !configuredTokenHashes.isEmpty();
   }
 
   /// Updates the copy of the initial token that is used during an outage of the database.
@@ -76,8 +89,8 @@ final class CredentialResolver {
   }
 
   private boolean isConfigured(FindToken token) {
-    return configuredTokenHash != null
-        && Digests.constantTimeEquals(configuredTokenHash, token.sha256());
+    return configuredTokenHashes.stream()
+        .anyMatch(hash -> Digests.constantTimeEquals(hash, token.sha256()));
   }
 
   Future<Principal> findToken(FindToken request) {

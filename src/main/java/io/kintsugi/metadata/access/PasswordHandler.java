@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.kintsugi.common.journal.JournaledWriter;
 import io.kintsugi.contract.access.AccessContract;
 import io.kintsugi.contract.access.AccessContract.CredentialsChanged;
+import io.kintsugi.contract.access.AccessContract.OpenBrowserSession;
 import io.kintsugi.contract.access.AccessSyntax;
 import io.kintsugi.contract.access.LoginContract;
 import io.kintsugi.contract.access.LoginContract.ChangePassword;
@@ -37,6 +38,7 @@ final class PasswordHandler {
   private final UserRepository users;
   private final LoginResolver logins;
   private final BrowserSessionCodec sessions;
+  private final CredentialResolver tokens;
   private final PasswordCheckQueue queue;
   private final JournaledWriter journal;
   private final WorkerExecutor hashing;
@@ -48,12 +50,14 @@ final class PasswordHandler {
       CredentialLineage lineage,
       UserRepository users,
       LoginResolver logins,
-      BrowserSessionCodec sessions) {
+      BrowserSessionCodec sessions,
+      CredentialResolver tokens) {
     this.passwords = passwords;
     this.lineage = lineage;
     this.users = users;
     this.logins = logins;
     this.sessions = sessions;
+    this.tokens = tokens;
     bus = env.bus();
     queue = new PasswordCheckQueue(env);
     journal = new JournaledWriter(bus);
@@ -61,14 +65,24 @@ final class PasswordHandler {
   }
 
   Future<SignedIn> signIn(PasswordLogin login) {
-    return verify(login)
-        .map(verified -> open(login, verified.principal(), verified.password().id()));
+    return queue.submit(login.client(), login.user(), () -> openSession(login));
+  }
+
+  /// The configured login opens the session of its token, which ends when that is changed.
+  private Future<SignedIn> openSession(PasswordLogin login) {
+    var token = tokens.findConfiguredLogin(login.user(), login.password()).orElse(null);
+    if (token == null) {
+      return check(login).map(found -> open(login, found.principal(), found.password().id()));
+    }
+    var session = sessions.issue(new OpenBrowserSession(login.sessionId(), token.sha256()));
+    return tokens.findToken(token).map(principal -> new SignedIn(principal, session));
   }
 
   Future<SignedIn> change(ChangePassword request) {
     var login = request.login();
     PasswordHash.requireValid("new_password", request.newPassword());
-    return verify(login)
+    return queue
+        .submit(login.client(), login.user(), () -> check(login))
         .compose(verified ->
             store(
                     request.newPassword(),
@@ -111,10 +125,6 @@ final class PasswordHandler {
   private <T> Future<T> announce(Future<T> change) {
     return change.onSuccess(
         _ -> bus.publish(AccessContract.CREDENTIALS_CHANGED, new CredentialsChanged()));
-  }
-
-  private Future<Verified> verify(PasswordLogin login) {
-    return queue.submit(login.client(), login.user(), () -> check(login));
   }
 
   /// Does the same work whether or not the user exists and has a password.

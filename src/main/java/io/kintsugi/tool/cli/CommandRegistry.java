@@ -70,6 +70,7 @@ final class CommandRegistry {
         certs       Issues the certificates of cluster nodes.
         control     Runs a standalone analytics control process.
         worker      Runs a standalone analytics worker.
+        server      Runs a node from MinIO's command line and variables.
 
       Run 'kintsugi help COMMAND' for its subcommands and options.
       Exit codes: 0 success, 1 failed, 2 invalid usage, 3 data is lost.

@@ -49,7 +49,7 @@ class DeclaredSetupTest {
 
     assertThat(setup.buckets())
         .containsExactly(
-            new DeclaredBucket("logs", false, 5), new DeclaredBucket("photos", true, 120));
+            new DeclaredBucket("logs", false, 5, ""), new DeclaredBucket("photos", true, 120, ""));
     var keys =
         List.of(
             new DeclaredKey("WEB", "hunter2-file", Map.of("photos", GrantLevel.WRITE)),

@@ -1209,7 +1209,7 @@ class AccessVerticleIT {
   private AccessVerticle.Settings settings(@Nullable String token) {
     var secret = token == null ? null : new Secret(token);
     return new AccessVerticle.Settings(
-        database, data.resolve("key"), true, configuredKey, secret, null);
+        database, data.resolve("key"), true, configuredKey, secret, null, null);
   }
 
   private InitialCredentials createInitial() {

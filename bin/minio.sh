@@ -1,0 +1,391 @@
+# shellcheck disable=SC2154 # bin/kintsugi sets $home.
+# `kintsugi server`: translates the command line and the variables of MinIO's server, and of Bitnami's
+# image, to `kintsugi serve`. Meant to be sourced. See docs/how-to/replace-minio.md.
+#
+# Each volume gets one directory, whose name no bucket can have:
+#   kintsugi_store/disk-N        the origin with that id
+#   kintsugi_store/node          the data directory, on one of the volumes
+#   kintsugi_store/cluster.key   a copy of the key, if there are several volumes
+
+STORE=kintsugi_store
+CLUSTER_ADVICE="run one container with all disks, as in 'server /data{1...4}', or set up a cluster as in docs/how-to/run-a-cluster.md."
+
+refuse() {
+  echo "kintsugi: $*" >&2
+  exit 2
+}
+
+print_server_usage() {
+  cat <<'TEXT'
+Usage: kintsugi server [--address [HOST]:PORT] [--console-address [HOST]:PORT] [--certs-dir DIR] DIR...
+
+Takes the arguments of MinIO's server and runs `kintsugi serve`, with S3 on port 9000, the dashboard on
+9001 and all state in the given directories. Needs MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.
+See docs/how-to/replace-minio.md.
+TEXT
+}
+
+# Sets $value to the first of the named MINIO_ variables that is not empty, and marks them as used.
+take() {
+  local name variable
+  value=
+  for name; do
+    variable=MINIO_$name
+    value=${value:-${!variable:-}}
+    used+=" $variable "
+  done
+}
+
+is_on() {
+  [[ ${1,,} =~ ^(on|true|yes|1|enabled)$ ]]
+}
+
+is_off() {
+  [[ ${1,,} =~ ^(off|false|no|0|disabled)$ ]]
+}
+
+read_arguments() {
+  local option
+  while [ $# -gt 0 ]; do
+    [[ $1 != -*=* ]] || set -- "${1%%=*}" "${1#*=}" "${@:2}"
+    option=$1
+    [[ $option != -[a-z][a-z]* ]] || option=-$option
+    case $option in
+      --address | --console-address | --certs-dir | -S | --config-dir | -C)
+        [ $# -gt 1 ] || refuse "$option needs a value."
+        case $option in
+          --address) address=$2 ;;
+          --console-address) console_address=$2 ;;
+          --certs-dir | -S) certs=$2 ;;
+          *) certs=${certs:-$2/certs} ;;
+        esac
+        shift
+        ;;
+      --json) export KINTSUGI_LOG_FORMAT=json ;;
+      --quiet | -q | --anonymous | --compat | --no-compat) ignored+=("$option") ;;
+      --help | -h) print_server_usage && exit ;;
+      --ftp | --sftp) refuse "There is no FTP or SFTP server; remove $option, and put 'rclone serve' in front of the S3 port." ;;
+      -*) refuse "The option $option is not supported; use --address, --console-address and --certs-dir, or 'kintsugi serve'." ;;
+      *) add_volumes "$1" ;;
+    esac
+    shift
+  done
+}
+
+# Expands /data{1...4}.
+add_volumes() {
+  local ellipsis='^([^{]*)\{([0-9]{1,3}|[a-z])\.\.\.([0-9]{1,3}|[a-z])\}(.*)$' prefix suffix item
+  [[ $1 != *://* ]] || refuse "Distributed MinIO is not supported; $CLUSTER_ADVICE"
+  if [[ $1 =~ $ellipsis ]]; then
+    prefix=${BASH_REMATCH[1]} suffix=${BASH_REMATCH[4]}
+    for item in $(eval "echo {${BASH_REMATCH[2]}..${BASH_REMATCH[3]}}"); do
+      add_volumes "$prefix$item$suffix"
+    done
+    return
+  fi
+  [[ $1 != *[{}]* && -n $1 ]] || refuse "'$1' is not a directory or a range; write a range with three dots, as in /data{1...4}."
+  item=$(realpath -m -- "$1")
+  [[ " ${volumes[*]} " != *" $item "* ]] || refuse "$item is given twice; name each directory once."
+  volumes+=("$item")
+}
+
+# As in MinIO, the file overrides the environment. It is not run as a script.
+read_environment_file() {
+  local line assignment='^[[:space:]]*(export[[:space:]]+)?(MINIO_[A-Za-z0-9_]+)=(.*[^[:space:]])[[:space:]]*$'
+  take CONFIG_ENV_FILE
+  [ -n "$value" ] || return 0
+  [ -f "$value" ] && [ -r "$value" ] || refuse "MINIO_CONFIG_ENV_FILE names $value, which cannot be read; mount it, or unset the variable."
+  while IFS= read -r line || [ -n "$line" ]; do
+    [[ $line =~ $assignment ]] || continue
+    line=${BASH_REMATCH[3]}
+    [[ $line != \"*\" && $line != \'*\' ]] || line=${line:1:-1}
+    printf -v "${BASH_REMATCH[2]}" %s "$line"
+  done <"$value"
+}
+
+# Sets $value. The arguments are the variable, its former name and its default file in /run/secrets.
+take_secret() {
+  local file
+  take "$1_FILE" "$2_FILE"
+  file=${value:-$3}
+  [[ $file == /* || -f $file ]] || file=/run/secrets/$file
+  [ -z "$value" ] || [ -r "$file" ] || refuse "MINIO_$1_FILE names a file that user $UID cannot read; mount it, or unset the variable."
+  take "$1" "$2"
+  [ ! -f "$file" ] || value=$(tr -d '\r' <"$file")
+}
+
+# Sets $root_user and $root_password, which may be empty.
+read_credentials() {
+  read_environment_file
+  take_secret ROOT_USER ACCESS_KEY access_key
+  root_user=$value
+  take_secret ROOT_PASSWORD SECRET_KEY secret_key
+  root_password=$value
+}
+
+translate_credentials() {
+  [ -n "$root_user" ] && [ -n "$root_password" ] \
+    || refuse "There is no default password; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, or their _FILE forms."
+  [[ ${#root_user} -ge 3 && ${#root_password} -ge 8 && $root_user != *[:=,/[:space:]]* ]] \
+    || refuse "MINIO_ROOT_USER needs at least 3 characters, without spaces or :=,/ and MINIO_ROOT_PASSWORD at least 8."
+  export KINTSUGI_S3_ACCESS_KEY=$root_user KINTSUGI_S3_SECRET_KEY=$root_password
+  export KINTSUGI_ADMIN_LOGIN=$root_user:$root_password
+}
+
+# Sets $host, which is empty for all addresses, and $port.
+split_address() {
+  [[ $1 =~ ^\[?([A-Za-z0-9_.:-]*)\]?:([0-9]{1,5})$ ]] || refuse "'$1' is not an address; write :9000 or HOST:9000."
+  host=${BASH_REMATCH[1]} port=$((10#${BASH_REMATCH[2]}))
+  [[ $host != 0.0.0.0 && $host != :: ]] || host=
+}
+
+translate_addresses() {
+  local host port s3_host
+  take API_PORT_NUMBER
+  port=${value:-9000}
+  take ADDRESS
+  split_address "${address:-${value:-:$port}}"
+  s3_host=$host
+  options+=("--s3-port=$port" ${host:+"--listen=$host"})
+  take CONSOLE_PORT_NUMBER
+  port=${value:-$((port ? port + 1 : 0))}
+  take CONSOLE_ADDRESS
+  split_address "${console_address:-${value:-:$port}}"
+  options+=("--http-port=$port")
+  take BROWSER
+  if is_off "$value" || [[ $host =~ ^(localhost|127\..*|::1)$ ]]; then
+    export KINTSUGI_HTTP_LOOPBACK_ONLY=on
+  elif [ -n "$host" ] && [ "$host" != "$s3_host" ]; then
+    refuse "The dashboard cannot listen on another host than S3; give --console-address that of --address, or 127.0.0.1."
+  fi
+}
+
+# Leaves $certs empty for plain HTTP. An explicit directory that cannot be searched may hold a
+# certificate, so it does not count as empty.
+find_certificates() {
+  local directory scheme
+  take SCHEME
+  scheme=${value,,}
+  take CERTS_DIR
+  certs=${certs:-$value}
+  [ -z "$certs" ] || [ ! -e "$certs" ] || [ -x "$certs" ] || refuse "User $UID cannot open $certs; change its permissions."
+  for directory in "${certs:-${HOME:-/root}/.minio/certs}" "${certs:-/certs}" ""; do
+    [ ! -e "$directory/public.crt" ] && [ ! -e "$directory/private.key" ] || break
+    ! compgen -G "${directory:-/nonexistent}/*/private.key" >/dev/null \
+      || refuse "Certificates per host name are not supported; put one for all names into $directory/public.crt."
+  done
+  certs=${directory:+$(realpath -- "$directory")}
+  if [ -z "$certs" ]; then
+    [ "$scheme" != https ] || refuse "MINIO_SCHEME is https; put public.crt and private.key into /certs."
+  elif [ ! -r "$certs/public.crt" ] || [ ! -r "$certs/private.key" ]; then
+    refuse "TLS needs both public.crt and private.key in $certs, readable by user $UID."
+  fi
+}
+
+translate_settings() {
+  local entry
+  take SITE_REGION REGION REGION_NAME
+  export KINTSUGI_S3_REGION=${KINTSUGI_S3_REGION:-$value}
+  take DOMAIN
+  export KINTSUGI_S3_DOMAIN=${KINTSUGI_S3_DOMAIN:-${value%%,*}}
+  [[ $value != *,* ]] || ignored+=("all but the first name in MINIO_DOMAIN")
+  take API_CORS_ALLOW_ORIGIN
+  export KINTSUGI_S3_CORS_ORIGINS=${KINTSUGI_S3_CORS_ORIGINS:-${value:-*}}
+  # A container has ten seconds to stop, and no load balancer to warn.
+  export KINTSUGI_SHUTDOWN_DELAY=${KINTSUGI_SHUTDOWN_DELAY:-0s}
+  take DEFAULT_BUCKETS
+  while read -r entry; do
+    [[ $entry =~ ^[^:]*(:(none|private|download|upload|public))?$ ]] \
+      || refuse "MINIO_DEFAULT_BUCKETS has the entry '$entry'; write NAME, or NAME:download, upload, public or none."
+    entry=${entry%:none} entry=${entry%:private}
+    buckets+=,${entry/:/:anonymous=}
+  done < <(tr ',; ' '\n' <<<"$value")
+}
+
+# Refuses the variables whose loss would weaken security, and names the others.
+check_unused_variables() {
+  local name advice
+  for name in "${!MINIO_@}"; do
+    [[ $used != *" $name "* && -n ${!name} ]] || continue
+    advice=
+    if is_off "${!name}"; then
+      [ "$name" != MINIO_API_ROOT_ACCESS ] || advice="give the root user a long random password instead"
+    else
+      case ${name#MINIO_} in
+        DISTRIBUTED_* | ETCD_*) refuse "$name is not supported; $CLUSTER_ADVICE" ;;
+        KMS_AUTO_ENCRYPTION) advice="run 'mc encrypt set sse-s3' for each bucket instead" ;;
+        KMS_* | SSE_*) advice="keep the key off the volumes with KINTSUGI_CLUSTER_KEY_FILE instead" ;;
+        POLICY_* | IAM_OPA_*) advice="express its rules as access policies instead" ;;
+        AUDIT_*) advice="use 'kintsugi system audit' and the access log instead" ;;
+        WORM) advice="create buckets with Object Lock instead" ;;
+        CERT_PASSWD) advice="supply an unencrypted private.key instead" ;;
+        BROWSER_SESSION_DURATION | STS_DURATION) advice="sessions last up to 12 hours" ;;
+        OPTS) advice="pass its options as arguments instead" ;;
+      esac
+    fi
+    [ -z "$advice" ] || refuse "Ignoring $name would weaken security; $advice, and unset it."
+    ignored+=("$name")
+  done
+}
+
+# MinIO serves each directory of a volume as a bucket, and scripts create empty ones for that.
+check_volume() {
+  local directory name found
+  [ ! -e "$1" ] || [[ -d $1 && -r $1 && -x $1 ]] || refuse "$1 is not a directory that user $UID can read."
+  [ ! -e "$1/kintsugi-origin.json" ] && [ ! -e "$1/node.lock" ] \
+    || refuse "$1 belongs to a store of 'kintsugi serve'; start that command instead of 'server'."
+  found=$(compgen -G "$1/.minio.sys" || compgen -G "$1/*/.minio.sys") || true
+  for directory in "$1"/*/; do
+    name=${directory%/} name=${name##*/}
+    [[ $name =~ ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$ && $certs/ != "$directory"* ]] || continue
+    found=${found:-$(find "$directory" ! -type d ! -name '.*' -print -quit 2>&1 || true)}
+    buckets+=,$name
+  done
+  [ -z "$found" ] || refuse "$1 holds data of MinIO or other files (${found%%$'\n'*}), which Kintsugi neither serves nor" \
+    "changes; give it an empty volume, and copy the data as in docs/how-to/move-on-one-machine.md."
+}
+
+# Sets $data, $disks, and $used_disks to those that hold a store. A disk keeps its id wherever it is
+# mounted. An empty volume gets the lowest free id, which is that of the disk that it replaces.
+find_directories() {
+  local volume found number=0 ids=
+  data='' disks=() used_disks=()
+  for volume in "${volumes[@]}"; do
+    ids+=" $(compgen -G "$volume/$STORE/disk-*" | sed 's|.*/||' || true) "
+    [ -d "$volume/$STORE/node" ] || continue
+    [ -z "$data" ] || refuse "${data%/"$STORE"/node} and $volume belong to different stores; give the volumes of only one."
+    data=$volume/$STORE/node
+  done
+  for volume in "${volumes[@]}"; do
+    if ! found=$(compgen -G "$volume/$STORE/disk-*"); then
+      while [[ $ids == *" disk-$((++number)) "* ]]; do :; done
+      found=$volume/$STORE/disk-$number
+    fi
+    disks+=("${found##*/}=$found")
+    [ ! -e "$found/kintsugi-origin.json" ] || used_disks+=("${disks[-1]}")
+  done
+  data=${data:-${volumes[0]}/$STORE/node}
+}
+
+# Root only creates a directory on each volume. The node runs as the owner of the store; for a new
+# one, as the owner of the first volume or else as the user kintsugi. Sets $as_owner to that prefix.
+create_directories() {
+  local volume owner
+  as_owner=()
+  mkdir -p "${volumes[@]}" 2>/dev/null || true
+  if [ $UID = 0 ]; then
+    owner=$(stat -c %u:%g "${data%/node}" "${volumes[@]/%//$STORE}" "${volumes[0]}" 2>/dev/null | sed -n 1p) || true
+    if [[ $owner == 0:* && ! -d $data ]] && id kintsugi >/dev/null 2>&1; then
+      owner=$(id -u kintsugi):$(id -g kintsugi)
+    fi
+    [[ $owner == 0:* ]] || as_owner=(setpriv --reuid "${owner%:*}" --regid "${owner#*:}" --clear-groups --no-new-privs)
+    "${as_owner[@]}" true 2>/dev/null \
+      || refuse "Root cannot change to another user in this container; run it with --user ${owner:-10001}, who must own the volumes."
+    for volume in "${volumes[@]}"; do
+      [ -d "$data" ] || "${as_owner[@]}" test -x "$volume" || as_owner=() owner=0:0
+    done
+  fi
+  for volume in "${volumes[@]}"; do
+    [ -d "$volume/$STORE" ] || install -d -m 0750 ${owner:+-o "${owner%:*}" -g "${owner#*:}"} "$volume/$STORE" 2>/dev/null || true
+    "${as_owner[@]}" test -w "$volume/$STORE" \
+      || refuse "User ${owner:-$UID} cannot write to $volume/$STORE; change the volume's owner, or the container's user."
+  done
+  # A power cut must not lose these directories, in which the node syncs its own.
+  [ -d "$data" ] || sync "${volumes[@]}"
+}
+
+# Copies standard input to a file that only the node's user can read, and keeps a differing old one.
+write_private_file() {
+  # shellcheck disable=SC2016
+  "${as_owner[@]}" sh -ec 'umask 077; cat >"$1.new"; sync "$1.new"
+    if cmp -s "$1.new" "$1"; then rm "$1.new"; else mv --backup="$2" "$1.new" "$1"; sync "${1%/*}"; fi' sh "$@"
+}
+
+translate_tls() {
+  local file
+  if [ -z "$certs" ]; then
+    [ -n "${KINTSUGI_TLS:-}${KINTSUGI_TLS_CERT:-}" ] || options+=(--tls=off --allow-plain-http)
+    return
+  fi
+  if ! "${as_owner[@]}" test -r "$certs/public.crt" -a -r "$certs/private.key"; then
+    for file in public.crt private.key; do
+      write_private_file "${data%/node}/$file" none <"$certs/$file"
+    done
+    certs=${data%/node}
+  fi
+  options+=("--tls-cert=$certs/public.crt" "--tls-key=$certs/private.key")
+}
+
+copy_cluster_key() {
+  local volume
+  for volume in "${volumes[@]}"; do
+    write_private_file "$volume/$STORE/cluster.key" numbered <<<"$1" \
+      || echo "kintsugi: warning: $volume has no copy of the cluster key" >&2
+  done
+}
+
+# Prints the first key in these files.
+read_cluster_key() {
+  { "${as_owner[@]}" grep -hsxE '[[:xdigit:]]{64}' "$@" || true; } | sed -n 1p
+}
+
+# Any volume may be lost, so each needs the cluster key. A new node generates it within seconds.
+share_cluster_key() {
+  local key
+  [ ${#volumes[@]} -gt 1 ] && [ -z "${KINTSUGI_CLUSTER_KEY:-}${KINTSUGI_CLUSTER_KEY_FILE:-}" ] || return 0
+  if [ ${#used_disks[@]} = 0 ]; then
+    ( (
+      until key=$(read_cluster_key "$data/cluster.key") && [ -n "$key" ]; do
+        kill -0 $$ 2>/dev/null && sleep 0.5 || exit
+      done
+      copy_cluster_key "$key"
+    ) &)
+    return
+  fi
+  key=$(read_cluster_key "$data/cluster.key" "${volumes[@]/%//$STORE/cluster.key}")
+  [ -f "$data/cluster.key" ] || export KINTSUGI_CLUSTER_KEY=$key
+  [ -z "$key" ] || copy_cluster_key "$key"
+}
+
+# The marker repeats a recovery that was interrupted.
+recover_lost_data_directory() {
+  local marker=${data%/node}/recovering status=0
+  [ -e "$marker" ] || [[ ! -d $data && ${#used_disks[@]} != 0 ]] || return 0
+  echo "The volume with the data directory is missing, so it is recovered from the others."
+  write_private_file "$marker" none </dev/null
+  "${as_owner[@]}" "$home/bin/kintsugi" recover "${options[@]}" "${used_disks[@]}" || status=$?
+  [[ $status == [03] ]] || exit $status
+  "${as_owner[@]}" rm "$marker"
+}
+
+run_minio_server() {
+  local value used='' ignored=() volumes=() options=() address='' console_address='' certs='' words word
+  local buckets=${KINTSUGI_BUCKETS:-} root_user root_password data disks used_disks as_owner
+  read_arguments "$@"
+  read_credentials
+  take VOLUMES DATA_DIR
+  read -ra words <<<"$value"
+  [ ${#volumes[@]} -gt 0 ] || for word in "${words[@]}"; do add_volumes "$word"; done
+  [ ${#volumes[@]} -gt 0 ] || refuse "Name a directory for the data, as in: server /data"
+  translate_addresses
+  find_certificates
+  translate_settings
+  check_unused_variables
+  for word in "${volumes[@]}"; do check_volume "$word"; done
+  translate_credentials
+
+  # Nothing has been written up to here.
+  find_directories
+  create_directories
+  options+=("--data=$data")
+  translate_tls
+  share_cluster_key
+  for word in "${ignored[@]}"; do echo "ignored: $word"; done
+  [ ${#volumes[@]} -gt 1 ] \
+    || echo "One directory gives no redundancy: damage is found and never served, but cannot be repaired. Name one per disk for that."
+  export KINTSUGI_BUCKETS=$buckets
+  unset "${!MINIO_@}"
+  [ ${#as_owner[@]} = 0 ] || cd /
+  recover_lost_data_directory
+  exec "${as_owner[@]}" "$home/bin/kintsugi" serve "${options[@]}" "${disks[@]}"
+}
