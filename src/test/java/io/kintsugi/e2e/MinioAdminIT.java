@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.monitoring.alert.WebhookReceiver;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.nio.file.Files;
@@ -77,6 +78,109 @@ class MinioAdminIT {
     assertThat(RunningMinio.cli(node, "system audit").out())
         .contains("createUser", "accessKey=app", "policies=[\"uploads\"]")
         .doesNotContain("-secret-key");
+  }
+
+  /// Has the commands of the jobs in MinIO's and Bitnami's charts, which run after each upgrade.
+  @Test
+  void jobsOfTheHelmChartsRunToTheirEndTwice() throws Exception {
+    Files.writeString(
+        work.resolve("expiry.json"),
+        """
+        {"Rules": [{"ID": "week", "Status": "Enabled", "Expiration": {"Days": 7},
+          "NoncurrentVersionExpiration": {"NoncurrentDays": 3}, "Filter": {"Prefix": "tmp"}}]}
+        """);
+    var job =
+        """
+        mc alias set job $MINIO_URL $MINIO_ROOT_USER $MINIO_ROOT_PASSWORD
+        mc admin config set job region name=us-east-1
+        mc admin service restart job --wait --json
+        printf 'console\\nconsole-secret-key\\n' | mc admin user add job
+        mc admin policy attach job consoleAdmin --user=console
+        mc admin user svcacct info job console-svc ||
+          mc admin user svcacct add --access-key console-svc --secret-key console-svc-secret-key job console
+        mc admin group add job operators console
+        mc admin policy attach job diagnostics --group=operators
+        mc mb job/charted --ignore-existing --region=us-east-1 --with-lock
+        mc ilm import job/charted <expiry.json
+        mc quota set job/charted --size 10GiB
+        mc tag set job/charted 'owner=chart'
+        mc anonymous set none job/charted
+        """;
+
+    assertThat(mc(job + job))
+        .contains("consoleAdmin (Its admin: actions were left out", "diagnostics (Its admin:")
+        .doesNotContain("Please restart");
+    awaitUpload("console-svc", "public/c", true);
+    assertThat(mc("mc admin user info s console")).contains("PolicyName: consoleAdmin\n");
+    assertThat(refusal("console", "mc admin user list s")).contains("not even consoleAdmin");
+    assertThat(refusal("console", "mc admin service restart s --json")).contains("Access denied");
+  }
+
+  @Test
+  void policyWithAdminActionsGivesOnlyItsS3RightsAndSaysSo() throws Exception {
+    Files.writeString(
+        work.resolve("ops.json"),
+        """
+        {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ["admin:*", "kms:*"]},
+          {"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::uploads/*"]}]}
+        """);
+    mc("mc admin policy create s ops ops.json; mc admin user add s olga olga-secret-key");
+
+    assertThat(mc("mc admin policy attach s ops diagnostics --user olga"))
+        .contains("ops (Its admin: actions were left out", "kms: actions");
+    assertThat(mc("mc admin policy info s ops")).contains("were left out");
+    awaitUpload("olga", "uploads/o", true);
+    awaitUpload("olga", "public/o", false);
+    assertThat(refusal("olga", "mc admin user list s")).contains("Access denied");
+  }
+
+  @Test
+  void webhookOfAnInitScriptReceivesEvents() throws Exception {
+    try (var receiver = new WebhookReceiver()) {
+      var set = "mc admin config set s notify_webhook:hook ";
+      var settings =
+          "endpoint=%s/path-secret-key?a=b auth_token='Basic hook-secret-key' queue_dir=/tmp/q queue_limit=\\\"50\\\""
+              .formatted(receiver.url());
+      mc(
+          """
+          %1$s; %1$s; mc admin service restart s --json; mc mb s/hooked
+          mc event add s/hooked arn:minio:sqs::hook:webhook --event put; mc cp $INIT s/hooked/a
+          """
+              .formatted(set + settings));
+
+      await().atMost(Duration.ofSeconds(30)).until(() -> !receiver.requests.isEmpty());
+      var request = receiver.requests.getFirst();
+      assertThat(request.json().getString("Key")).isEqualTo("hooked/a");
+      assertThat(request.uri()).isEqualTo("/path-secret-key?a=b");
+      assertThat(request.headers().getFirst("Authorization")).isEqualTo("Basic hook-secret-key");
+      assertThat(mc("mc admin config get s notify_webhook; mc admin info s --json"))
+          .contains("hook enable=on endpoint=" + receiver.url() + " queue_limit=50")
+          .contains("arn:minio:sqs::hook:webhook");
+
+      assertThat(refusal("app", set + settings)).contains("Access denied");
+      assertThat(refusal(ROOT, set + "endpoint=http://169.254.169.254/")).contains("link-local");
+      assertThat(refusal(ROOT, set + "endpoint=http://thief.test/")).contains("given again");
+      assertThat(refusal(ROOT, set + "client_cert=/c.pem")).contains("takes only");
+      var reset = "mc admin config reset s notify_webhook:hook";
+      assertThat(refusal(ROOT, reset)).contains("rules of hooked");
+      mc("mc event rm s/hooked --force; " + reset);
+      assertThat(cli("buckets notifications")).doesNotContain(receiver.url());
+      assertThat(cli("system audit"))
+          .contains("set-config-kv notify_webhook:hook", "deleteNotificationTarget")
+          .doesNotContain("-secret-key");
+    }
+  }
+
+  @Test
+  void prometheusPathsOfMinioSayWhereTheMetricsAre() throws Exception {
+    var advice = "at /metrics on port " + URI.create(node.httpUrl()).getPort();
+    for (var url : List.of(node.s3Url(), node.httpUrl())) {
+      for (var path : List.of("v2/metrics/cluster", "metrics/v3?list", "prometheus/metrics")) {
+        var curl = "curl -s '%s/minio/%s'".formatted(url, path);
+        assertThat(mc(curl)).contains(advice);
+        assertThat(mc(curl + " -H 'Authorization: Bearer jwt'")).contains(advice);
+      }
+    }
   }
 
   @Test
@@ -170,8 +274,13 @@ class MinioAdminIT {
         "{\"Version\": \"2012-10-17\", \"Statement\": [{\"Effect\": \"Allow\", \"Action\": [\"admin:*\"]}]}");
 
     assertThat(refusal(ROOT, "mc admin config get s api")).contains("not implemented");
-    assertThat(refusal(ROOT, "mc admin policy create s boss admin.json"))
-        .contains("admin: actions");
+    assertThat(refusal(ROOT, "mc admin config set s region name=eu-west-1"))
+        .contains("KINTSUGI_S3_REGION");
+    assertThat(refusal(ROOT, "mc admin config set s notify_kafka:1 brokers=kafka:9092"))
+        .contains("use notify_webhook");
+    assertThat(refusal(ROOT, "mc admin service freeze s")).contains("Stop the node");
+    assertThat(refusal(ROOT, "mc admin accesskey create s --policy admin.json"))
+        .contains("cannot administer");
     assertThat(refusal(ROOT, "mc admin policy attach s absent --user app"))
         .contains("does not exist");
     assertThat(refusal(ROOT, "mc quota info s/absent")).contains("bucket does not exist");

@@ -36,6 +36,9 @@ public final class MinioPolicyTranslator {
     }
   }
 
+  private static final String LACKS_ADMINISTRATION =
+      "Its admin: actions were left out. Administration needs a token.";
+  private static final String LACKS_KMS = "Its kms: actions were left out. There is no KMS here.";
   private static final String ALL_ACTIONS = "s3:*";
   private static final String ALL_RESOURCES = "arn:aws:s3:::*";
   private static final String DENIES_SHARING =
@@ -106,11 +109,12 @@ public final class MinioPolicyTranslator {
 
   /// Translates a policy that a script has sent, and may read back to compare it. The result holds
   /// the original in its `Id`, if that fits. Throws [IllegalArgumentException] if a part would be
-  /// lost.
+  /// lost, other than what [#findOmissions] reports.
   public static String translateFully(String policy) {
     var source = BucketPolicyParser.readJson(policy);
     var translation = translate(source);
-    var losses = translation.notes().stream().filter(note -> !note.equals(DENIES_SHARING)).toList();
+    var tolerated = Set.of(DENIES_SHARING, LACKS_ADMINISTRATION, LACKS_KMS);
+    var losses = translation.notes().stream().filter(note -> !tolerated.contains(note)).toList();
     if (!losses.isEmpty()) {
       throw new IllegalArgumentException(
           "The policy would allow less than it says. " + String.join(" ", losses));
@@ -120,6 +124,13 @@ public final class MinioPolicyTranslator {
             .put("Id", SOURCE_PREFIX + source)
             .toString();
     return isValid(document) ? document : translation.document();
+  }
+
+  /// Says which rights outside S3 a policy of MinIO does not give here. Is empty if it names none.
+  public static String findOmissions(String policy) {
+    return translate(BucketPolicyParser.readJson(policy)).notes().stream()
+        .filter(Set.of(LACKS_ADMINISTRATION, LACKS_KMS)::contains)
+        .collect(Collectors.joining(" "));
   }
 
   /// Returns whether the policy of a service account is absent or entirely empty, which means that
@@ -264,9 +275,11 @@ public final class MinioPolicyTranslator {
         }
         if (allow && !negated) {
           notes.add(
-              name.startsWith("admin:")
-                  ? "Its admin: actions were left out. Administration needs a token."
-                  : "The action " + quote(name) + " was left out.");
+              switch (name.split(":", 2)[0]) {
+                case "admin" -> LACKS_ADMINISTRATION;
+                case "kms" -> LACKS_KMS;
+                default -> "The action " + quote(name) + " was left out.";
+              });
         }
       }
     }

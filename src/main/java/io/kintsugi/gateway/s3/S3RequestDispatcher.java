@@ -55,6 +55,7 @@ import io.kintsugi.gateway.s3.tree.TreeWriteHandlers;
 import io.kintsugi.gateway.web.GatewayMemoryLimiter;
 import io.kintsugi.gateway.web.HttpServerRegistry;
 import io.kintsugi.gateway.web.LocalAccessPolicy;
+import io.kintsugi.gateway.web.MinioMetricsPaths;
 import io.kintsugi.gateway.web.RequestTurns;
 import io.kintsugi.gateway.web.TenantScheduler;
 import io.kintsugi.gateway.web.TenantScheduler.Lane;
@@ -178,7 +179,7 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     this.connections = connections;
     scheduler = TenantScheduler.of(vertx);
     sts = new StsHandler(env, authenticator);
-    minioAdmin = new MinioAdminHandler(vertx, env, authenticator);
+    minioAdmin = new MinioAdminHandler(vertx, env, authenticator, region);
     siteFeed = new SiteFeedHandler(env, authenticator);
     servers = HttpServerRegistry.of(vertx);
   }
@@ -242,6 +243,12 @@ final class S3RequestDispatcher implements FormUploadHandler.Pipeline {
     var probe = HealthProbeHandlers.parse(head, hostBucket);
     if (probe != null) {
       return UnauthorizedBody.holdDuring(exchange, probeHandlers.handle(exchange, probe));
+    }
+    if (hostBucket == null
+        && MinioMetricsPaths.contains(head.path())
+        && (isForRestPort(head) || !S3Authenticator.isSigned(head))) {
+      throw S3GatewayException.invalidRequest(
+          MinioMetricsPaths.advice(servers.ports().get("rest")));
     }
     if (hostBucket == null && isForRestPort(head) && servers.ports().containsKey("rest")) {
       throw S3GatewayException.invalidRequest(

@@ -24,6 +24,7 @@ import io.kintsugi.gateway.s3.http.S3RequestContext;
 import io.kintsugi.gateway.s3.http.UnauthorizedBody;
 import io.kintsugi.gateway.s3.protocol.S3ErrorCode;
 import io.kintsugi.gateway.s3.protocol.S3GatewayException;
+import io.kintsugi.gateway.s3.protocol.S3Region;
 import io.kintsugi.gateway.s3.protocol.S3RequestHead;
 import io.kintsugi.gateway.web.GatewayMemoryLimiter;
 import io.kintsugi.gateway.web.TenantScheduler.Lane;
@@ -50,6 +51,7 @@ public final class MinioAdminHandler {
   /// The parameters and fields that say what a call changes. None of them holds a secret.
   private static final List<String> AUDITED =
       List.of(
+          "action",
           "accessKey",
           "targetUser",
           "user",
@@ -77,15 +79,17 @@ public final class MinioAdminHandler {
   /// The one thread of the process for password hashes, which bounds their memory.
   private final WorkerExecutor hashing;
 
-  public MinioAdminHandler(Vertx vertx, RuntimeEnvironment env, S3Authenticator authenticator) {
+  public MinioAdminHandler(
+      Vertx vertx, RuntimeEnvironment env, S3Authenticator authenticator, S3Region region) {
     this.env = env;
     this.authenticator = authenticator;
     bucketExists = new SharedCheck<>(env);
     audit = new AuditRecorder(env, "s3");
     hashing = vertx.createSharedWorkerExecutor("kintsugi-password", 1);
-    routes.addAll(new MinioIdentityCalls(env.bus()).routes());
+    routes.addAll(new MinioIdentityCalls(env.bus(), env.clock()).routes());
     routes.addAll(new MinioKeyCalls(env.bus()).routes());
     routes.addAll(new MinioStoreCalls(env).routes());
+    routes.addAll(new MinioConfigCalls(env, region).routes());
     routes.add(MinioAdminRoute.plain("GET trace", "listRequests", _ -> Future.succeededFuture()));
     traces = new MinioTraceStream(env);
   }
@@ -131,7 +135,7 @@ public final class MinioAdminHandler {
             .findFirst()
             .orElseThrow(() ->
                 S3GatewayException.notImplemented(
-                    "Kintsugi has not implemented this call of MinIO's admin API. It has those for info, trace, users, groups, policies, access keys and quotas; for all else, see kintsugi --help."));
+                    "Kintsugi has not implemented this call of MinIO's admin API. It has those for info, trace, users, groups, policies, access keys, quotas and webhooks; for all else, see kintsugi --help."));
     context.exchange().trace().describe(route.action(), head.param("bucket"), null);
     // A presigned URL does not cover the body, and a temporary key must not outlive its expiry.
     if (AccessPolicy.allows(caller, Permission.ADMIN)
@@ -161,7 +165,7 @@ public final class MinioAdminHandler {
         .compose(_ ->
             Future.failedFuture(
                 S3GatewayException.accessDenied(
-                    "Access denied. Only the key that is configured in KINTSUGI_S3_ACCESS_KEY may administer.")));
+                    "Access denied. Only the key that is configured in KINTSUGI_S3_ACCESS_KEY may administer. No policy allows it, not even consoleAdmin.")));
   }
 
   private Future<Void> run(S3RequestContext context, MinioAdminRoute route, byte[] body) {
@@ -189,11 +193,16 @@ public final class MinioAdminHandler {
             result.isEmpty()
                 ? Future.succeededFuture(new byte[0])
                 : env.compute(() -> {
-                  var json = Json.encodeToBuffer(result.get()).getBytes();
-                  return route.encrypted() ? cipher.encrypt(json) : json;
+                  var bytes =
+                      result.get() instanceof String text
+                          ? text.getBytes(UTF_8)
+                          : Json.encodeToBuffer(result.get()).getBytes();
+                  return route.encrypted() ? cipher.encrypt(bytes) : bytes;
                 }))
         .onSuccess(response -> {
           exchange.addResponseHeader("Cache-Control", "no-store");
+          // Without this, mc asks for a restart after it has changed a setting.
+          exchange.addResponseHeader("x-minio-config-applied", "true");
           // Clients accept only the status that MinIO sends.
           if (route.name().matches("(update|delete)-service-account")) {
             exchange.respond(204);
@@ -215,6 +224,9 @@ public final class MinioAdminHandler {
   }
 
   private static String targetOf(MinioAdminRoute.Call call) {
+    if (call.head().path().endsWith("-config-kv")) {
+      return call.head().path() + " " + MinioConfigCalls.subjectOf(call.body());
+    }
     var target = new StringBuilder(call.head().path());
     var json = call.json();
     for (var name : AUDITED) {

@@ -16,9 +16,9 @@ import java.util.function.Function;
 
 /// One call of MinIO's admin API.
 ///
-/// @param action the id of the REST operation that does the same, for the audit log
+/// @param action the id of the REST operation that does the same, if any, for the audit log
 /// @param encrypted whether the bodies of the request and the response are encrypted
-/// @param handler returns what to send as JSON, or null for no body
+/// @param handler returns a text, what to send as JSON, or null for no body
 record MinioAdminRoute(
     String method,
     String name,

@@ -46,6 +46,18 @@ record MinioDirectory(
     Map<String, List<Credential>> accountsByUser,
     boolean changing) {
 
+  /// MinIO's policies for administrators. They are stored when first attached, and are not built
+  /// in, because a store may have its own of these names.
+  static final Map<String, String> ADMIN_POLICIES =
+      Map.of(
+          "consoleAdmin", allowing("\"admin:*\",\"s3:*\""),
+          "diagnostics", allowing("\"admin:Prometheus\",\"admin:ServerInfo\""));
+
+  private static String allowing(String actions) {
+    return "{\"Version\":\"2012-10-17\",\"Statement\":[{\"Effect\":\"Allow\",\"Action\":[%s],\"Resource\":[\"arn:aws:s3:::*\"]}]}"
+        .formatted(actions);
+  }
+
   /// Returns a handler that first loads the part of the directory that its call needs.
   static Function<Call, Future<?>> using(
       MessageBus bus, BiFunction<Call, MinioDirectory, Future<?>> handler) {
@@ -160,17 +172,16 @@ record MinioDirectory(
             () -> missing("XMinioAdminNoSuchGroup", "The specified group does not exist."));
   }
 
-  NamedPolicy policy(String name) {
-    return policies.stream()
-        .filter(policy -> policy.name().equals(name))
-        .findFirst()
-        .orElseThrow(() ->
-            missing(
-                "XMinioAdminNoSuchPolicy",
-                "The canned policy does not exist."
-                    + (name.matches("consoleAdmin|diagnostics")
-                        ? " Keys cannot administer here; attach readwrite instead."
-                        : "")));
+  boolean isStored(String policy) {
+    return policies.stream().anyMatch(each -> each.name().equals(policy));
+  }
+
+  /// Returns the name if the policy is stored or one of [#ADMIN_POLICIES].
+  String policy(String name) {
+    if (!isStored(name) && !ADMIN_POLICIES.containsKey(name)) {
+      throw missing("XMinioAdminNoSuchPolicy", "The canned policy does not exist.");
+    }
+    return name;
   }
 
   Credential account(String accessKey) {

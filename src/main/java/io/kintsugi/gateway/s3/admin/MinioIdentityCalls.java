@@ -2,6 +2,7 @@ package io.kintsugi.gateway.s3.admin;
 
 import static io.kintsugi.gateway.s3.admin.MinioAdminRoute.encrypted;
 import static io.kintsugi.gateway.s3.admin.MinioAdminRoute.plain;
+import static io.kintsugi.gateway.s3.admin.MinioDirectory.ADMIN_POLICIES;
 import static io.kintsugi.gateway.s3.admin.MinioDirectory.reading;
 import static io.kintsugi.gateway.s3.admin.MinioDirectory.using;
 import static java.util.Objects.requireNonNull;
@@ -36,16 +37,25 @@ import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.gateway.s3.admin.MinioAdminRoute.Call;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Translates `mc admin user`, `group` and `policy`.
 final class MinioIdentityCalls {
-  private final MessageBus bus;
+  private static final Logger LOG = LoggerFactory.getLogger(MinioIdentityCalls.class);
 
-  MinioIdentityCalls(MessageBus bus) {
+  private final MessageBus bus;
+  private final InstantSource clock;
+
+  MinioIdentityCalls(MessageBus bus, InstantSource clock) {
     this.bus = bus;
+    this.clock = clock;
   }
 
   List<MinioAdminRoute> routes() {
@@ -65,7 +75,10 @@ final class MinioIdentityCalls {
             reading(bus, (_, all) -> all.groups().stream().map(Group::name).toList())),
         plain("GET group", "listGroups", reading(bus, MinioIdentityCalls::describeGroup)),
         plain("PUT set-group-status", "changeGroup", using(bus, this::setGroupStatus)),
-        plain("PUT add-canned-policy", "putAccessPolicy", this::putPolicy),
+        plain(
+            "PUT add-canned-policy",
+            "putAccessPolicy",
+            call -> putPolicy(call.param("name"), call.body())),
         plain("GET info-canned-policy", "getAccessPolicy", using(bus, this::describePolicy)),
         plain(
             "GET list-canned-policies",
@@ -158,14 +171,14 @@ final class MinioIdentityCalls {
     return change(group, isDisabled(call.param("status")), NameChanges.NONE);
   }
 
-  private Future<?> change(User user, @Nullable Boolean disabled, NameChanges policies) {
+  private Future<Void> change(User user, @Nullable Boolean disabled, NameChanges policies) {
     return bus.request(
             IdentityContract.CHANGE_USER,
             new ChangeUser(user.name(), disabled, policies, NameChanges.NONE))
         .mapEmpty();
   }
 
-  private Future<?> change(Group group, @Nullable Boolean disabled, NameChanges policies) {
+  private Future<Void> change(Group group, @Nullable Boolean disabled, NameChanges policies) {
     return bus.request(
             IdentityContract.CHANGE_GROUP,
             new ChangeGroup(group.name(), disabled, null, policies, NameChanges.NONE))
@@ -213,27 +226,49 @@ final class MinioIdentityCalls {
         .put("policy", String.join(",", group.policies()));
   }
 
-  private Future<?> putPolicy(Call call) {
-    return bus.request(
-            IdentityContract.PUT_ACCESS_POLICY,
-            new PutAccessPolicy(call.param("name"), MinioDirectory.translate(call.body())))
+  private Future<?> putPolicy(String name, String source) {
+    var request = new PutAccessPolicy(name, MinioDirectory.translate(source));
+    var omissions = MinioPolicyTranslator.findOmissions(source);
+    return bus.request(IdentityContract.PUT_ACCESS_POLICY, request)
+        .onSuccess(_ -> {
+          if (!omissions.isEmpty()) {
+            LOG.warn("Policy grants less than in MinIO policy={} cause=\"{}\"", name, omissions);
+          }
+        })
         .mapEmpty();
   }
 
   private Future<?> removePolicy(Call call, MinioDirectory all) {
-    var policy = new AccessPolicyRef(all.policy(call.param("name")).name());
+    var policy = new AccessPolicyRef(all.policy(call.param("name")));
     return bus.request(IdentityContract.REMOVE_ACCESS_POLICY, policy).mapEmpty();
   }
 
-  private Future<JsonObject> readPolicy(NamedPolicy policy) {
-    return bus.request(IdentityContract.GET_ACCESS_POLICY, new AccessPolicyRef(policy.name()))
-        .map(found ->
-            new JsonObject(MinioPolicyTranslator.sourceOf(requireNonNull(found.document()))));
+  /// Returns a policy as its author wrote it.
+  private Future<String> readSource(String name, MinioDirectory all) {
+    return all.isStored(all.policy(name))
+        ? bus.request(IdentityContract.GET_ACCESS_POLICY, new AccessPolicyRef(name))
+            .map(found -> MinioPolicyTranslator.sourceOf(requireNonNull(found.document())))
+        : Future.succeededFuture(requireNonNull(ADMIN_POLICIES.get(name)));
+  }
+
+  /// Goes by the name first, because an import keeps no source.
+  private static String findOmissions(String name, String source) {
+    return MinioPolicyTranslator.findOmissions(ADMIN_POLICIES.getOrDefault(name, source));
+  }
+
+  /// The `ID` says which of the actions have no effect.
+  private Future<JsonObject> readPolicy(String name, MinioDirectory all) {
+    return readSource(name, all)
+        .map(source -> {
+          var omissions = findOmissions(name, source);
+          var document = new JsonObject(source);
+          return omissions.isEmpty() ? document : document.put("ID", omissions);
+        });
   }
 
   private Future<?> describePolicy(Call call, MinioDirectory all) {
     var name = call.param("name");
-    return readPolicy(all.policy(name))
+    return readPolicy(name, all)
         .map(document ->
             call.param("v").isEmpty()
                 ? document
@@ -241,24 +276,49 @@ final class MinioIdentityCalls {
   }
 
   private Future<?> listPolicies(MinioDirectory all) {
+    var names = new TreeSet<>(ADMIN_POLICIES.keySet());
+    all.policies().forEach(policy -> names.add(policy.name()));
     var documents = new JsonObject();
     return SequentialFutures.forEach(
-            all.policies(),
-            policy ->
-                readPolicy(policy).onSuccess(document -> documents.put(policy.name(), document)))
+            List.copyOf(names),
+            name -> readPolicy(name, all).onSuccess(document -> documents.put(name, document)))
         .map(documents);
+  }
+
+  /// Changes the policies of a user or group, after storing those that are first used now.
+  private Future<?> changePolicies(
+      String subject, boolean isGroup, List<String> added, List<String> removed, MinioDirectory all) {
+    var group = isGroup ? all.group(subject) : null;
+    var user = isGroup ? null : all.user(subject);
+    var changes = new NameChanges(added, removed.stream().filter(all::isStored).toList());
+    return SequentialFutures.forEach(
+            added.stream().filter(name -> !all.isStored(name)).toList(),
+            name -> putPolicy(name, requireNonNull(ADMIN_POLICIES.get(name))))
+        .compose(_ ->
+            group != null
+                ? change(group, null, changes)
+                : change(requireNonNull(user), null, changes));
   }
 
   /// Unlike MinIO's, this also succeeds if nothing changes, so that a script can run again.
   private Future<?> attach(JsonNode body, MinioDirectory all, boolean attach) {
-    var names = texts(body.path("policies")).stream().map(name -> all.policy(name).name()).toList();
-    var changes = attach ? NameChanges.adding(names) : new NameChanges(List.of(), names);
+    var names = texts(body.path("policies")).stream().map(all::policy).toList();
     var group = body.path("group").asText("");
-    var changed =
-        group.isEmpty()
-            ? change(all.user(body.path("user").asText()), null, changes)
-            : change(all.group(group), null, changes);
-    return changed.map(JsonObject.of(attach ? "policiesAttached" : "policiesDetached", names));
+    var subject = group.isEmpty() ? body.path("user").asText() : group;
+    if (!attach) {
+      return changePolicies(subject, !group.isEmpty(), List.of(), names, all)
+          .map(JsonObject.of("policiesDetached", names));
+    }
+    // mc prints these names if the response has a time, and nothing else that a server sends.
+    var shown = new ArrayList<String>();
+    return SequentialFutures.forEach(
+            names,
+            name ->
+                readSource(name, all)
+                    .map(source -> findOmissions(name, source))
+                    .onSuccess(note -> shown.add(note.isEmpty() ? name : name + " (" + note + ")")))
+        .compose(_ -> changePolicies(subject, !group.isEmpty(), names, List.of(), all))
+        .map(_ -> JsonObject.of("policiesAttached", shown, "updatedAt", clock.instant().toString()));
   }
 
   /// Replaces all policies, as older clients do.
@@ -266,17 +326,15 @@ final class MinioIdentityCalls {
     var wanted =
         Stream.of(call.param("policyName").split(",", -1))
             .filter(name -> !name.isBlank())
-            .map(name -> all.policy(name.strip()).name())
+            .map(name -> all.policy(name.strip()))
             .toList();
     var others =
         all.policies().stream()
             .map(NamedPolicy::name)
             .filter(name -> !wanted.contains(name))
             .toList();
-    var subject = call.param("userOrGroup");
-    return call.param("isGroup").equals("true")
-        ? change(all.group(subject), null, new NameChanges(wanted, others))
-        : change(all.user(subject), null, new NameChanges(wanted, others));
+    return changePolicies(
+        call.param("userOrGroup"), call.param("isGroup").equals("true"), wanted, others, all);
   }
 
   private static JsonObject listAttachments(Call call, MinioDirectory all) {

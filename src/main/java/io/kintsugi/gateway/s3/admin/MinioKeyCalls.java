@@ -146,9 +146,16 @@ final class MinioKeyCalls {
       throw KintsugiException.invalid(
           "The root user is named admin here, which changes the meaning of aws:username. Write the policy without it.");
     }
-    return MinioPolicyTranslator.isEmpty(policy)
-        ? null
-        : MinioDirectory.translate(policy.toString());
+    if (MinioPolicyTranslator.isEmpty(policy)) {
+      return null;
+    }
+    var document = MinioDirectory.translate(policy.toString());
+    // Unlike that of a policy attachment, the output of mc has no place for a warning.
+    if (!MinioPolicyTranslator.findOmissions(policy.toString()).isEmpty()) {
+      throw KintsugiException.invalid(
+          "A key cannot administer here. Remove the admin: and kms: actions from its policy, and use a token for those.");
+    }
+    return document;
   }
 
   /// MinIO writes the start of 1970, or of the year 1, for a key that does not expire.

@@ -13,6 +13,9 @@ import io.kintsugi.contract.catalog.CatalogContract.ListBuckets.Selection;
 import io.kintsugi.contract.catalog.CatalogContract.QuotaChange;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.bucket.BucketUsage;
+import io.kintsugi.contract.notification.CatalogNotificationContract;
+import io.kintsugi.contract.notification.CatalogNotificationContract.ListTargets;
+import io.kintsugi.contract.notification.NotificationRule;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginCapacityContract;
 import io.kintsugi.contract.origin.OriginCapacityContract.GetPoolSpace;
@@ -80,7 +83,8 @@ final class MinioStoreCalls {
   private Future<?> describeStore() {
     var space = env.bus().request(OriginCapacityContract.GET_POOL_SPACE, new GetPoolSpace());
     var listed = env.bus().request(CatalogContract.LIST_BUCKETS, ListBuckets.of(Selection.TOTALS));
-    return Future.all(space, listed)
+    var targets = env.bus().request(CatalogNotificationContract.LIST_TARGETS, new ListTargets());
+    return Future.all(space, listed, targets)
         .map(_ -> {
           var pool = new PoolCapacity(space.result());
           var origins = pool.members().stream().map(OriginSpace::state).toList();
@@ -101,6 +105,11 @@ final class MinioStoreCalls {
                           Collectors.toList()));
           return new JsonObject()
               .put("mode", "online")
+              .put(
+                  "sqsARN",
+                  targets.result().targets().stream()
+                      .map(each -> NotificationRule.arnOf(each.target().name()))
+                      .toList())
               .put("buckets", JsonObject.of("count", count))
               .put("objects", JsonObject.of("count", usage.objects()))
               .put("usage", JsonObject.of("size", usage.bytes()))

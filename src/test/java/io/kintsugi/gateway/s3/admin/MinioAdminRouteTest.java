@@ -3,6 +3,7 @@ package io.kintsugi.gateway.s3.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.gateway.s3.protocol.S3Region;
 import io.kintsugi.testing.TestVerticles;
 import io.vertx.core.Vertx;
 import java.util.ArrayList;
@@ -17,7 +18,8 @@ class MinioAdminRouteTest {
       var env = VertxEnvironment.of(vertx, TestVerticles.PROCESS);
       var routes = new ArrayList<>(new MinioStoreCalls(env).routes());
       routes.addAll(new MinioKeyCalls(env.bus()).routes());
-      routes.addAll(new MinioIdentityCalls(env.bus()).routes());
+      routes.addAll(new MinioIdentityCalls(env.bus(), env.clock()).routes());
+      routes.addAll(new MinioConfigCalls(env, new S3Region(null)).routes());
 
       assertThat(routes)
           .filteredOn(route -> !route.action().matches("(get|list).*"))

@@ -12,6 +12,7 @@ import io.kintsugi.gateway.rest.support.S3EndpointGuess;
 import io.kintsugi.gateway.rest.support.S3EndpointGuess.Approach;
 import io.kintsugi.gateway.rest.support.S3EndpointGuess.Listeners;
 import io.kintsugi.gateway.web.HttpServerRegistry;
+import io.kintsugi.gateway.web.MinioMetricsPaths;
 import io.kintsugi.gateway.web.TrustedProxies;
 import io.vertx.core.Future;
 import io.vertx.core.http.HttpServerRequest;
@@ -57,6 +58,10 @@ public final class S3EndpointResource {
   /// requests. MinIO's default ports are ours in reverse.
   public void refuseS3Client(RoutingContext context) {
     var request = context.request();
+    if (MinioMetricsPaths.contains(context.normalizedPath())) {
+      refuse(context, MinioMetricsPaths.advice(request.localAddress().port()));
+      return;
+    }
     var authorization = requireNonNullElse(request.getHeader("Authorization"), "");
     var query = requireNonNullElse(request.query(), "");
     var guess =
@@ -70,16 +75,22 @@ public final class S3EndpointResource {
       return;
     }
     var url = guess.url().replaceAll("[^\\w.:/\\[\\]-]", "");
-    var refusal = KintsugiException.invalid("An S3 client used the REST port instead of " + url);
-    RestRequest.traceOf(context).explain("InvalidRequest", refusal);
+    refuse(
+        context,
+        "This is the port of Kintsugi's dashboard and REST API. Send S3 requests to the S3 port, at %s."
+            .formatted(url));
+  }
+
+  private static void refuse(RoutingContext context, String message) {
+    RestRequest.traceOf(context).explain("InvalidRequest", KintsugiException.invalid(message));
     var document =
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error><Code>InvalidRequest</Code><Message>This is the port of Kintsugi's dashboard and REST API. Send S3 requests to the S3 port, at %s.</Message></Error>"
-            .formatted(url);
+        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error><Code>InvalidRequest</Code><Message>%s</Message></Error>"
+            .formatted(message);
     context
         .response()
         .setStatusCode(400)
         .putHeader("Content-Type", "application/xml")
-        .end(request.method().name().equals("HEAD") ? "" : document);
+        .end(context.request().method().name().equals("HEAD") ? "" : document);
   }
 
   private @Nullable S3EndpointGuess guess(HttpServerRequest request) {
