@@ -122,7 +122,7 @@ class MinioAdminIT {
         work.resolve("ops.json"),
         """
         {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ["admin:*", "kms:*"]},
-          {"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::uploads/*"]}]}
+          {"Effect": "Allow", "Principal": {"AWS": ["*"]}, "Action": ["s3:*"], "Resource": ["arn:aws:s3:::uploads/*"]}]}
         """);
     mc("mc admin policy create s ops ops.json; mc admin user add s olga olga-secret-key");
 
@@ -144,7 +144,8 @@ class MinioAdminIT {
       mc(
           """
           %1$s; %1$s; mc admin service restart s --json; mc mb s/hooked
-          mc event add s/hooked arn:minio:sqs::hook:webhook --event put; mc cp $INIT s/hooked/a
+          for run in 1 2; do mc event add -p s/hooked arn:minio:sqs::hook:webhook --event put,delete; done
+          mc cp $INIT s/hooked/a
           """
               .formatted(set + settings));
 
@@ -153,6 +154,7 @@ class MinioAdminIT {
       assertThat(request.json().getString("Key")).isEqualTo("hooked/a");
       assertThat(request.uri()).isEqualTo("/path-secret-key?a=b");
       assertThat(request.headers().getFirst("Authorization")).isEqualTo("Basic hook-secret-key");
+      assertThat(mc("mc event ls s/hooked")).containsOnlyOnce("hook:webhook");
       assertThat(mc("mc admin config get s notify_webhook; mc admin info s --json"))
           .contains("hook enable=on endpoint=" + receiver.url() + " queue_limit=50")
           .contains("arn:minio:sqs::hook:webhook");

@@ -188,7 +188,7 @@ public final class MinioPolicyTranslator {
     var actionField = has(source, "NotAction") ? "NotAction" : "Action";
     var resourceField = has(source, "NotResource") ? "NotResource" : "Resource";
     if (!source.isObject()
-        || !source.propertyStream().allMatch(field -> FIELDS.contains(field.getKey()))
+        || !source.propertyStream().allMatch(MinioPolicyTranslator::isUnderstood)
         || has(source, "Action") == has(source, "NotAction")
         || (has(source, "Resource") && has(source, "NotResource"))) {
       return untranslatable(allow);
@@ -210,6 +210,14 @@ public final class MinioPolicyTranslator {
       return Optional.empty();
     }
     return isValid(toDocument(List.of(result))) ? Optional.of(result) : untranslatable(allow);
+  }
+
+  /// Policies that were copied from a bucket policy name everyone as principal. MinIO ignores that.
+  private static boolean isUnderstood(Map.Entry<String, JsonNode> field) {
+    var value = field.getValue();
+    return FIELDS.contains(field.getKey())
+        || (field.getKey().equals("Principal")
+            && texts(value.has("AWS") ? value.get("AWS") : value).equals(Set.of("*")));
   }
 
   /// Returns whether a translated statement can leave its caller with the right to set the ACL of

@@ -30,8 +30,9 @@ final class NotificationXml {
     };
   }
 
+  /// Keeps one of equal rules, since `mc event add` appends its rule each time that a script runs.
   static List<NotificationRule> parse(XmlElement root) {
-    return root.children().stream().map(NotificationXml::parseRule).toList();
+    return root.children().stream().map(NotificationXml::parseRule).distinct().toList();
   }
 
   private static NotificationRule parseRule(XmlElement rule) {
